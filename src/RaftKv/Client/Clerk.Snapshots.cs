@@ -26,15 +26,19 @@ public sealed partial class Clerk
     /// <exception cref="ClerkRefusedException">
     /// The server belongs to another cluster, or its version does not support this.
     /// </exception>
-    public async IAsyncEnumerable<InstallSnapshot> ReadSnapshotAsync(
-        string server, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<InstallSnapshot> ReadSnapshotAsync(
+        string server, CancellationToken cancellationToken = default) =>
+        ReadPiecesAsync(server, isBackup: true, cancellationToken);
+
+    internal async IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
+        string server, bool isBackup, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         RequireEndpoint(server);
         var piece = await ReadPieceAsync(server, new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
         var next = 0L;
         do
         {
-            piece = await ReadPieceAsync(server, new SnapshotRequest(piece.Snapshot, next), cancellationToken);
+            piece = await ReadPieceAsync(server, new(piece.Snapshot, next, isBackup), cancellationToken);
             if (piece.Data.IsEmpty || (piece.Offset != next && piece.Offset != 0))
                 throw new ClerkUnavailableException($"{server} sent an unexpected piece: {piece}.");
             next = piece.Offset + piece.Data.Length;

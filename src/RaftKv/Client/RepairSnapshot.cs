@@ -35,7 +35,7 @@ public static class RepairSnapshot
         }
 
         await using var reader = new Clerk(platform, options with { Endpoints = [leader] });
-        await foreach (var piece in reader.ReadSnapshotAsync(leader))
+        await foreach (var piece in reader.ReadPiecesAsync(leader, isBackup: false, CancellationToken.None))
             yield return piece;
     }
 }

@@ -59,7 +59,8 @@ internal sealed record StatusRequest : AdministrationRequest
 /// Term 0: any snapshot that contains the entry at this index.
 /// </param>
 /// <param name="Offset">The offset of the piece in bytes.</param>
-internal sealed record SnapshotRequest(SnapshotId Snapshot, long Offset) : AdministrationRequest
+/// <param name="IsBackup">Whether the snapshot counts as a backup in the server's metrics.</param>
+internal sealed record SnapshotRequest(SnapshotId Snapshot, long Offset, bool IsBackup = false) : AdministrationRequest
 {
     /// <summary>Whether the client begins to read.</summary>
     public bool IsFirst => Snapshot == SnapshotId.None;

@@ -99,7 +99,7 @@ internal sealed partial class AdministrationService(
     private async Task<KvReply> ReadSnapshotAsync(IReplica replica, SnapshotRequest request)
     {
         if (!request.IsFirst)
-            return await replica.ReadSnapshotAsync(request.Snapshot, request.Offset) is { } piece
+            return await replica.ReadSnapshotAsync(request) is { } piece
                 ? Answer(piece)
                 : new KvReply(KvStatus.Busy, "the snapshot is not ready yet");
         // After a read barrier, this server has applied every write that was acknowledged before the request.

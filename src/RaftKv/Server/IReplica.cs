@@ -34,7 +34,7 @@ internal interface IReplica : IDisposable
     /// newer one from offset 0.
     /// </summary>
     /// <returns>The piece; <see langword="null"/>: the snapshot is not ready yet. Ask again.</returns>
-    Task<InstallSnapshot?> ReadSnapshotAsync(SnapshotId snapshot, long offset);
+    Task<InstallSnapshot?> ReadSnapshotAsync(SnapshotRequest request);
 
     /// <summary>Transfers leadership; see <see cref="Replica{TResult}.TransferAsync"/>.</summary>
     Task<TransferStatus> TransferAsync(NodeId target);

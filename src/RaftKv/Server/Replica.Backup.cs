@@ -6,8 +6,9 @@ namespace RaftKv.Server;
 public sealed partial class Replica<TResult>
 {
     /// <inheritdoc/>
-    async Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotId snapshot, long offset)
+    async Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request)
     {
+        var (snapshot, offset, isBackup) = request;
         if (_stopped || _restoring)
             return null;
         if ((_persister.NewestWholeSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
@@ -21,7 +22,7 @@ public sealed partial class Replica<TResult>
         try
         {
             var chunk = await _persister.ReadSnapshotAsync(snapshot, offset);
-            if (chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
+            if (isBackup && chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
                 LastBackupSeconds = _platform.Time.GetUtcNow().ToUnixTimeSeconds();
             return new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
         }

@@ -48,6 +48,7 @@ internal static class AdministrationCodec
                 SnapshotIndex = read.Snapshot.Index.Value,
                 SnapshotTerm = read.Snapshot.Term.Value,
                 Offset = read.Offset,
+                IsBackup = read.IsBackup,
             };
         }
 
@@ -85,7 +86,8 @@ internal static class AdministrationCodec
             { Membership: { } membership } => Read(membership),
             { Status: not null } => (new StatusRequest(), null),
             { ReadSnapshot: { SnapshotIndex: >= 0, SnapshotTerm: >= 0, Offset: >= 0 } read } => (
-                new SnapshotRequest(new(new(read.SnapshotIndex), new(read.SnapshotTerm)), read.Offset), null),
+                new SnapshotRequest(new(new(read.SnapshotIndex), new(read.SnapshotTerm)), read.Offset, read.IsBackup),
+                null),
             { ReadSnapshot: not null } => (null, "a snapshot's index, term and offset cannot be negative"),
             _ => ((AdministrationRequest?)null, "the administrator's request is unknown to this version"),
         };
