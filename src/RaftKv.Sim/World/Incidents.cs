@@ -11,7 +11,11 @@ internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = nul
     private readonly List<PlannedIncident> _begun = [];
 
     /// <summary>The incidents that took place, in order, if they are recorded.</summary>
-    public IReadOnlyList<PlannedIncident> Begun => _begun;
+    /// <remarks>
+    /// Two kinds of faults may share a lane, and so their numbers. Each number is listed once. Otherwise the minimizer
+    /// would remove one of the two for ever, and the other would bring it back.
+    /// </remarks>
+    public IReadOnlyList<PlannedIncident> Begun => [.. _begun.DistinctBy(begun => begun.Incident)];
 
     /// <summary>Begins an incident.</summary>
     /// <returns>False if the plan does not contain it, so it must not take place.</returns>
