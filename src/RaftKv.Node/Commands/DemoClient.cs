@@ -16,6 +16,9 @@ internal sealed class DemoClient(
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Whether it appends its numbers to the value instead of replacing it.</summary>
+    public bool Appends { get; init; }
+
     /// <summary>Completed rounds: a put and the get after it.</summary>
     public long Rounds { get; private set; }
 
@@ -35,15 +38,16 @@ internal sealed class DemoClient(
         for (var number = 1L; number <= count; number++)
         {
             var value = name + number.ToString(CultureInfo.InvariantCulture);
-            var put = await WaitAndReportAsync(clerk.PutAsync(key, value, stop).AsTask());
+            var put = await WaitAndReportAsync(
+                Appends ? clerk.AppendAsync(key, $" {value}", stop).AsTask() : clerk.PutAsync(key, value, stop).AsTask());
             answered();
             var reading = clerk.GetStringAsync(key, stop).AsTask();
             var get = await WaitAndReportAsync(reading);
-            var got = await reading;
+            var got = (await reading)?.Split(' ')[^1];
             await output.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,
-                $"put {key} {value} ({put.TotalMilliseconds:0.0} ms), "
-                + $"get {key} = {got} ({get.TotalMilliseconds:0.0} ms)"));
+                $"{(Appends ? "append" : "put")} {key} {value} ({put.TotalMilliseconds:0.0} ms), "
+                + $"get {key} = {(Appends ? "… " : "")}{got} ({get.TotalMilliseconds:0.0} ms)"));
             if (name is null && got != value)
             {
                 await output.WriteLineAsync($"violation: {key} is {got} although {value} was put last");

@@ -20,9 +20,13 @@ internal static class DemoCommand
             Description = "At the end, write all calls and responses to this file, for `HistoryChecker check FILE`.",
             HelpName = "FILE",
         };
+        var append = new Option<bool>("--append")
+        {
+            Description = "Append the numbers. Then a history shows every lost write; a later put would hide it.",
+        };
         var command = new Command("demo", "Put and get numbers in a loop. Kill the leader while it runs.")
         {
-            count, clients, history,
+            count, clients, append, history,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -43,7 +47,10 @@ internal static class DemoCommand
                         OperationTimeout = Timeout.InfiniteTimeSpan,
                         Observer = observer,
                     });
-                    some.Add(new DemoClient(clerk, observer, output, key, alone ? null : $"{client}."));
+                    some.Add(new DemoClient(clerk, observer, output, key, alone ? null : $"{client}.")
+                    {
+                        Appends = parsed.GetValue(append),
+                    });
                 }
 
                 // This time-out covers only the first response. After that, the demo waits for ever.
