@@ -64,7 +64,7 @@ internal static class ProgramCopy
             modules.Add(module);
         }
 
-        modules.ForEach(mover.Move);
+        mover.Move(modules);
         modules.ForEach(mover.Redirect);
         modules.ForEach(module => HookNativeCalls(module, new HookClass(hooks), core));
         modules.ForEach(module => ThreadSwitches.Add(module, hooks));

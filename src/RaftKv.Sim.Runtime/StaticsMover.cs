@@ -13,11 +13,12 @@ internal sealed class StaticsMover(TypeDefinition hooks)
 {
     private readonly Dictionary<FieldDefinition, FieldAccess> _moved = [];
 
-    /// <summary>Moves the fields of all types of a module.</summary>
-    public void Move(ModuleDefinition module)
+    /// <summary>Moves the fields of all types of a program.</summary>
+    public void Move(IReadOnlyList<ModuleDefinition> modules)
     {
-        var kept = TypesWithAccessors(module);
-        foreach (var type in module.GetTypes().ToArray())
+        // An accessor may be in another module than its field.
+        var kept = modules.SelectMany(TypesWithAccessors).ToHashSet(StringComparer.Ordinal);
+        foreach (var type in modules.SelectMany(module => module.GetTypes()).ToArray())
         {
             if (IsStateless(type) || kept.Contains(type.FullName))
                 continue;
@@ -126,7 +127,8 @@ internal sealed class StaticsMover(TypeDefinition hooks)
             var named = method.Parameters[0].CustomAttributes
                 .FirstOrDefault(attribute => attribute.AttributeType.Name == "UnsafeAccessorTypeAttribute")?
                 .ConstructorArguments[0].Value as string;
-            types.Add(named?.Split(',')[0] ?? method.Parameters[0].ParameterType.GetElementType().FullName);
+            types.Add(named?.Split(',')[0].Replace('+', '/')
+                ?? method.Parameters[0].ParameterType.GetElementType().FullName);
         }
 
         return types;
