@@ -3,11 +3,12 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>Runs simulated clusters of RaftKv on the current thread.</summary>
-internal sealed class ClusterRunner : ISeedRunner
+/// <param name="scheduleOf">Returns the schedule with a number.</param>
+internal sealed class ClusterRunner(Func<ulong, Schedule> scheduleOf) : ISeedRunner
 {
     private readonly EscapeDetector _escapes = new();
 
-    public SeedResult Run(ulong seed) => Simulation.Run(Schedule.Of(seed), escapes: _escapes);
+    public SeedResult Run(ulong seed) => Simulation.Run(scheduleOf(seed), escapes: _escapes) with { Seed = seed };
 
     public void Dispose() => _escapes.Dispose();
 }

@@ -37,6 +37,9 @@ public enum FaultKinds
     /// </summary>
     Flushes = 256,
 
+    /// <summary>Sockets take and deliver bytes in pieces, as TCP may.</summary>
+    Pieces = 512,
+
     /// <summary>Everything but <see cref="Flushes"/>.</summary>
-    All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads,
+    All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads | Pieces,
 }

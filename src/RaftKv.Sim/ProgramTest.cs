@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
@@ -45,22 +46,11 @@ public sealed class ProgramTest
     /// cannot use variables of the test.
     /// </param>
     /// <exception cref="ArgumentException">The client uses variables of the test.</exception>
-    public ProgramTest Client(Func<Task> client)
+    public ProgramTest Client(Func<Task> client) => new(_options with
     {
-        ArgumentNullException.ThrowIfNull(client);
-        var (method, type) = (client.Method, client.Method.DeclaringType!);
-        // The compiler puts lambdas without variables into a class that has no fields.
-        if (!method.IsStatic && type.GetFields(
-            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Length > 0)
-            throw new ArgumentException(
-                "The client runs in another process and cannot use variables of the test. Make it a static lambda: "
-                + "static async () => …", nameof(client));
-        return new(_options with
-        {
-            Client = type.Assembly.Location,
-            ClientMethod = new MethodName(type.FullName!, method.Name),
-        });
-    }
+        ClientMethod = NameOf(client),
+        Client = client.Method.Module.Assembly.Location,
+    });
 
     /// <summary>
     /// Adds a program as the client, which runs on a host of its own. The seed ends with it, and fails unless its exit
@@ -75,31 +65,95 @@ public sealed class ProgramTest
         ClientArguments = arguments,
     });
 
+    /// <summary>Demands that a condition is never false, during the faults or after them.</summary>
+    /// <param name="name">The name in reports, such as "no order is lost".</param>
+    /// <param name="condition">
+    /// Static code, like the client's. It runs every 0.1 simulated seconds in the client's process, so it can read the
+    /// client's static fields and ask the nodes. After a network error or a time-out it runs again. Any other exception
+    /// fails the seed.
+    /// </param>
+    /// <exception cref="ArgumentException">The name is taken, or the condition uses variables of the test.</exception>
+    /// <exception cref="InvalidOperationException">There is no client from the condition's assembly yet.</exception>
+    public ProgramTest Always(string name, Func<Task<bool>> condition) => With(PropertyKind.Always, name, condition);
+
+    /// <summary>
+    /// Demands that a condition is true at least once in at least one seed. This shows that the test reaches the case
+    /// that it is about.
+    /// </summary>
+    /// <inheritdoc cref="Always"/>
+    public ProgramTest Sometimes(string name, Func<Task<bool>> condition) =>
+        With(PropertyKind.Sometimes, name, condition);
+
+    /// <summary>
+    /// Demands that a condition becomes true after the client has ended, and within a minute after the last fault.
+    /// </summary>
+    /// <inheritdoc cref="Always"/>
+    public ProgramTest Eventually(string name, Func<Task<bool>> condition) =>
+        With(PropertyKind.Eventually, name, condition);
+
     /// <summary>Runs seeds until one fails.</summary>
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
-    /// <exception cref="ProgramTestException">A seed has failed.</exception>
+    /// <exception cref="ProgramTestException">
+    /// A seed has failed, or a condition of <see cref="Sometimes"/> was never true.
+    /// </exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
     {
+        ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
         using var worker = new WorkerProcess(PrivateRuntime.Prepare(), _options);
+        var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
+            .Select(property => property.Name).ToList();
         for (var seed = firstSeed; seed <= lastSeed; seed++)
         {
-            if (worker.Run(seed) is not { Verdict: not SeedVerdict.Passed } result)
+            var result = worker.Run(seed);
+            unreached.RemoveAll(result.Reached.Contains);
+            if (result.Verdict == SeedVerdict.Passed)
                 continue;
-            var file = Path.GetFullPath(Path.ChangeExtension(ReportCommand.PageOf(seed), ".json"));
+            // Several tests may fail at the same seed.
+            var file = Path.GetFullPath(
+                Path.ChangeExtension(ReportCommand.PageOf(seed), $".{(uint)result.TraceHash:x8}.json"));
             ScheduleFile.Of(_options.ScheduleOf(seed), result, []).Write(file);
-            throw new ProgramTestException(seed, $"{result.Violation}", $"raftkv-sim replay {file} --trace");
+            throw new ProgramTestException(
+                seed, $"seed {seed} failed: {result.Violation}\n  raftkv-sim replay {file} --trace");
         }
+
+        if (unreached is [var name, ..])
+            throw new ProgramTestException(
+                null, $"{name}: the condition was never true in seeds {firstSeed} to {lastSeed}");
+    }
+
+    private ProgramTest With(PropertyKind kind, string name, Func<Task<bool>> condition)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var property = new ProgramProperty(kind, name, NameOf(condition));
+        if (_options.Properties.Any(other => other.Name == name))
+            throw new ArgumentException($"There is already a property \"{name}\".", nameof(name));
+        if (_options.Client != condition.Method.Module.Assembly.Location)
+            throw new InvalidOperationException(
+                $"The condition of \"{name}\" runs in the client's process. Call Client first, with code from the same "
+                + "assembly.");
+        return new(_options with { Properties = [.. _options.Properties, property] });
+    }
+
+    private static MethodName NameOf(Delegate code, [CallerArgumentExpression(nameof(code))] string parameter = "")
+    {
+        ArgumentNullException.ThrowIfNull(code, parameter);
+        var (method, type) = (code.Method, code.Method.DeclaringType!);
+        // The compiler puts lambdas without variables into a class that has no fields.
+        if (!method.IsStatic && type.GetFields(
+            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Length > 0)
+            throw new ArgumentException(
+                $"The {parameter} runs in another process and cannot use variables of the test. Make it a static "
+                + "lambda: static async () => …", parameter);
+        return new MethodName(type.FullName!, method.Name);
     }
 }
 
-/// <summary>A seed of a <see cref="ProgramTest"/> has failed.</summary>
-/// <param name="seed">The seed.</param>
-/// <param name="violation">What went wrong.</param>
-/// <param name="replayCommand">The command that runs the seed again and prints its trace.</param>
-public sealed class ProgramTestException(ulong seed, string violation, string replayCommand)
-    : Exception($"seed {seed} failed: {violation}\n  {replayCommand}")
+/// <summary>A <see cref="ProgramTest"/> has failed.</summary>
+/// <param name="seed">The seed that failed, if a single one did.</param>
+/// <param name="message">The violated property, and the command that runs the seed again.</param>
+public sealed class ProgramTestException(ulong? seed, string message) : Exception(message)
 {
-    /// <summary>The seed.</summary>
-    public ulong Seed { get; } = seed;
+    /// <summary>The seed; null if no seed has reached a condition of <see cref="ProgramTest.Sometimes"/>.</summary>
+    public ulong? Seed { get; } = seed;
 }

@@ -48,6 +48,9 @@ internal sealed record SeedResult
     [JsonIgnore]
     public Situations? Situations { get; init; }
 
+    /// <summary>The properties of a <see cref="ProgramTest"/> whose condition was true at least once.</summary>
+    public IReadOnlyList<string> Reached { get; init; } = [];
+
     /// <summary>The trace, if it was recorded.</summary>
     public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];
 

@@ -40,6 +40,18 @@ internal static class Program
                 }
 
                 return 1;
+            case "yields":
+                for (var delay = Task.Delay(10); !delay.IsCompleted;)
+                    await Task.Yield();
+                return 0;
+            case "reads-past-the-end":
+                await CarelessReader.RunAsync();
+                return 0;
+            case "remembers":
+                // The framework's static fields outlive a seed.
+                Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");
+                AppContext.SetSwitch("ran", true);
+                return 0;
             case "starts-a-process":
                 System.Diagnostics.Process.Start("true").WaitForExit();
                 return 0;

@@ -49,7 +49,7 @@ public sealed class CounterTests
         }
     }
 
-    private static async Task<int> CountAsync()
+    internal static async Task<int> CountAsync()
     {
         using var client = new TcpClient();
         await client.ConnectAsync("node1", 5000);

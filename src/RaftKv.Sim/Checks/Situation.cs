@@ -75,6 +75,9 @@ internal sealed class Situations
 {
     private readonly bool[] _reached = new bool[Enum.GetValues<Situation>().Length];
 
+    /// <summary>The situations, in their order.</summary>
+    public IEnumerable<Situation> Reached => Enum.GetValues<Situation>().Where(each => _reached[(int)each]);
+
     /// <summary>Records a situation.</summary>
     public void Reach(Situation situation) => _reached[(int)situation] = true;
 

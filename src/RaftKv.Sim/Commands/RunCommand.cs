@@ -70,6 +70,17 @@ internal static class RunCommand
                 + "linearizable.",
             HelpName = "PATH",
         };
+        var slowest = new Option<long>("--slowest")
+        {
+            Description = "The longest time that an operation of --history may take in a seed without faults, in the "
+                + "history's unit.",
+            HelpName = "N",
+            CustomParser = NumberOption.Parser("--slowest", 1, long.MaxValue),
+        };
+        var twice = new Option<bool>("--twice")
+        {
+            Description = "Run each seed again in a new process, and fail it if the traces differ.",
+        };
         var reports = new Option<int>("--reports")
         {
             Description = "Explain the first N failures in failures/seed-SEED.html. Default: 0.",
@@ -101,7 +112,7 @@ internal static class RunCommand
         var command = new Command("run", "Run any .NET program on several simulated hosts, under faults.")
         {
             program, nodes, seeds, client, arguments, clientArguments, setup, faults, targets, duration, history,
-            stopAfter, reports, jobs, trace, json,
+            slowest, twice, stopAfter, reports, jobs, trace, json,
         };
         command.SetAction(parsed =>
         {
@@ -119,6 +130,7 @@ internal static class RunCommand
                 Targets = parsed.GetValue(targets),
                 Duration = TimeSpan.FromSeconds(parsed.GetValue(duration)),
                 History = parsed.GetValue(history),
+                Slowest = parsed.GetResult(slowest) is null ? null : parsed.GetValue(slowest),
             };
             var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
             if (options.Problem is { } problem)
@@ -137,9 +149,9 @@ internal static class RunCommand
 
                 var sweep = new Sweep(
                     range, parsed.GetValue(jobs), TimeSpan.MaxValue, parsed.GetValue(stopAfter),
-                    createRunner: WorkerProcess.Factory(options, error.WriteLine));
+                    createRunner: WorkerProcess.Factory(options, error.WriteLine, parsed.GetValue(twice)));
                 return SweepCommand.Run(
-                    sweep, parsed.GetValue(reports), parsed.GetValue(json), output, options);
+                    sweep, parsed.GetValue(reports), parsed.GetValue(json), output, options.ScheduleOf);
             }
             catch (Exception refusal) when (refusal
                 is UnsupportedProgramException or RuntimeChangedException or PlatformNotSupportedException)

@@ -55,7 +55,7 @@ internal sealed record ScheduleFile
             new Incident(line.Concern, line.Lane, line.Number), (long)(line.At * TimeSpan.TicksPerSecond))).ToArray(),
         Noise, Until)
     {
-        Programs = Programs?.WithPaths(isAbsolute: true),
+        Programs = Programs,
     };
 
     /// <summary>Creates the file for a schedule and its failure.</summary>
@@ -70,7 +70,7 @@ internal sealed record ScheduleFile
             Seed = schedule.Seed,
             Noise = schedule.Noise,
             Until = schedule.Until,
-            Programs = schedule.Programs?.WithPaths(isAbsolute: false),
+            Programs = schedule.Programs,
             Incidents = schedule.Plan?.Select(planned => new Line(
                 (decimal)planned.AtTicks / TimeSpan.TicksPerSecond,
                 IncidentText.Of(planned, told[planned.Incident]),
@@ -89,7 +89,7 @@ internal sealed record ScheduleFile
             var read = JsonSerializer.Deserialize<ScheduleFile>(file, Json)
                 ?? throw new InvalidDataException($"{path} holds no schedule.");
             return read.Format == ThisFormat
-                ? read
+                ? read with { Programs = read.Programs?.WithPaths(each => Path.GetFullPath(each, FolderOf(path))) }
                 : throw new InvalidDataException($"{path} has format {read.Format}; this program reads {ThisFormat}.");
         }
         catch (JsonException malformed)
@@ -101,9 +101,13 @@ internal sealed record ScheduleFile
     /// <summary>Writes the file, and creates its folder if there is none.</summary>
     public void Write(string path)
     {
-        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        File.WriteAllText(path, JsonSerializer.Serialize(this, Json) + "\n");
+        var folder = Directory.CreateDirectory(FolderOf(path)).FullName;
+        // Paths are relative to the file, so that it replays from any folder and in any clone.
+        var portable = this with { Programs = Programs?.WithPaths(each => Path.GetRelativePath(folder, each)) };
+        File.WriteAllText(path, JsonSerializer.Serialize(portable, Json) + "\n");
     }
+
+    private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
 
     /// <summary>One incident of a file.</summary>
     /// <param name="At">The time, in seconds since the start.</param>

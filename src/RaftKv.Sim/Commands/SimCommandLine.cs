@@ -14,6 +14,7 @@ internal static class SimCommandLine
             "Simulates RaftKv clusters under random faults, and checks that they stay correct.")
         {
             SweepCommand.Create(),
+            SteerCommand.Create(),
             MergeCommand.Create(),
             ReplayCommand.Create(),
             MinimizeCommand.Create(),

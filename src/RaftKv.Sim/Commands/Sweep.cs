@@ -30,6 +30,9 @@ internal sealed class Sweep(
     private ulong _begun;
     private TimeSpan _cpuElsewhere;
 
+    /// <summary>Receives the result of each seed, one at a time.</summary>
+    public Action<SeedResult>? Observe { get; init; }
+
     public int Finished { get; private set; }
     public int Failed { get; private set; }
     private int Undecided { get; set; }
@@ -105,7 +108,7 @@ internal sealed class Sweep(
 
     private void Work()
     {
-        using var runner = createRunner?.Invoke() ?? new ClusterRunner();
+        using var runner = createRunner?.Invoke() ?? new ClusterRunner(Schedule.Of);
         while (TakeSeed() is { } seed)
         {
             var result = Run(seed, runner);
@@ -137,6 +140,7 @@ internal sealed class Sweep(
 
     private void Add(SeedResult result)
     {
+        Observe?.Invoke(result);
         Finished++;
         Events += result.Events;
         Operations += result.Operations;

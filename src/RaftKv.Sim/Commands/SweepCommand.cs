@@ -96,7 +96,8 @@ internal static class SweepCommand
             var sweep = new Sweep(
                 range, parsed.GetValue(jobs), limit ?? TimeSpan.MaxValue, parsed.GetValue(stopAfter), part,
                 programs is null ? null : WorkerProcess.Factory(programs, error.WriteLine));
-            return Run(sweep, parsed.GetValue(reports), parsed.GetValue(json), output, programs);
+            return Run(sweep, parsed.GetValue(reports), parsed.GetValue(json), output,
+                programs is null ? null : programs.ScheduleOf);
         });
         return command;
     }
@@ -106,8 +107,11 @@ internal static class SweepCommand
     /// <param name="reports">The number of failures to explain.</param>
     /// <param name="json">Whether to print the result as JSON in the last line.</param>
     /// <param name="output">Receives the report.</param>
-    /// <param name="programs">The programs that the sweep runs; null: clusters of RaftKv's libraries.</param>
-    public static int Run(Sweep sweep, int reports, bool json, TextWriter output, ProgramOptions? programs = null)
+    /// <param name="scheduleOf">
+    /// Returns the schedule of a seed, if it is not the usual one. Failures then replay from files.
+    /// </param>
+    public static int Run(
+        Sweep sweep, int reports, bool json, TextWriter output, Func<ulong, Schedule>? scheduleOf = null)
     {
         // The first Ctrl+C waits for the running seeds, which takes a moment. The second one does not.
         void Interrupt(PosixSignalContext signal) => signal.Cancel = sweep.Stop();
@@ -117,10 +121,10 @@ internal static class SweepCommand
         if (!Console.IsOutputRedirected)
             Console.Write("\r\u001b[K");
         var failed = sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).ToArray();
-        if (programs is not null)
+        if (scheduleOf is not null)
         {
             foreach (var result in failed)
-                ScheduleFile.Of(programs.ScheduleOf(result.Seed), result, []).Write(FileOf(result.Seed));
+                ScheduleFile.Of(scheduleOf(result.Seed), result, []).Write(FileOf(result.Seed));
         }
 
         return SweepReport.Print(sweep.Result, json, output, () =>
@@ -128,13 +132,13 @@ internal static class SweepCommand
             foreach (var result in failed.Take(reports))
             {
                 var page = ReportCommand.PageOf(result.Seed);
-                if (FailureReport.Write(programs?.ScheduleOf(result.Seed) ?? Schedule.Of(result.Seed), page))
+                if (FailureReport.Write((scheduleOf ?? Schedule.Of)(result.Seed), page))
                     output.WriteLine($"{page} explains seed {result.Seed}.");
             }
-        }, programs is null ? null : seed => SeedResult.ReplayCommandOf(FileOf(seed)));
+        }, scheduleOf is null ? null : seed => SeedResult.ReplayCommandOf(FileOf(seed)));
     }
 
-    /// <summary>The file for the schedule of a failing seed of programs.</summary>
+    /// <summary>The file for the schedule of a failing seed.</summary>
     private static string FileOf(ulong seed) => Path.ChangeExtension(ReportCommand.PageOf(seed), ".json");
 
     private static void ShowProgress(Sweep sweep) => Console.Write($"\r{Progress(sweep)}\u001b[K");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Commands;
 
@@ -46,11 +47,12 @@ internal static partial class SweepReport
             + $"{Count(Math.Round(sweep.Seeds / cpu), "schedule")} per CPU-second. Digest {sweep.Hash}.");
     }
 
+    /// <summary>A situation in words.</summary>
+    public static string NameOf(Situation situation) =>
+        Words().Replace($"{situation}", " $0").Trim().ToLowerInvariant();
+
     private static string[] NeverReached(SweepResult sweep) =>
-    [
-        .. sweep.Situations.Where(each => each.Value == 0).Select(each => Words().Replace($"{each.Key}", " $0")
-            .Trim().ToLowerInvariant()),
-    ];
+        [.. sweep.Situations.Where(each => each.Value == 0).Select(each => NameOf(each.Key))];
 
     [GeneratedRegex("[A-Z]|[0-9]+")]
     private static partial Regex Words();

@@ -28,9 +28,6 @@ internal sealed class Carriers : ICarriers
     /// <summary>The thread that runs now.</summary>
     public Thread? Running { get; private set; }
 
-    /// <summary>The number of threads that were created so far.</summary>
-    public int Created { get; private set; }
-
     public void Run(Scheduler scheduler)
     {
         (_scheduler, _driver) = (scheduler, Carrier.Current);
@@ -88,7 +85,6 @@ internal sealed class Carriers : ICarriers
         if (!_idle.TryPop(out var next))
         {
             next = new Carrier();
-            Created++;
             new Thread(Carry) { IsBackground = true, Name = "simulation" }.UnsafeStart(next);
         }
 

@@ -8,6 +8,7 @@ internal static class FaultNames
         ("all", FaultKinds.All),
         ("partitions", FaultKinds.Partitions),
         ("connections", FaultKinds.Connections),
+        ("pieces", FaultKinds.Pieces),
         ("crashes", FaultKinds.Crashes),
         ("power", FaultKinds.PowerLosses),
         ("pauses", FaultKinds.Pauses),

@@ -22,7 +22,7 @@ internal sealed class ProgramCode
         Main = _context.LoadFromAssemblyPath(Path.Combine(copy, Path.GetFileName(path)));
         _main = method is null
             ? MainMethod(Main) ?? throw new UnsupportedProgramException($"{path} has no Main method.")
-            : Main.GetType(method.Type, throwOnError: true)!.GetMethod(method.Method, Any)!;
+            : Find(method);
     }
 
     /// <summary>The real folder of the program.</summary>
@@ -37,15 +37,25 @@ internal sealed class ProgramCode
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(string[] arguments)
     {
-        object?[] parameters = _main.GetParameters().Length == 0 ? [] : [arguments];
-        var target = _main.IsStatic ? null : Activator.CreateInstance(_main.DeclaringType!, nonPublic: true);
-        var result = _main.Invoke(target, BindingFlags.DoNotWrapExceptions, null, parameters, null);
+        var result = Invoke(_main, _main.GetParameters().Length == 0 ? [] : [arguments]);
         if (result is Task<int> code)
             return await code;
         if (result is Task end)
             await end;
         return result as int? ?? 0;
     }
+
+    /// <summary>Calls a method of the program, inside the program.</summary>
+    public object? Invoke(MethodName method) => Invoke(Find(method), []);
+
+    private static object? Invoke(MethodInfo method, object?[] parameters) => method.Invoke(
+        method.IsStatic ? null : Activator.CreateInstance(method.DeclaringType!, nonPublic: true),
+        BindingFlags.DoNotWrapExceptions, null, parameters, null);
+
+    private MethodInfo Find(MethodName name) =>
+        Main.GetType(name.Type)?.GetMethod(name.Method, Any, Type.EmptyTypes)
+        ?? throw new UnsupportedProgramException(
+            $"{Main.GetName().Name} no longer has the method {name.Type}.{name.Method}. Run the test again.");
 
     /// <summary>
     /// Finds the main method. The compiler hides an asynchronous one behind another, which blocks its thread.

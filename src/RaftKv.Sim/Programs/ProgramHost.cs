@@ -59,11 +59,18 @@ internal sealed class ProgramHost
     /// <summary>The last line that the program has written; empty if there is none.</summary>
     public string LastOutput => Processes is [.., var last] ? last.Console.LastLines.LastOrDefault("") : "";
 
+    /// <summary>The properties that are checked inside this host's process; null: none.</summary>
+    public PropertyChecks? Checks { get; set; }
+
     /// <summary>Called when the program has ended by itself.</summary>
     public Action<int>? Ended { get; set; }
 
     /// <summary>Draws the duration of a flush.</summary>
-    public TimeSpan DiskLatency() => _disk.Exponential("disk latency", Files.Volume.Faults.MeanLatency);
+    public TimeSpan DiskLatency()
+    {
+        var half = Files.Volume.Faults.MeanLatency / 2;
+        return half + _disk.Exponential("disk latency", half);
+    }
 
     /// <summary>Draws how many bytes the system takes at once from a non-blocking socket.</summary>
     public int BytesTaken(int length) =>
@@ -127,7 +134,7 @@ internal sealed class ProgramHost
     /// </summary>
     private async void Start(ProgramProcess process)
     {
-        var code = await Code.RunAsync(Arguments);
+        var code = await (Checks?.RunBesideAsync(() => Code.RunAsync(Arguments)) ?? Code.RunAsync(Arguments));
         using (HookTable.Leave())
         {
             _exitCode = code;

@@ -43,6 +43,15 @@ internal sealed record ProgramOptions
     /// </summary>
     public string? History { get; init; }
 
+    /// <summary>
+    /// The longest time that an operation of <see cref="History"/> may take in a calm seed, in the history's own unit;
+    /// null: no limit.
+    /// </summary>
+    public long? Slowest { get; init; }
+
+    /// <summary>The properties that are checked in the client's process.</summary>
+    public IReadOnlyList<ProgramProperty> Properties { get; init; } = [];
+
     /// <summary>The first program that does not exist; null: all do.</summary>
     [JsonIgnore]
     public string? Missing => new[] { Program, Client }.OfType<string>().FirstOrDefault(file => !File.Exists(file));
@@ -51,6 +60,7 @@ internal sealed record ProgramOptions
     [JsonIgnore]
     public string? Problem => Missing is { } missing ? $"There is no file {missing}."
         : History is not null && Client is null ? "--history needs a --client that writes it."
+        : Slowest is not null && History is null ? "--slowest needs a --history with the operations."
         : Targets?.Split(',').FirstOrDefault(name => !HasHost(name)) is { } stranger
             ? $"--targets: there is no host '{stranger}'. The hosts are node1 to node{Nodes}"
                 + (Client is null ? "." : " and client.")
@@ -76,14 +86,9 @@ internal sealed record ProgramOptions
         ? Client is not null
         : Enumerable.Range(1, Nodes).Any(node => name == $"node{node}");
 
-    /// <summary>The same with absolute paths, or with paths relative to the current folder.</summary>
-    public ProgramOptions WithPaths(bool isAbsolute)
-    {
-        return this with { Program = Convert(Program), Client = Client is null ? null : Convert(Client) };
-
-        string Convert(string path) =>
-            isAbsolute ? Path.GetFullPath(path) : Path.GetRelativePath(Environment.CurrentDirectory, path);
-    }
+    /// <summary>The same with other paths to the programs.</summary>
+    public ProgramOptions WithPaths(Func<string, string> convert) =>
+        this with { Program = convert(Program), Client = Client is null ? null : convert(Client) };
 }
 
 /// <summary>A method without parameters.</summary>

@@ -9,6 +9,9 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class ProgramProcess
 {
+    private const int FreeItems = 10_000;
+    private const long ItemTicks = 10 * TimeSpan.TicksPerMicrosecond;
+
     private static readonly Type _timerQueue = HookTable.CoreType("System.Threading.TimerQueue");
     private static readonly Array _timerQueues = (Array)_timerQueue
         .GetProperty("Instances", System.Reflection.BindingFlags.Static | System.Reflection.BindingFlags.NonPublic
@@ -31,6 +34,7 @@ internal sealed class ProgramProcess
     private readonly Stack<object?[]> _threadStatics = [];
     private readonly SendOrPostCallback _runItem;
     private readonly Action<object?> _runItemInside;
+    private long _nextItemTicks = long.MinValue;
     private int _deaths;
     private readonly SortedSet<nint> _freeDescriptors = [];
     private nint _nextDescriptor = FirstDescriptor;
@@ -108,7 +112,19 @@ internal sealed class ProgramProcess
     public void FreeDescriptor(nint descriptor) => _freeDescriptors.Add(descriptor);
 
     /// <summary>Queues an item for the thread pool of this process.</summary>
-    public void QueueItem(object item) => Scheduler.Enqueue(new Work(Loop, _runItem, item, 0));
+    /// <remarks>
+    /// Items take no time, so a loop with <c>await Task.Yield()</c> would stop the clock for ever. Therefore the pool
+    /// runs <see cref="FreeItems"/> at once, and further ones at a fixed rate.
+    /// </remarks>
+    public void QueueItem(object item)
+    {
+        _nextItemTicks = Math.Max(_nextItemTicks, Scheduler.NowTicks - (FreeItems * ItemTicks)) + ItemTicks;
+        var work = new Work(Loop, _runItem, item, 0);
+        if (_nextItemTicks <= Scheduler.NowTicks)
+            Scheduler.Enqueue(work);
+        else
+            QueueLater(work);
+    }
 
     /// <summary>Runs code of the program on the current thread.</summary>
     public void Run(Action<object?> code, object? state)
@@ -210,6 +226,9 @@ internal sealed class ProgramProcess
         while (_blocked.Count > 0)
             Carriers.Finish(_blocked[^1]);
     }
+
+    private void QueueLater(Work work) =>
+        Host.World.After(new TimeSpan(_nextItemTicks - Scheduler.NowTicks), () => Scheduler.Enqueue(work));
 
     private void RunItem(object? item) => Run(_runItemInside, item);
 

@@ -22,6 +22,7 @@ internal sealed class ProgramSimulation
     private readonly SimWorld _world;
     private readonly List<ProgramHost> _hosts = [];
     private readonly FaultInjector[] _faults;
+    private readonly PropertyChecks? _checks;
     private bool _isClientDone;
     private int _operations;
     private int _unknownOperations;
@@ -48,7 +49,12 @@ internal sealed class ProgramSimulation
         for (var node = 1; node <= options.Nodes; node++)
             ExpectSuccess(AddHost($"node{node}", program, options.ArgumentsOf(node)), "programs succeed");
         if (client is not null)
-            AddHost("client", client, options.ArgumentsOf(0)).Ended = ClientEnded;
+        {
+            _checks = new PropertyChecks(options.Properties, client, Fail);
+            var host = AddHost("client", client, options.ArgumentsOf(0));
+            (host.Ended, host.Checks) = (ClientEnded, _checks);
+        }
+
         _faults = Faults([.. Targets().Select(host => host.Node)]);
     }
 
@@ -77,6 +83,7 @@ internal sealed class ProgramSimulation
     [
         new PartitionFaults(_world, targets, _configuration),
         new CrashFaults(_world, targets, _configuration),
+        new OutageFaults(_world, targets, _configuration),
         new PauseFaults(_world, targets, _configuration),
         new DiskErrorFaults(_world, targets, _configuration)
         {
@@ -145,15 +152,24 @@ internal sealed class ProgramSimulation
         if (_options.Client is null)
             _world.RunFor(_configuration.Duration / 4);
         else if (!_world.RunUntil(() => _isClientDone, _patience))
-            Fail("progress after the faults",
-                $"the client has not ended {Seconds.Duration(_patience)} after everything was repaired; "
-                + $"its last output: {_hosts[^1].LastOutput}");
+            FailForLackOfProgress();
         if (_options.History is { } history && _world.Failure is null)
             CheckHistory(history);
     }
 
+    private void FailForLackOfProgress()
+    {
+        var when = $"{Seconds.Duration(_patience)} after everything was repaired";
+        if (_checks!.Unsettled.FirstOrDefault() is ({ } property, var why))
+            Fail(property, $"{when}, {why}");
+        else
+            Fail("progress after the faults",
+                $"the client has not ended {when}; its last output: {_hosts[^1].LastOutput}");
+    }
+
     private void Heal()
     {
+        _checks?.IsRepaired = true;
         foreach (var faults in _faults)
             faults.Stop();
         _world.Network.Heal();
@@ -193,6 +209,24 @@ internal sealed class ProgramSimulation
                 _isUndecided = true;
                 break;
         }
+
+        if (_options.Slowest is { } limit && ProgramSchedule.IsCalm(_configuration))
+            CheckDurations(history.Operations, limit);
+    }
+
+    /// <summary>
+    /// Checks that no operation has waited for a time-out. Retries hide lost bytes and lost wake-ups from all other
+    /// checks.
+    /// </summary>
+    private void CheckDurations<TInput, TOutput>(IEnumerable<Operation<TInput, TOutput>> history, long limit)
+    {
+        var answered = history.Where(operation => operation.Outcome.IsKnown).ToArray();
+        // Operations before the first answer wait for the nodes to start.
+        var ready = answered.Select(operation => operation.Return).DefaultIfEmpty().Min();
+        foreach (var slow in answered.Where(each => each.Call >= ready && each.Return - each.Call > limit).Take(1))
+            Fail("operations are fast without faults",
+                $"an operation of client {slow.Client} began at {slow.Call} and took {slow.Return - slow.Call}, "
+                + $"in the history's unit of time; the limit is {limit}");
     }
 
     /// <summary>Ends all processes, and the code that is still blocked in them.</summary>
@@ -234,6 +268,7 @@ internal sealed class ProgramSimulation
         Operations = _operations,
         UnknownOperations = _unknownOperations,
         Elections = 0,
+        Reached = [.. _checks?.Reached ?? []],
         SimulatedTime = _world.Now,
     };
 }

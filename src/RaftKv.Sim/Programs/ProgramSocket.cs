@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
 
@@ -6,6 +7,9 @@ namespace RaftKv.Sim.Programs;
 /// <summary>A TCP socket of a process, on a connection of the simulated network.</summary>
 internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : IConnectionHandler
 {
+    /// <summary>A program that reads the end of one connection this often has not noticed it.</summary>
+    private const int MostReadsOfEnd = 100;
+
     private static readonly TimeSpan _retryWhenFull = TimeSpan.FromMilliseconds(1);
 
     private readonly List<Waiter> _waiters = [];
@@ -13,6 +17,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     private SimConnection? _connection;
     private bool _isEnded;
     private bool _hasFinished;
+    private int _readsOfEnd;
 
     /// <summary>True while the system's buffer has no room, so that a non-blocking socket sends nothing.</summary>
     private bool _isFull;
@@ -120,7 +125,12 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return TakeError();
         if (_connection is null)
             return SocketError.NotConnected;
-        return _isEnded ? SocketError.None : SocketError.TryAgain;
+        if (!_isEnded)
+            return SocketError.TryAgain;
+        if (++_readsOfEnd == MostReadsOfEnd)
+            process.Scheduler.Fail(process.Loop, new InvariantViolationException("programs notice closed connections",
+                $"this code has read the end of one connection {MostReadsOfEnd} times:\n{ProcessCalls.Callers()}"));
+        return SocketError.None;
     }
 
     /// <summary>Says that nothing more will be sent. The peer can still send.</summary>

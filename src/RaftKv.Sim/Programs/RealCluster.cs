@@ -20,10 +20,11 @@ internal static class RealCluster
         Client = program,
         SetupArguments = $"init {Node}",
         Arguments = $"serve {Node}",
-        ClientArguments = "client demo --clients 4 --count 40 --endpoints node1:7000,node2:7000,node3:7000 "
+        ClientArguments = "client demo --append --clients 4 --count 40 --endpoints node1:7000,node2:7000,node3:7000 "
             + $"--timeout 60 --history {History}",
         Faults = FaultKinds.All | FaultKinds.Flushes,
         History = History,
+        Slowest = 100_000_000, // 0.1 s, which is less than any time-out
     };
 
     /// <summary>Finds the server where its own project builds it.</summary>

@@ -13,6 +13,11 @@ internal sealed class WorkerProcess : ISeedRunner
     /// <summary>The first argument of this program when it is a worker.</summary>
     public const string Command = "program-worker";
 
+    /// <summary>
+    /// A larger worker is replaced. A killed program frees nothing, so a worker grows with each seed.
+    /// </summary>
+    private const long MostBytes = 1L << 30;
+
     private static readonly Lock _copying = new();
 
     private readonly string _dotnet;
@@ -42,15 +47,17 @@ internal sealed class WorkerProcess : ISeedRunner
         ("DOTNET_gcServer", "0"),
         ("DOTNET_gcConcurrent", "0"),
         ("DOTNET_TieredPGO", "0"),
+        ("DOTNET_TC_DelaySingleProcMultiplier", "1"), // with one processor, hot code would be optimized much later
+        ("DOTNET_EnableWriteXorExecute", "0"), // compiles faster
         ("DOTNET_GCGen0MaxBudget", "10000000"), // RaftKv.Node would otherwise start itself again
         ("DOTNET_hostBuilder__reloadConfigOnChange", "false"), // no file watchers
     ];
 
     /// <summary>Returns a function that creates workers, for the threads of a sweep.</summary>
-    public static Func<ISeedRunner> Factory(ProgramOptions options, Action<string> progress)
+    public static Func<ISeedRunner> Factory(ProgramOptions options, Action<string> progress, bool runsTwice = false)
     {
         var dotnet = PrivateRuntime.Prepare(progress);
-        return () => new WorkerProcess(dotnet, options);
+        return () => runsTwice ? new TwiceRunner(dotnet, options) : new WorkerProcess(dotnet, options);
     }
 
     /// <summary>Returns a worker for some programs, if possible the one that this thread has used last.</summary>
@@ -89,9 +96,15 @@ internal sealed class WorkerProcess : ISeedRunner
 
     public void Dispose()
     {
+        Stop();
+        File.Delete(_configuration);
+    }
+
+    private void Stop()
+    {
         _process?.Kill();
         _process?.Dispose();
-        File.Delete(_configuration);
+        _process = null;
     }
 
     private string Copy(string program)
@@ -103,6 +116,9 @@ internal sealed class WorkerProcess : ISeedRunner
 
     private SeedResult Run(WorkerRequest request)
     {
+        _process?.Refresh();
+        if (_process is { HasExited: false, WorkingSet64: > MostBytes })
+            Stop();
         _process ??= Start();
         var line = JsonSerializer.Serialize(
             request with { Schedule = request.Schedule with { Programs = null } }, WorkerRequest.Json);

@@ -64,6 +64,11 @@ internal static class PropertyText
             or "quorums of neighbouring configurations intersect" or "the last configuration in the log is in force" =>
             "Every majority before a change of the members must share a server with every majority after it. So a "
             + "leader completes one change before the next, and first commits an entry of its own term.",
+        "operations are fast without faults" =>
+            "Nothing breaks in this run, so no operation should wait for a time-out. A slow one points to bytes or a "
+            + "wake-up that the program itself has lost.",
+        "programs notice closed connections" =>
+            "A read of 0 bytes means that the peer has closed the connection. A program that reads on wastes a core.",
         _ => property ?? "",
     };
 }

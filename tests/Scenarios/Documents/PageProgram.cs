@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Hosting;
 
 namespace RaftKv.Scenarios.Documents;
@@ -20,6 +21,10 @@ internal sealed class PageProgram(string text) : IDisposable
         global using System.Threading.Tasks;
         """;
 
+    /// <summary>The additional global using of a new web project that the pages need.</summary>
+    private const string WebUsings = "global using Microsoft.AspNetCore.Builder;";
+
+    private static readonly string _webFramework = Path.GetDirectoryName(typeof(WebApplication).Assembly.Location)!;
     private static readonly string _runtime = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
     private readonly TemporaryDirectory _directory = new();
 
@@ -32,9 +37,11 @@ internal sealed class PageProgram(string text) : IDisposable
     public string Compile()
     {
         File.WriteAllText(_directory.File("Program.cs"), text);
-        File.WriteAllText(_directory.File("Usings.cs"), ImplicitUsings);
+        var isWeb = text.Contains("WebApplication", StringComparison.Ordinal);
+        File.WriteAllText(_directory.File("Usings.cs"), ImplicitUsings + (isWeb ? WebUsings : ""));
         var references = Libraries().Append(Path.Combine(_runtime, "Microsoft.Win32.Primitives.dll"))
             .Concat(Directory.GetFiles(_runtime, "System*.dll"))
+            .Concat(isWeb ? Directory.GetFiles(_webFramework, "Microsoft.AspNetCore*.dll") : [])
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal));
         File.WriteAllLines(_directory.File("arguments.rsp"),
         [
@@ -46,12 +53,18 @@ internal sealed class PageProgram(string text) : IDisposable
         return exitCode == 0 ? errors : $"{errors}exit code {exitCode}";
     }
 
+    /// <summary>Puts the libraries beside the program.</summary>
+    public void CopyLibraries()
+    {
+        foreach (var library in Libraries())
+            File.Copy(library, _directory.File(Path.GetFileName(library)));
+    }
+
     /// <summary>Runs the compiled program.</summary>
     /// <returns>Its output.</returns>
     public string Run()
     {
-        foreach (var library in Libraries())
-            File.Copy(library, _directory.File(Path.GetFileName(library)));
+        CopyLibraries();
         var configuration = Path.Combine(AppContext.BaseDirectory, "RaftKv.Scenarios.runtimeconfig.json");
         var (exitCode, output) = Run("exec", "--runtimeconfig", configuration, _directory.File("program.dll"));
         return exitCode == 0 ? output : $"{output}exit code {exitCode}";

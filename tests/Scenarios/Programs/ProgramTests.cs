@@ -3,6 +3,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.Runtime;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -135,36 +136,71 @@ public sealed class ProgramTests
     }
 
     [Fact]
-    public void The_tutorial_finds_two_bugs_and_none_after_their_repair()
+    public void Time_passes_while_a_program_yields_in_a_loop() => Assert.Null(
+        OrdinaryPrograms.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
+
+    [Fact]
+    public void A_program_that_reads_a_closed_connection_for_ever_fails_its_seed()
     {
-        var text = Repository.Read("docs/programs.md").Split("```csharp\n")[1].Split("```")[0];
-        Assert.Equal(
-            ["no unhandled exception", "the client succeeds"], PropertiesOf(text, Seeds(1, 8)).Distinct().Order());
-        Assert.Empty(PropertiesOf(
-            text.Replace("file.Flush();", "file.Flush(flushToDisk: true);", StringComparison.Ordinal)
-                .Replace(
-                    "await client.GetStream().WriteAsync(BitConverter.GetBytes(count));",
-                    "try { await client.GetStream().WriteAsync(BitConverter.GetBytes(count)); } catch (Exception) { }",
-                    StringComparison.Ordinal),
-            Seeds(1, 8)));
+        var options = OrdinaryPrograms.Options("reads-past-the-end", FaultKinds.None, withClient: false);
+        var result = OrdinaryPrograms.Run(options, 1).Single();
+        Assert.Equal("programs notice closed connections", result.Property);
+        Assert.Contains("CarelessReader", result.Violation, StringComparison.Ordinal);
     }
 
-    private static string[] PropertiesOf(string text, IEnumerable<ulong> seeds)
+    [Fact]
+    public void A_seed_that_depends_on_earlier_ones_fails_when_it_runs_twice()
     {
-        using var program = new PageProgram(text);
+        using var twice = new TwiceRunner(
+            PrivateRuntime.Prepare(), OrdinaryPrograms.Options("remembers", FaultKinds.None));
+        Assert.Null(twice.Run(1).Violation);
+        Assert.Matches(" 1 .* ran before: True\n 2 .* ran before: False", twice.Run(2).Violation);
+    }
+
+    /// <summary>The locks of DotNext do this. They got null, and hung.</summary>
+    [Fact]
+    public void An_accessor_reaches_a_static_field_of_another_assembly()
+    {
+        using var program = Compile("""
+            using System.Runtime.CompilerServices;
+            using RaftKv.Consensus;
+
+            return ReferenceEquals(Empty(null), Configuration.Empty) ? 0 : 1;
+
+            [UnsafeAccessor(UnsafeAccessorKind.StaticField, Name = "<Empty>k__BackingField")]
+            static extern ref Configuration Empty(Configuration? type);
+            """);
+        program.CopyLibraries();
+        Assert.Null(OrdinaryPrograms.Run(new ProgramOptions { Program = program.Assembly }, 1).Single().Violation);
+    }
+
+    [Fact]
+    public void The_tutorial_finds_its_bug_and_none_after_the_fix()
+    {
+        var page = Repository.Read("docs/programs.md");
+        string[] texts = [.. page.Split("```csharp\n").Skip(1).Select(rest => rest.Split("```")[0])];
+        using var service = Compile(texts[0]);
+        using var client = Compile(texts[1]);
+        var options = new ProgramOptions { Program = service.Assembly, Client = client.Assembly, Nodes = 1 };
+        Assert.Contains(
+            OrdinaryPrograms.Run(options, Seeds(1, 8)),
+            result => result.Violation?.Contains("orders are lost", StringComparison.Ordinal) == true);
+
+        using var repaired = Compile(
+            texts[0].Replace("file.Flush();", "file.Flush(flushToDisk: true);", StringComparison.Ordinal));
+        Assert.All(
+            OrdinaryPrograms.Run(options with { Program = repaired.Assembly }, Seeds(1, 8)),
+            result => Assert.Null(result.Violation));
+    }
+
+    private static PageProgram Compile(string text)
+    {
+        var program = new PageProgram(text);
         Assert.Equal("", program.Compile());
         File.Copy(
             Path.Combine(AppContext.BaseDirectory, "Programs.runtimeconfig.json"),
             Path.ChangeExtension(program.Assembly, ".runtimeconfig.json"));
-        var options = new ProgramOptions
-        {
-            Program = program.Assembly,
-            Client = program.Assembly,
-            Nodes = 1,
-            Arguments = "server",
-            ClientArguments = "client",
-        };
-        return [.. OrdinaryPrograms.Run(options, seeds).Select(result => result.Property).OfType<string>()];
+        return program;
     }
 
     private static IEnumerable<ulong> Seeds(ulong first, ulong count)

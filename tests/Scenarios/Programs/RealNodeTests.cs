@@ -20,4 +20,12 @@ public sealed class RealNodeTests
         var result = OrdinaryPrograms.Run(RealCluster.Of(_server) with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
     }
+
+    [Fact]
+    public void An_operation_that_is_too_slow_fails_a_seed_without_faults()
+    {
+        // A write needs more than a millisecond: two round trips and a flush.
+        var options = RealCluster.Of(_server) with { Faults = FaultKinds.None, Slowest = 1_000_000 };
+        Assert.Equal("operations are fast without faults", OrdinaryPrograms.Run(options, 1).Single().Property);
+    }
 }

@@ -1,4 +1,6 @@
+using RaftKv.Consensus;
 using RaftKv.Sim;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -47,6 +49,30 @@ public sealed class NodeRepairTests
 
         cluster.Hosts[0].Start();
         Settle(world, cluster);
+    }
+
+    /// <summary>The server forgets its votes. Only this entry keeps a candidate from winning with one of them.</summary>
+    [Fact]
+    public void The_repaired_server_starts_with_an_entry_that_no_earlier_candidate_can_have()
+    {
+        var (world, cluster) = Start();
+        // A follower, because a new leader would add an entry anyway.
+        var victim = cluster.ServerOn(Victim)!.Replica.Raft.Role == Role.Leader ? 0 : Victim;
+        var last = cluster.Checks.LastCommitted;
+        cluster.DamageLog(victim, world.Choose);
+        Settle(world, cluster);
+        Assert.Contains(Situation.DamagedLogRepaired, cluster.Checks.Situations.Reached);
+        Assert.True(cluster.ServerOn(victim)!.Replica.Raft.Snapshot.Index > last);
+    }
+
+    [Fact]
+    public void A_repair_does_not_count_as_a_backup()
+    {
+        var (world, cluster) = Start();
+        cluster.DamageLog(Victim, world.Choose);
+        Settle(world, cluster);
+        Assert.Contains(Situation.DamagedLogRepaired, cluster.Checks.Situations.Reached);
+        Assert.All([0, 1, 2], index => Assert.Equal(0, cluster.ServerOn(index)!.Replica.LastBackupSeconds));
     }
 
     private static (SimWorld World, SimCluster Cluster) Start()

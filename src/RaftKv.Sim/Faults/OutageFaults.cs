@@ -1,0 +1,35 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Makes all disks hang, and then cuts the power of all hosts. A program that answers before its flush has ended loses
+/// data here. An ordinary power loss would have to hit several hosts within the same millisecond.
+/// </summary>
+internal sealed class OutageFaults(SimWorld world, IReadOnlyList<SimNode> hosts, SeedConfiguration configuration)
+    : RepeatingFaults(
+        world, configuration.PowerLossPercent > 0 ? configuration.CrashEvery * 2 : default, Concern.Crash, lane: 6)
+{
+    protected override void Strike()
+    {
+        var hang = Choose.Between("length of the hang", TimeSpan.Zero, configuration.ElectionTimeout);
+        // One tick longer, so that the power fails first.
+        foreach (var host in hosts)
+            ((SimStorage)host.Storage).Volume.Faults.HangsUntilTicks = World.Scheduler.NowTicks + hang.Ticks + 1;
+        World.Scheduler.Record(null, TraceKind.Fault, 0, hang.Ticks, $"all disks hang for {Seconds.Duration(hang)}");
+        Later(hang, CutPower);
+    }
+
+    private void CutPower()
+    {
+        foreach (var host in hosts.Where(host => host.IsRunning))
+        {
+            host.Crash(isPowerLoss: true);
+            Later(Choose.Exponential("downtime", configuration.ElectionTimeout), () =>
+            {
+                if (!host.IsRunning)
+                    host.Start();
+            });
+        }
+    }
+}
