@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;

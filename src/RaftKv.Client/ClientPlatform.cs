@@ -1,7 +1,8 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
-using RaftKv.Client.Sockets;
-using RaftKv.Client.Threading;
+using RaftKv.Hosting;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 

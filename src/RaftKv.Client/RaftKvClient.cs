@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftKv.Client.Sockets;
+using RaftKv.Hosting.Sockets;
 
 namespace RaftKv.Client;
 

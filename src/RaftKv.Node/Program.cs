@@ -1,6 +1,6 @@
+using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
-using RaftKv.Node.Disk;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 if (args is ["bench", ..])
     CollectorSettings.Reset(args);

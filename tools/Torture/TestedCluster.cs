@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Node.Commands;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture;

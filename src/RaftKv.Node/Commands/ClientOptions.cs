@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text;
 using RaftKv.Client;
-using RaftKv.Client.Sockets;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Node.Startup;
 using RaftKv.Rpc;
 
 namespace RaftKv.Node.Commands;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using RaftKv.Client;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

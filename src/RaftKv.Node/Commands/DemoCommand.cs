@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.ExceptionServices;
 using RaftKv.Client;
-using RaftKv.Node.Disk;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting.Disk;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

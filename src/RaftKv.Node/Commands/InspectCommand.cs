@@ -1,6 +1,6 @@
 using System.CommandLine;
-using RaftKv.Node.Disk;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting.Disk;
+using RaftKv.Node.Startup;
 using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;

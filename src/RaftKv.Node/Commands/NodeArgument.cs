@@ -1,5 +1,5 @@
 using System.CommandLine;
-using RaftKv.Client.Sockets;
+using RaftKv.Hosting.Sockets;
 
 namespace RaftKv.Node.Commands;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Globalization;
 using System.Reflection;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Node.Commands;

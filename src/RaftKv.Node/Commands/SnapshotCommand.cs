@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Node.Disk;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;

@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.KeyValue;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

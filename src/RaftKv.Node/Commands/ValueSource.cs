@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using RaftKv.Client.Sockets;
+using RaftKv.Hosting.Sockets;
 
 namespace RaftKv.Node.Http;
 

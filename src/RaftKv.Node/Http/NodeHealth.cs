@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
 using RaftKv.Platform;
 using RaftKv.Server;
 

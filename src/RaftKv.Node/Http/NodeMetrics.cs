@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using RaftKv.Client.Sockets;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
+using RaftKv.Hosting.Sockets;
 using RaftKv.Server;
 
 namespace RaftKv.Node.Http;

@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
 using RaftKv.Server;
 
 namespace RaftKv.Node.Http;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftKv.Client;
+using RaftKv.Hosting;
 using RaftKv.Node.Commands;
-using RaftKv.Node.Hosting;
 using RaftKv.Rpc;
 using RaftKv.Server;
 

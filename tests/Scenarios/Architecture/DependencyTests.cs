@@ -1,8 +1,8 @@
 using System.Reflection;
 using NetArchTest.Rules;
-using RaftKv.Client.Sockets;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Node.Startup;
 using RaftKv.Sim;
 using Xunit;
 
@@ -46,19 +46,22 @@ public sealed class DependencyTests
     [Fact]
     public void The_library_depends_on_neither_its_hosts_nor_the_checker() =>
         AssertReferencesNone(
-            _raftKv, "RaftKv.Sim", "RaftKv.Node", "RaftKv.Client", "RaftKv.Linearizability", "Serilog");
+            _raftKv, "RaftKv.Sim", "RaftKv.Node", "RaftKv.Client", "RaftKv.Hosting", "RaftKv.Linearizability",
+            "Serilog");
 
     [Fact]
     public void The_simulator_and_the_node_do_not_depend_on_each_other()
     {
-        AssertReferencesNone(typeof(Simulation).Assembly, "RaftKv.Node", "RaftKv.Client", "Serilog");
+        AssertReferencesNone(typeof(Simulation).Assembly, "RaftKv.Node", "RaftKv.Client", "RaftKv.Hosting", "Serilog");
         AssertReferencesNone(typeof(NodeHost).Assembly, "RaftKv.Sim");
     }
 
-    [Fact]
-    public void The_client_depends_only_on_the_library() =>
+    [Theory]
+    [InlineData(typeof(RaftKv.Client.RaftKvClient))]
+    [InlineData(typeof(SocketNetwork))]
+    public void The_client_and_hosting_need_nothing_of_the_server_program(Type type) =>
         AssertReferencesNone(
-            typeof(SocketNetwork).Assembly, "RaftKv.Node", "RaftKv.Sim", "RaftKv.Linearizability", "Serilog",
+            type.Assembly, "RaftKv.Node", "Microsoft.AspNetCore", "RaftKv.Sim", "RaftKv.Linearizability", "Serilog",
             "System.CommandLine", "Microsoft.Extensions.Configuration");
 
     [Fact]

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
-using RaftKv.Node.Disk;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting.Disk;
 using RaftKv.Node.Http;
+using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Faults;
 using RaftKv.Scenarios.Storage;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Runtime.ExceptionServices;
-using RaftKv.Client.Threading;
+using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Threading;
 using RaftKv.KeyValue;
-using RaftKv.Node.Disk;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Faults;
 

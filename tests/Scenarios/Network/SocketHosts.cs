@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftKv.Client.Sockets;
-using RaftKv.Client.Threading;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Scenarios.Node;

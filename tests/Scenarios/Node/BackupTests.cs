@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Node.Commands;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

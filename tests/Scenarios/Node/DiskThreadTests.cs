@@ -1,5 +1,5 @@
-using RaftKv.Client.Threading;
-using RaftKv.Node.Disk;
+using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Threading;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -1,5 +1,5 @@
 using RaftKv.Client;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -1,4 +1,4 @@
-using RaftKv.Client.Sockets;
+using RaftKv.Hosting.Sockets;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using RaftKv.Client.Sockets;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
+using RaftKv.Hosting.Sockets;
 using RaftKv.Scenarios.Rpc;
 using Xunit;
 

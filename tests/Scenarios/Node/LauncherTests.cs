@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using RaftKv.Linearizability;
 using RaftKv.Node.Commands;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

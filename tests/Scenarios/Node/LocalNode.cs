@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -1,4 +1,4 @@
-using RaftKv.Client.Threading;
+using RaftKv.Hosting.Threading;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using RaftKv.Client.Threading;
+using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
 using RaftKv.Node.Http;
 using RaftKv.Scenarios.Documents;
 using RaftKv.Server;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftKv.Client;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Faults;
 using Xunit;
 

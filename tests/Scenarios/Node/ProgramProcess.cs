@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Scenarios.Node;
 

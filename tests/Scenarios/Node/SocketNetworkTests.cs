@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using RaftKv.Client.Sockets;
-using RaftKv.Client.Threading;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Rpc;
 using Xunit;

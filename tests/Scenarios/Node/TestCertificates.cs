@@ -1,5 +1,5 @@
 using RaftKv.Node.Commands;
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 using RaftKv.Rpc;
 
 namespace RaftKv.Scenarios.Node;

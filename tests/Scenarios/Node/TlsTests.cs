@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using RaftKv.Client.Sockets;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Scenarios.Rpc;

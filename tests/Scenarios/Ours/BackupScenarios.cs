@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Node.Disk;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Server;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Node.Hosting;
+using RaftKv.Hosting;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Replicas;
 using RaftKv.Server;

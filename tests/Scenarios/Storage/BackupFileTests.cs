@@ -1,5 +1,5 @@
 using RaftKv.Consensus;
-using RaftKv.Node.Disk;
+using RaftKv.Hosting.Disk;
 using RaftKv.Server;
 using Xunit;
 

@@ -1,6 +1,6 @@
-using RaftKv.Client.Threading;
 using RaftKv.Consensus;
-using RaftKv.Node.Disk;
+using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Threading;
 using RaftKv.Storage;
 using Xunit;
 

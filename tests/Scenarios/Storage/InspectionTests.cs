@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Node.Disk;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;

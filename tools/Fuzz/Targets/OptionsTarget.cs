@@ -1,4 +1,4 @@
-using RaftKv.Node.Hosting;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Fuzz.Targets;
 

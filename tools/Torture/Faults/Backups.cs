@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Node.Disk;
+using RaftKv.Hosting.Disk;
 using RaftKv.Server;
 
 namespace RaftKv.Torture.Faults;

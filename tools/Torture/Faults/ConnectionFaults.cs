@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using RaftKv.Client.Sockets;
 using RaftKv.Consensus;
 using RaftKv.Fuzz;
 using RaftKv.Fuzz.Targets;
+using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Wire;
 

@@ -1,0 +1,108 @@
+using Microsoft.Win32.SafeHandles;
+using RaftKv.Platform;
+
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>An open file. Its members are called on the loop; the work runs on the disk thread.</summary>
+internal sealed class FileDiskFile : IDiskFile
+{
+    /// <summary>Flushes of more bytes, such as those of snapshots, can take long.</summary>
+    private const int QuickBytes = 256 << 10;
+
+    private static readonly byte[] _zeros = new byte[64 << 10];
+    private readonly DiskThread _thread;
+    private readonly FileStream _file;
+    private readonly SafeFileHandle _handle;
+    private long _unflushedBytes;
+    private Exception? _writeFailure;
+
+    public FileDiskFile(DiskThread thread, string path)
+    {
+        _thread = thread;
+        _file = PrivateFiles.Open(path, FileShare.Read);
+        _handle = _file.SafeFileHandle;
+        Length = RandomAccess.GetLength(_handle);
+    }
+
+    /// <inheritdoc/>
+    public long Length { get; private set; }
+
+    /// <inheritdoc/>
+    public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
+    {
+        var total = 0;
+        await _thread.RunAsync(() =>
+        {
+            for (var read = -1; read != 0 && total < destination.Length; total += read)
+                read = RandomAccess.Read(_handle, destination.Span[total..], offset + total);
+        });
+        return total;
+    }
+
+    /// <inheritdoc/>
+    public void Write(long offset, ReadOnlyMemory<byte> data)
+    {
+        Length = Math.Max(Length, offset + data.Length);
+        _unflushedBytes += data.Length;
+        _ = _thread.TryEnqueue(() => Try(() => RandomAccess.Write(_handle, data.Span, offset)), IsQuick);
+    }
+
+    /// <summary>
+    /// Cuts the file, or extends it by really writing zeros. If it left a hole, the file system would allocate blocks
+    /// on the first write of data, which makes the flush of that data slower.
+    /// </summary>
+    public void SetLength(long length)
+    {
+        Length = length;
+        _ = _thread.TryEnqueue(() => Try(() =>
+        {
+            var current = RandomAccess.GetLength(_handle);
+            if (length < current)
+                RandomAccess.SetLength(_handle, length);
+            for (; current < length; current += _zeros.Length)
+                RandomAccess.Write(_handle, _zeros.AsSpan(0, (int)Math.Min(_zeros.Length, length - current)), current);
+        }));
+    }
+
+    /// <inheritdoc/>
+    public ValueTask FlushAsync()
+    {
+        var isQuick = IsQuick;
+        _unflushedBytes = 0;
+        return _thread.RunAsync(Flush, isQuick);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (!_thread.TryEnqueue(_file.Dispose))
+            _file.Dispose();
+    }
+
+    private bool IsQuick => _unflushedBytes <= QuickBytes;
+
+    private void Flush()
+    {
+        if (_writeFailure is { } failure)
+        {
+            _writeFailure = null;
+            throw new IOException($"Writing {_file.Name} failed: {failure.Message}", failure);
+        }
+
+        UnixFile.Flush(_handle, _file.Name);
+    }
+
+    private void Try(Action write)
+    {
+        try
+        {
+            write();
+        }
+#pragma warning disable CA1031 // The next flush reports the exception.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            _writeFailure ??= failure;
+        }
+    }
+}

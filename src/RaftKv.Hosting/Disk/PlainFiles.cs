@@ -1,0 +1,80 @@
+using Microsoft.Win32.SafeHandles;
+using RaftKv.Platform;
+
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>
+/// A directory that belongs to the user and not to a node, for backups. It is not locked, and every operation ends
+/// before its call returns. Only a command that has nothing else to do may use it.
+/// </summary>
+/// <param name="directory">The directory.</param>
+/// <param name="isReadOnly">Whether to open files for reading only. They must exist.</param>
+internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
+{
+    /// <summary>Opens the directory of an existing file for reading.</summary>
+    public static PlainFiles Of(string path, out string name)
+    {
+        path = Path.GetFullPath(path);
+        name = Path.GetFileName(path);
+        return new PlainFiles(Path.GetDirectoryName(path) ?? path, isReadOnly: true);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<IReadOnlyList<string>> ListAsync() => new(
+        [.. Directory.EnumerateFiles(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)]);
+
+    /// <inheritdoc/>
+    public ValueTask<IDiskFile> OpenAsync(string name)
+    {
+        var path = Path.Combine(directory, name);
+        return new(new PlainFile(path, isReadOnly
+            ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
+            : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read)));
+    }
+
+    /// <inheritdoc/>
+    public ValueTask RenameAsync(string from, string to)
+    {
+        File.Move(Path.Combine(directory, from), Path.Combine(directory, to), overwrite: true);
+        return ValueTask.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DeleteAsync(string name)
+    {
+        File.Delete(Path.Combine(directory, name));
+        return ValueTask.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask FlushDirectoryAsync()
+    {
+        UnixFile.FlushDirectory(directory);
+        return ValueTask.CompletedTask;
+    }
+
+    private sealed class PlainFile(string path, SafeFileHandle handle) : IDiskFile
+    {
+        public long Length => RandomAccess.GetLength(handle);
+
+        public ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
+        {
+            var total = 0;
+            for (var read = -1; read != 0 && total < destination.Length; total += read)
+                read = RandomAccess.Read(handle, destination.Span[total..], offset + total);
+            return new(total);
+        }
+
+        public void Write(long offset, ReadOnlyMemory<byte> data) => RandomAccess.Write(handle, data.Span, offset);
+
+        public void SetLength(long length) => RandomAccess.SetLength(handle, length);
+
+        public ValueTask FlushAsync()
+        {
+            UnixFile.Flush(handle, path);
+            return ValueTask.CompletedTask;
+        }
+
+        public void Dispose() => handle.Dispose();
+    }
+}

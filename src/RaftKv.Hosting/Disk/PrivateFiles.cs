@@ -1,0 +1,98 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using System.Text;
+
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>
+/// Files and directories that only their owner can read, because they contain the keys and values of all clients.
+/// </summary>
+internal static partial class PrivateFiles
+{
+    private const UnixFileMode OfFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OfDirectory = OfFile | UnixFileMode.UserExecute;
+    private const uint AllOfGroupAndOthers = 0b111_111;
+
+    /// <summary>
+    /// Makes every new file of this process private, including logs and histories that libraries write.
+    /// </summary>
+    public static void ForWholeProcess()
+    {
+        if (!OperatingSystem.IsWindows())
+            _ = SetMask(AllOfGroupAndOthers);
+    }
+
+    /// <summary>Opens a file for reading and writing, without a buffer. Creates it if it is absent.</summary>
+    public static FileStream Open(string path, FileShare share, FileOptions how = FileOptions.None)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate,
+            Access = FileAccess.ReadWrite,
+            Share = share,
+            BufferSize = 0,
+            Options = how,
+        };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = OfFile;
+        return new FileStream(path, options);
+    }
+
+    /// <summary>Creates a directory and its missing parents durably.</summary>
+    public static void CreateDirectory(string path)
+    {
+        path = Path.GetFullPath(path);
+        if (Directory.Exists(path))
+            return;
+        var parent = Path.GetDirectoryName(path)!;
+        CreateDirectory(parent);
+        if (OperatingSystem.IsWindows())
+            Directory.CreateDirectory(path);
+        else
+            Directory.CreateDirectory(path, OfDirectory);
+        UnixFile.FlushDirectory(parent);
+    }
+
+    /// <summary>Replaces a text file atomically: after a crash it has either the old text or the new text.</summary>
+    public static void Replace(string path, string text)
+    {
+        var temporary = path + ".tmp";
+        File.Delete(temporary);
+        using (var file = Open(temporary, FileShare.None))
+        {
+            file.Write(Encoding.UTF8.GetBytes(text));
+            UnixFile.Flush(file.SafeFileHandle, temporary);
+        }
+
+        File.Move(temporary, path, overwrite: true);
+        UnixFile.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+    }
+
+    /// <summary>Makes a directory and its files private. Earlier versions left them readable for everybody.</summary>
+    public static void Restrict(string directory)
+    {
+        if (OperatingSystem.IsWindows())
+            return;
+        Restrict(directory, OfDirectory);
+        foreach (var file in Directory.EnumerateFiles(directory))
+            Restrict(file, OfFile);
+    }
+
+    [UnsupportedOSPlatform("windows")]
+    private static void Restrict(string path, UnixFileMode mode)
+    {
+        try
+        {
+            if (File.GetUnixFileMode(path) != mode)
+                File.SetUnixFileMode(path, mode);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // Another user owns the file, for example in a container whose volume belongs to root. Leave the decision
+            // to that user.
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "umask")]
+    private static partial uint SetMask(uint forbidden);
+}

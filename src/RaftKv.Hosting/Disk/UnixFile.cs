@@ -1,0 +1,98 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>
+/// Flushes and locks that throw when they fail. The runtime (.NET 10.0.12) ignores every error of <c>fsync</c> and
+/// <c>flock</c> on Linux and cannot flush a directory.
+/// </summary>
+internal static partial class UnixFile
+{
+    private const int ReadOnly = 0;
+    private const int Interrupted = 4;
+    private const int WouldBlockOnLinux = 11;
+    private const int WouldBlockOnMac = 35;
+    private const int SharingViolationOnWindows = unchecked((int)0x80070020);
+    private const int ExclusiveWithoutWaiting = 2 | 4;
+
+    /// <summary>Makes the content and the length of a file durable.</summary>
+    /// <exception cref="IOException">
+    /// The flush failed. The data may be lost, even if a later flush succeeds.
+    /// </exception>
+    public static void Flush(SafeFileHandle file, string path)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            // On macOS the runtime uses F_FULLFSYNC; fsync would leave the data in the drive's cache.
+            RandomAccess.FlushToDisk(file);
+            return;
+        }
+
+        // Do not use fsync: it often writes the file's time stamp too, which costs a second write.
+        while (DataSync(file) != 0)
+            ThrowUnlessInterrupted("flush", path);
+    }
+
+    /// <summary>
+    /// Makes the names in a directory durable. Does nothing on Windows, which cannot flush a directory.
+    /// </summary>
+    /// <exception cref="IOException">The directory could not be opened or flushed.</exception>
+    public static void FlushDirectory(string directory)
+    {
+        if (OperatingSystem.IsWindows())
+            return;
+        int descriptor;
+        while ((descriptor = Open(directory, ReadOnly)) < 0)
+            ThrowUnlessInterrupted("open the directory", directory);
+        try
+        {
+            while (Sync(descriptor) != 0)
+                ThrowUnlessInterrupted("flush the directory", directory);
+        }
+        finally
+        {
+            _ = Close(descriptor);
+        }
+    }
+
+    /// <summary>
+    /// Locks an open file against other processes. Does nothing on Windows, where opening the file locks it.
+    /// </summary>
+    /// <exception cref="IOException">
+    /// Another process has locked the file, or the file system does not support locks.
+    /// </exception>
+    public static void Lock(SafeFileHandle file, string path)
+    {
+        if (OperatingSystem.IsWindows())
+            return;
+        while (Lock(file, ExclusiveWithoutWaiting) != 0)
+            ThrowUnlessInterrupted("lock", path);
+    }
+
+    /// <summary>Whether a file could not be opened or locked because another process has locked it.</summary>
+    public static bool IsInUse(Exception failure) =>
+        failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolationOnWindows;
+
+    private static void ThrowUnlessInterrupted(string what, string path)
+    {
+        if (Marshal.GetLastPInvokeError() != Interrupted)
+            throw new IOException(
+                $"Cannot {what} {path}: {Marshal.GetLastPInvokeErrorMessage()}", Marshal.GetLastPInvokeError());
+    }
+
+    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    private static partial int DataSync(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static partial int Sync(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
+    private static partial int Close(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
+    private static partial int Lock(SafeFileHandle file, int operation);
+}

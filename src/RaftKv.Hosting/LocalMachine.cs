@@ -1,0 +1,111 @@
+using System.Net.Security;
+using System.Runtime.ExceptionServices;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Threading;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Rpc;
+
+namespace RaftKv.Hosting;
+
+/// <summary>
+/// The platform of a node outside the simulator. It has a loop on its own thread, and uses the sockets, clock and
+/// random numbers of this machine. It locks its data directory, so no other process can use it.
+/// </summary>
+public sealed class LocalMachine : IDisposable
+{
+    private readonly LoopThread _loop;
+    private readonly SocketNetwork _network;
+    private readonly FileDisk _disk;
+
+    /// <summary>Starts the loop and locks the directory.</summary>
+    /// <param name="name">The name of the loop's thread.</param>
+    /// <param name="directory">The directory for files. It is created if it is absent.</param>
+    /// <param name="logging">The destination of log messages; <see langword="null"/>: none.</param>
+    /// <param name="failed">
+    /// Called when nothing on the loop has caught an exception, which ends the loop. <see langword="null"/>: the
+    /// exception ends the process, as on any other thread.
+    /// </param>
+    /// <param name="tls">The files for TLS; <see langword="null"/>: nothing is encrypted.</param>
+    /// <exception cref="IOException">
+    /// The directory cannot be used, another process uses it, or the files for TLS cannot be used.
+    /// </exception>
+    public LocalMachine(
+        string name,
+        string directory,
+        ILoggerFactory? logging = null,
+        Action<Exception>? failed = null,
+        TlsOptions? tls = null)
+    {
+        logging ??= NullLoggerFactory.Instance;
+        var log = logging.CreateLogger("RaftKv.Sockets");
+        var credentials = tls is null ? null : new TlsCredentials(tls, log);
+        ServerTls = credentials is null ? null : () => credentials.CreateHandshake().ServerOptions();
+        _loop = new LoopThread(name, failed ?? ExceptionDispatchInfo.Throw);
+        _network = new SocketNetwork(_loop, log, credentials: credentials);
+        try
+        {
+            _disk = new FileDisk(directory, _loop);
+        }
+        catch
+        {
+            _loop.Dispose();
+            throw;
+        }
+
+        Platform = new NodePlatform(_loop, _loop.Timers, _network, _disk, new OsEntropy(), logging)
+        {
+            CollectorPauses = GC.GetTotalPauseDuration,
+        };
+    }
+
+    /// <summary>The services for a node. Use them on the loop only.</summary>
+    public NodePlatform Platform { get; }
+
+    /// <summary>
+    /// Prepares the next handshake of another server on this machine, such as Kestrel, with the same certificates.
+    /// Call it for each connection, so that new certificates are used. <see langword="null"/>: nothing is encrypted.
+    /// </summary>
+    internal Func<SslServerAuthenticationOptions>? ServerTls { get; }
+
+    /// <summary>The longest turn of the loop in the last one to two minutes. Any thread may read it.</summary>
+    public TimeSpan LongestTurn => _loop.Turns.Longest;
+
+    /// <summary>
+    /// Creates an empty scratch file in the directory, see <see cref="KeyValue.ValueMemory"/>. Use it on the loop only.
+    /// </summary>
+    public IScratchFile CreateScratchFile() => _disk.CreateScratchFile();
+
+    /// <summary>Runs an action on the loop. Any thread may call this.</summary>
+    /// <returns>Completes when the action is done, with its result or exception.</returns>
+    public async Task<TResult> RunAsync<TResult>(Func<NodePlatform, Task<TResult>> action)
+    {
+        ArgumentNullException.ThrowIfNull(action);
+        var done = new TaskCompletionSource<TResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _loop.Post(_ => Begin(), null);
+        return await done.Task;
+
+        async void Begin()
+        {
+            try
+            {
+                done.SetResult(await action(Platform));
+            }
+            catch (Exception failure)
+            {
+                done.SetException(failure);
+            }
+        }
+    }
+
+    /// <summary>Stops the loop, closes the connections and unlocks the directory.</summary>
+    public void Dispose()
+    {
+        _loop.Dispose();
+        _network.Dispose();
+        _disk.Dispose();
+    }
+}

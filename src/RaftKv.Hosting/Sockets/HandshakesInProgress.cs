@@ -1,0 +1,37 @@
+namespace RaftKv.Hosting.Sockets;
+
+/// <summary>
+/// The accepted connections whose peers have not proved yet who they are. Their number and their time are limited, so
+/// strangers cannot use up the memory. A new one takes the place of the oldest.
+/// </summary>
+/// <param name="time">The clock of the loop.</param>
+/// <param name="timeout">How long a handshake may take.</param>
+internal sealed class HandshakesInProgress(TimeProvider time, TimeSpan timeout)
+{
+    /// <summary>The most handshakes at a time. Each takes up to 100 KB.</summary>
+    internal const int Most = 256;
+
+    private readonly Queue<SocketConnection> _oldest = [];
+    private readonly HashSet<SocketConnection> _all = [];
+
+    /// <summary>Runs the server's side of a handshake.</summary>
+    /// <returns>Why the connection cannot be used; <see langword="null"/> if it can.</returns>
+    public async ValueTask<string?> RunAsync(SocketConnection connection)
+    {
+        while (_all.Count >= Most)
+        {
+            var oldest = _oldest.Dequeue();
+            if (_all.Remove(oldest))
+                oldest.Dispose();
+        }
+
+        _all.Add(connection);
+        _oldest.Enqueue(connection);
+        await using var timer = time.CreateTimer(_ => connection.Dispose(), null, timeout, Timeout.InfiniteTimeSpan);
+        var problem = await connection.SecureAsync(host: null);
+        _all.Remove(connection);
+        while (_oldest.TryPeek(out var first) && !_all.Contains(first))
+            _oldest.Dequeue();
+        return problem;
+    }
+}

@@ -1,0 +1,221 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Threading;
+using RaftKv.Platform;
+
+namespace RaftKv.Hosting.Sockets;
+
+/// <summary>
+/// TCP connections whose callbacks all run on one loop. Use and dispose it on that loop, or after the loop has stopped.
+/// </summary>
+/// <param name="loop">The loop.</param>
+/// <param name="logger">Where it logs.</param>
+/// <param name="maxUnsentBytes">
+/// The most bytes that may wait to be sent on one connection. Beyond it, Send returns false.
+/// </param>
+/// <param name="highestHandle">
+/// The highest handle number of a connection; by default, what the system allows.
+/// </param>
+/// <param name="credentials">The certificates for TLS; <see langword="null"/>: nothing is encrypted.</param>
+/// <param name="handshakeSeconds">How long the handshake of an accepted connection may take.</param>
+internal sealed partial class SocketNetwork(
+    LoopThread loop,
+    ILogger logger,
+    int maxUnsentBytes = 64 * 1024 * 1024,
+    int? highestHandle = null,
+    TlsCredentials? credentials = null,
+    int handshakeSeconds = 10)
+    : INetwork, IDisposable
+{
+    /// <summary>How many connections may wait to be accepted.</summary>
+    private const int Backlog = 128;
+
+    /// <summary>
+    /// A connection closes when its peer has acknowledged nothing for this long. TCP_USER_TIMEOUT detects this where it
+    /// exists, and keep-alive probes detect it on idle connections.
+    /// </summary>
+    private const int DeadPeerTimeoutSeconds = 10;
+
+    private static readonly TimeSpan _betweenWarnings = TimeSpan.FromSeconds(10);
+
+    private readonly HashSet<IDisposable> _open = [];
+    private readonly CancellationTokenSource _disposed = new();
+    private readonly HandshakesInProgress _handshakes = new(loop.Timers, TimeSpan.FromSeconds(handshakeSeconds));
+    private long? _lastWarningAt;
+    private long _suppressedWarnings;
+
+    /// <summary>The certificates for TLS; <see langword="null"/>: nothing is encrypted.</summary>
+    internal TlsCredentials? Credentials => credentials;
+
+    /// <summary>Holds decrypted bytes until they are delivered, for one connection after the other.</summary>
+    internal byte[] Decrypted { get; } = credentials is null ? [] : new byte[64 * 1024];
+
+    /// <inheritdoc/>
+    public IDisposable Listen(string address, Action<IConnection> accept)
+    {
+        Socket? socket = null;
+        try
+        {
+            var endPoint = ResolveLocal(HostPort.Parse(address));
+            socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            if (endPoint.Address.Equals(IPAddress.IPv6Any))
+                socket.DualMode = true;
+            socket.Bind(endPoint);
+            socket.Listen(Backlog);
+            var listener = new SocketListener(this, socket, accept);
+            _open.Add(listener);
+            listener.Start(loop.Timers);
+            return listener;
+        }
+        catch (Exception exception) when (SocketFailure.Includes(exception))
+        {
+            socket?.Dispose();
+            throw new IOException($"Cannot listen at {address}: {exception.Message}", exception);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken)
+    {
+        if (_disposed.IsCancellationRequested)
+            return new ConnectResult(null, "the network is closed");
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposed.Token);
+        try
+        {
+            SocketException? last = null;
+            var server = HostPort.Parse(address);
+            foreach (var endPoint in await server.ResolveAsync(cancellation.Token))
+            {
+                var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+                try
+                {
+                    if (FileHandles.Of(socket) > (highestHandle ?? FileHandles.HighestForDialled))
+                        throw new SocketException((int)SocketError.TooManyOpenSockets, FileHandles.NearlyAllInUse);
+                    if (loop.Sockets is { } poller)
+                        await PolledDial.ConnectAsync(poller, socket, endPoint, cancellation.Token);
+                    else
+                        await socket.ConnectAsync(endPoint, cancellation.Token);
+                    cancellation.Token.ThrowIfCancellationRequested();
+                    return await SecureAsync(Adopt(socket), server.Host, cancellation.Token);
+                }
+                catch (Exception exception)
+                {
+                    socket.Dispose();
+                    if (exception is not SocketException refused)
+                        throw;
+                    last = refused;
+                }
+            }
+            return new ConnectResult(null, last?.Message ?? "the name has no addresses");
+        }
+        catch (OperationCanceledException)
+        {
+            return new ConnectResult(null, "cancelled");
+        }
+        catch (Exception exception) when (SocketFailure.Includes(exception))
+        {
+            return new ConnectResult(null, exception.Message);
+        }
+    }
+
+    /// <summary>Closes every connection and listener.</summary>
+    public void Dispose()
+    {
+        if (_disposed.IsCancellationRequested)
+            return;
+        _disposed.Cancel();
+        foreach (var open in _open.ToArray())
+            open.Dispose();
+        _disposed.Dispose();
+    }
+
+    /// <summary>Whether enough handles are left to accept this connection.</summary>
+    internal bool HasRoomFor(Socket accepted) =>
+        FileHandles.Of(accepted) <= (highestHandle ?? FileHandles.HighestForConnections);
+
+    /// <summary>Encrypts an accepted connection, if this network does that.</summary>
+    /// <returns>Whether it can be used. If not, it is closed, and the reason has been logged.</returns>
+    internal async ValueTask<bool> SecureAsync(SocketConnection accepted, string address)
+    {
+        if (credentials is null)
+            return true;
+        if (await _handshakes.RunAsync(accepted) is not { } problem)
+            return true;
+        accepted.Dispose();
+        AcceptFailed(address, $"{accepted.RemoteAddress}: {problem}");
+        return false;
+    }
+
+    /// <summary>Wraps a connected socket.</summary>
+    internal SocketConnection Adopt(Socket socket)
+    {
+        socket.NoDelay = true;
+        DetectDeadPeer(socket);
+        SocketConnection connection = loop.Sockets is { } poller
+            ? new PolledConnection(loop, poller, this, socket, maxUnsentBytes)
+            : new PortableConnection(loop, this, socket, maxUnsentBytes);
+        _open.Add(connection);
+        return connection;
+    }
+
+    internal void Forget(IDisposable closed) => _open.Remove(closed);
+
+    /// <summary>
+    /// Logs a warning, at most one in 10 seconds: while the system is out of handles, every accept fails.
+    /// </summary>
+    internal void AcceptFailed(string address, string reason)
+    {
+        if (_lastWarningAt is { } last && loop.Timers.GetElapsedTime(last) < _betweenWarnings)
+        {
+            _suppressedWarnings++;
+            return;
+        }
+
+        _lastWarningAt = loop.Timers.GetTimestamp();
+        if (_suppressedWarnings == 0)
+            LogAcceptFailed(logger, address, reason);
+        else
+            LogAcceptFailedAgain(logger, address, reason, _suppressedWarnings);
+        _suppressedWarnings = 0;
+    }
+
+    private static async ValueTask<ConnectResult> SecureAsync(
+        SocketConnection dialled, string host, CancellationToken cancellationToken)
+    {
+        await using var cancellation = cancellationToken.UnsafeRegister(_ => dialled.Dispose(), null);
+        if (await dialled.SecureAsync(host) is not { } problem)
+            return new ConnectResult(dialled);
+        dialled.Dispose();
+        cancellationToken.ThrowIfCancellationRequested();
+        return new ConnectResult(null, problem);
+    }
+
+    private static IPEndPoint ResolveLocal(HostPort address) =>
+        IPAddress.TryParse(address.Host, out var ip)
+            ? new IPEndPoint(ip, address.Port)
+            : new IPEndPoint(Dns.GetHostAddresses(address.Host)[0], address.Port);
+
+    private static void DetectDeadPeer(Socket socket)
+    {
+        const int linuxTcpUserTimeout = 18;
+        const int seconds = DeadPeerTimeoutSeconds / 2;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, seconds / 3);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        if (OperatingSystem.IsLinux())
+            socket.SetRawSocketOption(
+                (int)SocketOptionLevel.Tcp,
+                linuxTcpUserTimeout,
+                BitConverter.GetBytes(DeadPeerTimeoutSeconds * 1000));
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Cannot accept a connection at {Address}: {Reason}")]
+    private static partial void LogAcceptFailed(ILogger logger, string address, string reason);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Cannot accept connections at {Address}: {Reason}; {Others} more failed since the last warning")]
+    private static partial void LogAcceptFailedAgain(ILogger logger, string address, string reason, long others);
+}

@@ -1,0 +1,138 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using RaftKv.Hosting.Disk;
+using RaftKv.Rpc;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// Certificates for trials and development: a CA for nodes, another one for clients, and certificates of both. The CAs
+/// stay when the others are renewed.
+/// </summary>
+/// <param name="directory">The directory. It need not exist.</param>
+/// <param name="time">The clock for the validity; by default, the system's.</param>
+internal sealed class CertificateDirectory(string directory, TimeProvider? time = null)
+{
+    /// <summary>The name of the client's certificate, and of its files.</summary>
+    public const string DefaultClient = "client";
+
+    private static readonly TimeSpan _ofAuthorities = TimeSpan.FromDays(3650);
+    private static readonly TimeSpan _ofCertificates = TimeSpan.FromDays(365);
+
+    /// <summary>The absolute path of the directory.</summary>
+    public string FullPath { get; } = Path.GetFullPath(directory);
+
+    /// <summary>The files for a node.</summary>
+    public TlsOptions ForNodes => new()
+    {
+        CaFile = FileOf("ca.crt"),
+        CertFile = FileOf("node.crt"),
+        KeyFile = FileOf("node.key"),
+        ClientCaFile = FileOf("client-ca.crt"),
+    };
+
+    /// <summary>The files for a client.</summary>
+    public TlsOptions ForClients(string name = DefaultClient) => new()
+    {
+        CaFile = FileOf("ca.crt"),
+        CertFile = FileOf($"{name}.crt"),
+        KeyFile = FileOf($"{name}.key"),
+    };
+
+    private DateTimeOffset Now => (time ?? TimeProvider.System).GetUtcNow();
+
+    /// <summary>An hour ago, because the clocks of other machines may be behind.</summary>
+    private DateTimeOffset Start => Now.AddHours(-1);
+
+    /// <summary>Makes a certificate for nodes and one for each client. Makes the CAs if they are absent.</summary>
+    /// <param name="hosts">The names and IP addresses of the nodes.</param>
+    /// <param name="clients">The names of the clients.</param>
+    /// <exception cref="UsageException">The directory cannot be written, or a CA in it cannot be used.</exception>
+    public void Create(IReadOnlyCollection<string> hosts, IReadOnlyCollection<string> clients)
+    {
+        try
+        {
+            PrivateFiles.CreateDirectory(FullPath);
+            using (var authority = Authority("ca", "RaftKv nodes"))
+                Issue(authority, "node", "RaftKv node", hosts);
+            using (var authority = Authority("client-ca", "RaftKv clients"))
+            {
+                foreach (var client in clients)
+                    Issue(authority, client, client, []);
+            }
+        }
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            throw new UsageException($"Cannot make certificates in {FullPath}: {exception.Message}");
+        }
+    }
+
+    private X509Certificate2 SignSelf(string commonName)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest($"CN={commonName}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(
+            X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return request.CreateSelfSigned(Start, Now + _ofAuthorities);
+    }
+
+    private X509Certificate2 Authority(string file, string commonName)
+    {
+        if (File.Exists(FileOf($"{file}.crt")))
+            return X509Certificate2.CreateFromPemFile(FileOf($"{file}.crt"), FileOf($"{file}.key"));
+        var authority = SignSelf(commonName);
+        using var key = authority.GetECDsaPrivateKey()!;
+        Write(file, authority, key);
+        return authority;
+    }
+
+    private void Issue(X509Certificate2 authority, string file, string commonName, IReadOnlyCollection<string> hosts)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var name = new X500DistinguishedNameBuilder();
+        name.AddCommonName(commonName);
+        var request = new CertificateRequest(name.Build(), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(
+            X509KeyUsageFlags.DigitalSignature, critical: true));
+        var purposes = new OidCollection { new("1.3.6.1.5.5.7.3.2", "client authentication") };
+        if (hosts.Count > 0)
+        {
+            purposes.Add(new("1.3.6.1.5.5.7.3.1", "server authentication"));
+            request.CertificateExtensions.Add(Names(hosts));
+        }
+
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        using var certificate = request.Create(
+            authority, Start, Now + _ofCertificates, RandomNumberGenerator.GetBytes(16));
+        Write(file, certificate, key);
+    }
+
+    private static X509Extension Names(IReadOnlyCollection<string> hosts)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        foreach (var host in hosts)
+        {
+            if (IPAddress.TryParse(host, out var address))
+                names.AddIpAddress(address);
+            else
+                names.AddDnsName(host);
+        }
+
+        return names.Build();
+    }
+
+    private void Write(string name, X509Certificate2 certificate, ECDsa key)
+    {
+        PrivateFiles.Replace(FileOf($"{name}.key"), key.ExportPkcs8PrivateKeyPem() + "\n");
+        PrivateFiles.Replace(FileOf($"{name}.crt"), certificate.ExportCertificatePem() + "\n");
+    }
+
+    private string FileOf(string name) => Path.Combine(FullPath, name);
+}

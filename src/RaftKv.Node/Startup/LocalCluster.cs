@@ -1,0 +1,150 @@
+using System.Diagnostics;
+using System.Globalization;
+using RaftKv.Client;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>Node processes on this machine, each with its own directory.</summary>
+internal sealed class LocalCluster(string clusterId, ClusterDirectory directory, TextWriter output) : IDisposable
+{
+    private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly SortedDictionary<int, (NodeOptions Options, NodeProcess Process)> _nodes = [];
+    private readonly TaskCompletionSource _allEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _running;
+
+    /// <summary>Runs the cluster until it is told to stop or all nodes have ended.</summary>
+    /// <returns><see langword="true"/> if it was told to stop.</returns>
+    /// <exception cref="UsageException">The directory cannot be used with these arguments.</exception>
+    /// <exception cref="IOException">An address is in use, or another process uses a node's data.</exception>
+    public async Task<bool> RunAsync(
+        int? nodes, int? firstPort, int? firstHttpPort, int? firstEtcdPort, int? shards, bool tls,
+        CancellationToken cancellationToken)
+    {
+        var members = await directory.PrepareAsync(nodes, firstPort, firstHttpPort, firstEtcdPort, shards, tls);
+        output.WriteLine($"cluster {clusterId} in {directory.FullPath}");
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        foreach (var node in members)
+            Start(node, ended.Token);
+        var control = LauncherControl.ServeAsync(
+            directory.FullPath, request => AnswerAsync(request, ended.Token), ended.Token);
+        var ready = SayWhenReadyAsync(ended.Token);
+        await Task.WhenAny(_allEnded.Task, Task.Delay(Timeout.Infinite, cancellationToken));
+        await ended.CancelAsync();
+        await ready;
+        await control;
+        if (!cancellationToken.IsCancellationRequested)
+        {
+            output.WriteLine("all nodes that this launcher started have ended");
+            return false;
+        }
+
+        output.WriteLine("stopping");
+        foreach (var (_, process) in _nodes.Values)
+            process.RequestStop();
+        await Task.WhenAny(_allEnded.Task, Task.Delay(_stopTimeout, CancellationToken.None));
+        return true;
+    }
+
+    /// <summary>Kills the processes that still run.</summary>
+    public void Dispose()
+    {
+        foreach (var (_, process) in _nodes.Values)
+            process.Dispose();
+    }
+
+    private static string Address(NodeOptions node) => node.Members[$"{node.Id}"];
+
+    private void Start(NodeOptions node, CancellationToken stopping)
+    {
+        var process = NodeProcess.Start(
+            directory.ConfigFile(node.Id), line => output.WriteLine($"node{node.Id} | {line}"));
+        _nodes[node.Id] = (node, process);
+        Interlocked.Increment(ref _running);
+        var http = node.HttpEndPoint() is { } endPoint ? $"  http://{endPoint}" : "";
+        var etcd = node.Etcd() is { } served ? $"  etcd {served.EndPoint}" : "";
+        output.WriteLine(
+            $"node{node.Id}  {Address(node)}{http}{etcd}  {directory.NodeDirectory(node.Id)}  process {process.Id}");
+        _ = WatchAsync(node.Id, process, stopping);
+    }
+
+    /// <summary>Kills or restarts a node for another command.</summary>
+    /// <param name="request">The verb and the node's address or etcd endpoint.</param>
+    /// <param name="stopping">Ends when the launcher stops.</param>
+    /// <returns>Why it was not done; empty if it was.</returns>
+    private async Task<string> AnswerAsync(string request, CancellationToken stopping)
+    {
+        if (request.Split(' ') is not [var verb and ("kill" or "restart"), var endpoint])
+            return $"'{request}' is no request.";
+        var (node, process) = _nodes.Values.FirstOrDefault(
+            node => endpoint == Address(node.Options) || endpoint == $"{node.Options.Etcd()?.EndPoint}");
+        if (process is null)
+            return $"No node serves {endpoint}.";
+        // A cluster of one node does not end when this node restarts.
+        Interlocked.Increment(ref _running);
+        await process.KillAsync();
+        if (verb == "restart")
+            Start(node, stopping);
+        CountEnd();
+        return "";
+    }
+
+    private void CountEnd()
+    {
+        if (Interlocked.Decrement(ref _running) == 0)
+            _allEnded.TrySetResult();
+    }
+
+    private async Task WatchAsync(int id, NodeProcess process, CancellationToken stopping)
+    {
+        var end = await process.WaitAsync();
+        if (!stopping.IsCancellationRequested)
+        {
+            output.WriteLine($"node{id} (process {process.Id}) {end}. To start it again, in another terminal:");
+            output.WriteLine($"  {CommandLine("serve", "--config", directory.ConfigFile(id))}");
+        }
+
+        // After the last node, the launcher ends.
+        CountEnd();
+    }
+
+    private async Task SayWhenReadyAsync(CancellationToken cancellationToken)
+    {
+        var started = Stopwatch.GetTimestamp();
+        try
+        {
+            await using var clerk = RaftKvClient.Connect(ClusterDirectory.Find(directory.FullPath) with
+            {
+                OperationTimeout = Timeout.InfiniteTimeSpan,
+            });
+            await clerk.GetAsync("ready", cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            return;
+        }
+        catch (ClerkException exception)
+        {
+            output.WriteLine(exception.Message);
+            return;
+        }
+
+        var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
+        output.WriteLine($"ready after {seconds} s; Ctrl+C stops all nodes. In another terminal:");
+        foreach (var operation in (string[][])[["put", "greeting", "hello"], ["get", "greeting"], ["demo"]])
+            output.WriteLine($"  {CommandLine(["client", "--data", directory.FullPath, .. operation])}");
+    }
+
+    private static string CommandLine(params string[] arguments)
+    {
+        var program = NodeProcess.Program.Select(part =>
+            Path.IsPathRooted(part) ? Path.GetRelativePath(Environment.CurrentDirectory, part) : part);
+        return string.Join(' ', program.Concat(arguments).Select(Quote));
+    }
+
+    /// <summary>Quotes a word for a shell.</summary>
+    private static string Quote(string word) =>
+        word.All(letter => char.IsLetterOrDigit(letter) || "_-./:,=+@".Contains(letter, StringComparison.Ordinal))
+            ? word
+            : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+}

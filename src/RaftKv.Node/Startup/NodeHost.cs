@@ -1,0 +1,234 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.Hosting;
+using RaftKv.Hosting.Disk;
+using RaftKv.Node.Http;
+using RaftKv.Server;
+using RaftKv.Sharding;
+using RaftKv.Storage;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>One node of a cluster, on this machine's sockets, files and clock.</summary>
+internal sealed class NodeHost : IDisposable
+{
+    private const string WhatIfLost =
+        "If this node has run before, its data is lost and it must not vote again: remove it from the cluster "
+        + "and add it again with a new id.";
+
+    private const string HowToBegin =
+        "To found a new cluster, use `init`. To join a cluster, use `serve --join`.";
+
+    private readonly NodeOptions _options;
+    private readonly LocalMachine _machine;
+    private readonly NodeMetrics _metrics;
+    private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private KvServer? _server;
+    private ShardHost? _shards;
+    private EtcdServer? _etcd;
+    private NodePages? _pages;
+    private FileHandleWatch? _handles;
+
+    private NodeHost(NodeOptions options, ILoggerFactory logging)
+    {
+        _options = options;
+        _machine = new LocalMachine(
+            $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault),
+            options.Tls());
+        _metrics = new NodeMetrics(_machine);
+    }
+
+    /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
+    /// <param name="options">The node's options.</param>
+    /// <param name="backup">
+    /// A backup whose keys and values the cluster gets; <see langword="null"/>: the cluster is empty.
+    /// </param>
+    /// <exception cref="UsageException">The directory has data already.</exception>
+    /// <exception cref="IOException">The directory cannot be used, or the backup is damaged.</exception>
+    public static async Task InitAsync(NodeOptions options, string? backup = null)
+    {
+        var directory = options.DataDirectory;
+        if (Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any())
+            throw new UsageException($"DataDirectory {directory} is not empty. Give an empty one.");
+        if (backup is not null && options.Shards > 0)
+            throw new UsageException("A backup becomes a store without shards. Set Shards to 0.");
+        using var machine = new LocalMachine("init", directory);
+        await machine.RunAsync(async platform =>
+        {
+            var server = options.ToServerOptions();
+            var (self, founders) = (server.Replica.Raft.Id, options.Founders());
+            if (backup is null)
+                await RaftNode.FoundAsync(
+                    server.ClusterId, self, founders, server.Storage, platform.Disk, options.Shards);
+            else
+                await ClusterBackup.RestoreAsync(
+                    PlainFiles.Of(backup, out var name), name, server.ClusterId, self, founders, server.Storage,
+                    platform.Disk);
+            return true;
+        });
+    }
+
+    /// <summary>Runs a node until it is told to stop or stops because of a fault.</summary>
+    /// <param name="options">Its options.</param>
+    /// <param name="joins"><see langword="true"/> for a new node with an empty data directory.</param>
+    /// <param name="cancellationToken">Tells the node to stop.</param>
+    /// <returns>The fault that stopped the node; <see langword="null"/> if it was told to stop.</returns>
+    /// <exception cref="UsageException">
+    /// The node has no data to continue with, or too few file handles. Nothing is created.
+    /// </exception>
+    public static async Task<Exception?> RunAsync(NodeOptions options, bool joins, CancellationToken cancellationToken)
+    {
+        var directory = options.DataDirectory;
+        if (FileHandleWatch.StartProblem is { } problem)
+            throw new UsageException(problem);
+        if (options.PlaintextProblem() is { } exposed)
+            throw new UsageException(exposed);
+        if (!joins)
+            RequireData(directory);
+        using var events = new RecentEvents();
+        using var logging = NodeLogging.Create(options, events);
+        var log = logging.CreateLogger("RaftKv.Node");
+        Exception? fault;
+        try
+        {
+            using var host = new NodeHost(options, logging);
+            if (options.HttpEndPoint() is { } endPoint)
+                host._pages = await NodePages.StartAsync(endPoint, host._machine, host._metrics, events, log);
+            var loop = host._machine.Platform.Loop;
+            loop.Post(_ => host.StartAsync(joins, log), null);
+            await using var stop = cancellationToken.Register(() => loop.Post(_ => host.StopAsync(), null));
+            fault = await host._ended.Task;
+        }
+        catch (IOException failure)
+        {
+            fault = failure;
+        }
+
+        if (fault is null)
+            NodeLog.Stopped(log);
+        else if (fault is MissingStorageException)
+            NodeLog.StoppedBy(log, $"{directory}: {fault.Message} {HowToBegin}");
+        else if (fault is CorruptStorageException or ForeignStorageException)
+            NodeLog.StoppedBy(log, $"{directory}: {fault.Message}");
+        else if (fault is IOException)
+            NodeLog.StoppedBy(log, fault.Message);
+        else
+            NodeLog.Fault(log, fault);
+        return fault;
+    }
+
+    public void Dispose()
+    {
+        _pages?.Dispose();
+        _etcd?.Dispose();
+        _metrics.Dispose();
+        _machine.Dispose();
+        _handles?.Dispose();
+    }
+
+    /// <summary>
+    /// Throws if there is no data. <c>Directory.Exists</c> is not enough: it also returns false if the user lacks
+    /// permission, and that user must not be advised to replace the node.
+    /// </summary>
+    private static void RequireData(string directory)
+    {
+        try
+        {
+            if (!Directory.EnumerateFileSystemEntries(directory).Any())
+                throw new UsageException($"DataDirectory {directory} is empty. {WhatIfLost} {HowToBegin}");
+        }
+        catch (DirectoryNotFoundException)
+        {
+            throw new UsageException($"DataDirectory {directory} does not exist. {WhatIfLost} {HowToBegin}");
+        }
+    }
+
+    private async void StartAsync(bool joins, ILogger log)
+    {
+        try
+        {
+            _handles = new FileHandleWatch(_machine.Platform.Time, reason => NodeLog.StoppedBy(log, reason));
+            var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
+            _server = await StartServerAsync(options, log);
+            _server.Replica.Failed += fault => _ended.TrySetResult(fault);
+            if (_options.Shards > 0)
+                await StartShardsAsync(_server, options);
+            else
+                EtcdUsers.Apply(_server, _machine.Platform);
+            _metrics.Show(_server);
+            _pages?.Show(_server, options.ClusterId);
+            if (_options.Etcd() is { } etcd)
+                _etcd = await EtcdServer.StartAsync(
+                    _server, options, _machine.Platform,
+                    etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write });
+            NodeLog.Serving(log, options.Replica.Raft.Id, options.ClusterId, options.Address);
+        }
+        catch (Exception fault)
+        {
+            _ended.TrySetResult(fault);
+        }
+    }
+
+    private async Task StartShardsAsync(KvServer controller, KvServerOptions options)
+    {
+        _shards = await ShardHost.StartAsync(controller, new ShardHostOptions
+        {
+            Shards = _options.Shards,
+            Replica = options.Replica,
+            KeyValue = options.KeyValue,
+            Others = [.. _options.Members.Values],
+        });
+        _shards.Failed += fault => _ended.TrySetResult(fault);
+    }
+
+    /// <summary>Starts the server. If its data is damaged, the other members give it new data first.</summary>
+    private async Task<KvServer> StartServerAsync(KvServerOptions options, ILogger log)
+    {
+        try
+        {
+            return await KvServer.StartAsync(options, _machine.Platform);
+        }
+        catch (CorruptStorageException damage) when (_options.Shards == 0)
+        {
+            NodeLog.Repairing(log, damage.Message);
+            try
+            {
+                var self = new Member(options.Replica.Raft.Id, options.Address, MemberRole.Voter);
+                var client = RaftKvClient.Options("", options.ClusterId);
+                NodeLog.Repaired(log, await NodeRepair.RunAsync(
+                    options.ClusterId, self, options.Storage, _machine.Platform.Disk, _options.Members.Values,
+                    (addresses, founding) => RepairSnapshot.ReadAsync(
+                        _machine.Platform, client with { Endpoints = addresses }, self, founding)));
+            }
+            catch (Exception failure) when (failure is IOException or ClerkException)
+            {
+                throw new IOException(
+                    $"{_options.DataDirectory}: {damage.Message}. The other members could not replace the data: "
+                        + failure.Message,
+                    failure);
+            }
+
+            return await KvServer.StartAsync(options, _machine.Platform);
+        }
+    }
+
+    private async void StopAsync()
+    {
+        try
+        {
+            if (_etcd is not null)
+                await _etcd.StopAsync();
+            if (_shards is not null)
+                await _shards.StopAsync();
+            if (_server is not null)
+                await _server.StopAsync();
+            _ended.TrySetResult(null);
+        }
+        catch (Exception fault)
+        {
+            _ended.TrySetResult(fault);
+        }
+    }
+}

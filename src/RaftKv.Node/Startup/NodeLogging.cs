@@ -1,0 +1,61 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Serilog;
+using Serilog.Debugging;
+using Serilog.Extensions.Logging;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>Creates a node's log: short lines on the console and full lines in rolling files.</summary>
+internal static class NodeLogging
+{
+    private const string ConsoleLine = "{Timestamp:HH:mm:ss.fff} {Level:u3} {Message:lj}{NewLine}{Exception}";
+
+    private const string FileLine =
+        "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
+
+    /// <summary>Opens the log. Disposing it writes buffered messages.</summary>
+    /// <param name="options">Where to write, and how much.</param>
+    /// <param name="another">Receives the messages, too.</param>
+    /// <exception cref="IOException">The log directory is not writable.</exception>
+    public static ILoggerFactory Create(NodeOptions options, ILoggerProvider another)
+    {
+        var culture = CultureInfo.InvariantCulture;
+        var configuration = new LoggerConfiguration()
+            .MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel))
+            .WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: culture);
+        if (options.LogDirectory.Length > 0)
+        {
+            RequireWritable(options.LogDirectory, $"node{options.Id}.probe");
+            // Serilog drops messages that it cannot write to a file. Report that on standard error.
+            SelfLog.Enable(problem => Console.Error.WriteLine(problem.Split('\n')[0]));
+            configuration.WriteTo.File(
+                Path.Combine(options.LogDirectory, $"node{options.Id}-.log"),
+                outputTemplate: FileLine,
+                formatProvider: culture,
+                rollingInterval: RollingInterval.Day,
+                rollOnFileSizeLimit: true,
+                fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,
+                retainedFileCountLimit: options.LogFilesKept);
+        }
+
+        return LoggerFactory.Create(builder => builder
+            .SetMinimumLevel(options.LogLevel)
+            .AddProvider(another)
+            .AddSerilog(configuration.CreateLogger(), dispose: true));
+    }
+
+    /// <summary>Checks that log files can be written. Serilog would fail silently.</summary>
+    private static void RequireWritable(string directory, string probeName)
+    {
+        try
+        {
+            Directory.CreateDirectory(directory);
+            using var probe = File.Create(Path.Combine(directory, probeName), 1, FileOptions.DeleteOnClose);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"LogDirectory {directory} cannot be written to: {failure.Message}", failure);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using System.Diagnostics;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// A node in its own process, started as <c>serve</c> of this program. This process holds the node's standard input
+/// open. The node stops when that ends, so it never outlives its launcher.
+/// </summary>
+internal sealed class NodeProcess : IDisposable
+{
+    private readonly Process _process;
+
+    private NodeProcess(Process process) => _process = process;
+
+    /// <summary>The process id.</summary>
+    public int Id => _process.Id;
+
+    /// <summary>The command that starts this program: its file, the dotnet tool <c>raftkv</c>, or dotnet.</summary>
+    public static IReadOnlyList<string> Program { get; } =
+        Path.GetFileName(Environment.ProcessPath) is { } file
+            && (file.StartsWith("RaftKv.Node", StringComparison.Ordinal)
+                || file.StartsWith("raftkv", StringComparison.Ordinal))
+            ? [Environment.ProcessPath!]
+            : ["dotnet", Path.Combine(AppContext.BaseDirectory, "RaftKv.Node.dll")];
+
+    /// <summary>Starts a node.</summary>
+    /// <param name="configFile">The file with the node's options.</param>
+    /// <param name="log">Receives each line that the node prints, on any thread.</param>
+    /// <param name="joins"><see langword="true"/> for a new node that waits to be added.</param>
+    /// <param name="variables">Environment variables for the node, in addition to those of this process.</param>
+    /// <param name="program">The command that starts the node's program, if it is another than this one.</param>
+    public static NodeProcess Start(
+        string configFile,
+        Action<string> log,
+        bool joins = false,
+        IReadOnlyDictionary<string, string>? variables = null,
+        IReadOnlyList<string>? program = null)
+    {
+        program ??= Program;
+        string[] arguments =
+        [
+            .. program.Skip(1), "serve", "--config", configFile, "--until-end-of-input",
+            .. joins ? ["--join"] : Array.Empty<string>(),
+        ];
+        var start = new ProcessStartInfo(program[0], arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        foreach (var (name, value) in variables ?? new Dictionary<string, string>())
+            start.Environment[name] = value;
+        var process = new Process { StartInfo = start };
+        process.OutputDataReceived += (_, line) => Forward(line);
+        process.ErrorDataReceived += (_, line) => Forward(line);
+        process.Start();
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+        return new NodeProcess(process);
+
+        void Forward(DataReceivedEventArgs line)
+        {
+            if (line.Data is { } text)
+                log(text);
+        }
+    }
+
+    /// <summary>Waits until the process has ended and all its output has been passed on.</summary>
+    /// <returns>How the process ended, as text for the user.</returns>
+    public async Task<string> WaitAsync()
+    {
+        await _process.WaitForExitAsync();
+        // .NET follows the convention of shells: 128 plus the number of the signal.
+        return _process.ExitCode switch
+        {
+            128 + 9 => "was killed (SIGKILL)",
+            > 128 and < 128 + 65 and var code => $"was ended by signal {code - 128}",
+            var code => $"ended with exit code {code}",
+        };
+    }
+
+    /// <summary>Asks the node to stop in order.</summary>
+    public void RequestStop() => _process.StandardInput.Close();
+
+    /// <summary>Kills the process if it still runs, and waits until its port and its directory are free.</summary>
+    public Task KillAsync()
+    {
+        _process.Kill();
+        return _process.WaitForExitAsync();
+    }
+
+    /// <summary>Kills the process if it still runs, and waits until its port and its directory are free.</summary>
+    public void Dispose()
+    {
+        if (!_process.HasExited)
+        {
+            _process.Kill();
+            _process.WaitForExit();
+        }
+
+        _process.Dispose();
+    }
+}
