@@ -3,8 +3,8 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Faults;
 
 /// <summary>
-/// Makes all disks hang, and then cuts the power of all hosts. A program that answers before its flush has ended loses
-/// data here. An ordinary power loss would have to hit several hosts within the same millisecond.
+/// Makes the flushes of all hosts hang, and then cuts their power. A program that answers before its flush has ended
+/// loses data here. An ordinary power loss would have to hit several hosts within the same millisecond.
 /// </summary>
 internal sealed class OutageFaults(SimWorld world, IReadOnlyList<SimNode> hosts, SeedConfiguration configuration)
     : RepeatingFaults(
@@ -14,9 +14,10 @@ internal sealed class OutageFaults(SimWorld world, IReadOnlyList<SimNode> hosts,
     {
         var hang = Choose.Between("length of the hang", TimeSpan.Zero, configuration.ElectionTimeout);
         // One tick longer, so that the power fails first.
+        var until = World.Scheduler.NowTicks + hang.Ticks + 1;
         foreach (var host in hosts)
-            ((SimStorage)host.Storage).Volume.Faults.HangsUntilTicks = World.Scheduler.NowTicks + hang.Ticks + 1;
-        World.Scheduler.Record(null, TraceKind.Fault, 0, hang.Ticks, $"all disks hang for {Seconds.Duration(hang)}");
+            ((SimStorage)host.Storage).Volume.Faults.FlushesHangUntilTicks = until;
+        World.Scheduler.Record(null, TraceKind.Fault, 0, hang.Ticks, $"all flushes hang for {Seconds.Duration(hang)}");
         Later(hang, CutPower);
     }
 

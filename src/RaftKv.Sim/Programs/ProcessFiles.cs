@@ -140,7 +140,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public int Flush(OpenFile file)
     {
         process.ThrowIfEnded();
-        process.Sleep(process.Host.DiskLatency().Ticks);
+        process.Sleep(
+            Math.Max(process.Host.DiskLatency().Ticks, Faults.FlushesHangUntilTicks - process.Scheduler.NowTicks));
         Hang();
         var sectors = file.File.UnflushedSectors;
         if (Faults.NextFlushFails)

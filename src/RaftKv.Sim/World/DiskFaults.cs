@@ -11,6 +11,9 @@ internal sealed class DiskFaults
     /// <summary>The disk hangs until this virtual time, in ticks of 100 ns.</summary>
     public long HangsUntilTicks { get; set; }
 
+    /// <summary>The time until which the flushes of programs hang. Their writes still reach the page cache.</summary>
+    public long FlushesHangUntilTicks { get; set; }
+
     /// <summary>The size of the disk: the largest total length of all files, in bytes.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
@@ -47,7 +50,7 @@ internal sealed class DiskFaults
     public void Repair()
     {
         CapacityBytes = long.MaxValue;
-        HangsUntilTicks = 0;
+        HangsUntilTicks = FlushesHangUntilTicks = 0;
         NextWriteFails = NextReadFails = NextFlushFails = NextNameOperationFails = IsReadOnly = false;
     }
 }

@@ -29,9 +29,18 @@ internal sealed class SimVolume
     }
 
     /// <summary>Names what a power loss could remove now; empty if everything is flushed.</summary>
-    public string Unflushed => string.Join(", ", _names.Values.Where(file => file.UnflushedSectors > 0)
-        .Select(file => $"{file.UnflushedSectors} sectors of {file.Name}")
-        .Concat(_unflushed.Select(change => $"the name {change.To ?? change.From}")));
+    public string Unflushed
+    {
+        get
+        {
+            const int Named = 6;
+            var changes = _names.Values.Where(file => file.UnflushedSectors > 0)
+                .Select(file => $"{file.UnflushedSectors} sectors of {file.Name}")
+                .Concat(_unflushed.Select(change => $"the name {change.To ?? change.From}")).ToArray();
+            var more = changes.Length > Named ? $" and {changes.Length - Named} more" : "";
+            return string.Join(", ", changes.Take(Named)) + more;
+        }
+    }
 
     public SimFile OpenOrCreate(string name)
     {
