@@ -80,7 +80,7 @@ internal sealed class GroupBench : IDisposable
     private async Task IdleAsync()
     {
         // The runtime still compiles what has just run for the first time.
-        await Task.Delay(TimeSpan.FromSeconds(10));
+        await Task.Delay(TimeSpan.FromSeconds(30));
         GC.Collect();
         var (process, watch) = (Process.GetCurrentProcess(), Stopwatch.StartNew());
         var (before, terms) = (process.TotalProcessorTime, Terms());

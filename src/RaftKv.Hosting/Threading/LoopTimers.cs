@@ -35,6 +35,13 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
     /// <summary>How long the loop may sleep: 0 if a timer is due, -1 if there is none.</summary>
     public int MillisecondsUntilDue()
     {
+        // Do not wake for a timer that was postponed. With 1,000 groups, that would be hundreds of times a second.
+        while (_queue.TryPeek(out var timer, out var key) && !timer.IsDueAt(key.Due))
+        {
+            _queue.Dequeue();
+            timer.Reached(key.Due, now: long.MinValue);
+        }
+
         if (!_queue.TryPeek(out _, out var first))
             return Timeout.Infinite;
         var ticks = first.Due - GetTimestamp();
@@ -55,7 +62,7 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
     private long Ticks(TimeSpan span) => (long)(span.TotalSeconds * TimestampFrequency);
 
     /// <summary>
-    /// A timer that is postponed keeps its old place in the queue and moves only when that time comes. This makes it
+    /// A timer that is postponed keeps its old place in the queue and moves only when it is the first. This makes it
     /// cheap to postpone the same timer again and again, as deadlines do.
     /// </summary>
     private sealed class LoopTimer(LoopTimers owner, TimerCallback callback, object? state) : ITimer
@@ -75,6 +82,8 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
                 owner._loop.Post(_ => Arm(due, period), null);
             return !_disposed;
         }
+
+        public bool IsDueAt(long time) => _due == time;
 
         public void Reached(long queuedFor, long now)
         {

@@ -10,7 +10,7 @@ public sealed partial class Replica<TResult>
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
 
     private readonly StateHashes _hashes = new();
-    private readonly EntryTraces _traces = new();
+    private EntryTraces? _traces;
     private LogIndex _applied;
 
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
@@ -43,7 +43,7 @@ public sealed partial class Replica<TResult>
             _applied = entry.Index;
             _hashes.Applied(_applied, _machine);
             _observer?.Applied(entry);
-            _traces.Applied(entry.Index);
+            _traces?.Applied(entry.Index);
             _pending.Applied(entry.Index, entry.Term, result);
             _watch.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
             if (_compaction.Applied(entry, _machine.StateBytes, _machine.CanCutChanges) && !_savingSnapshot)
@@ -127,7 +127,7 @@ public sealed partial class Replica<TResult>
 
     private void Decide(in ProposalResult result)
     {
-        _traces.Decide(result, _raft);
+        _traces?.Decide(result, _raft);
         _pending.Decide(result, _raft.Leader);
     }
 

@@ -152,7 +152,7 @@ public sealed partial class Replica<TResult> : IReplica
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
-            _traces.Propose(number, trace);
+            (_traces ??= new()).Propose(number, trace);
         Enqueue(Input.Propose(number, command));
         return outcome;
     }
@@ -343,7 +343,7 @@ public sealed partial class Replica<TResult> : IReplica
             StartSnapshotWork();
             _effects.Clear();
             _watch.Measure(TurnWork.Effects);
-            _traces.Observe(_raft);
+            _traces?.Observe(_raft);
             if (ApplyCommitted())
                 _raft.Step(now, Input.Applied(_applied), _effects);
             if (!_restoring)

@@ -41,6 +41,16 @@ public sealed class LoopTimersTests
     }
 
     [Fact]
+    public void The_loop_does_not_wake_for_a_timer_that_was_postponed_or_disposed()
+    {
+        Add("a", 10).Change(Ms(25), _never);
+        Add("b", 5).Dispose();
+        Assert.Equal(25, _timers.MillisecondsUntilDue());
+        Advance(25);
+        Assert.Equal(["a"], _fired);
+    }
+
+    [Fact]
     public void A_timer_that_is_moved_forward_fires_once()
     {
         var timer = Add("a", 50);
