@@ -35,6 +35,7 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new("System.Environment", "get_ProcessId", "", "ProcessId"),
         new("System.Environment", "GetCommandLineArgs", "", "CommandLineArgs"),
         new("System.Diagnostics.StackFrameHelper", "InitializeSourceInfo", "Boolean Exception", "SourceInfo"),
+        new("System.GC", "WaitForPendingFinalizers", "", "WaitForFinalizers"),
         new("System.AppContext", "get_BaseDirectory", "", "BaseDirectory"),
         new("System.Reflection.Assembly", "GetEntryAssembly", "", "EntryAssembly"),
     ];

@@ -18,4 +18,15 @@ internal static class Clocks
 
         return 0;
     }
+
+    /// <summary>Fails if the finalizer of an unreachable timer stops it.</summary>
+    public static async Task<int> ForgetTimerAsync()
+    {
+        var hasFired = false;
+        await Task.Run(() => GC.KeepAlive(new Timer(_ => hasFired = true, null, 100, Timeout.Infinite)));
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        await Task.Delay(200);
+        return hasFired ? 0 : 1;
+    }
 }

@@ -47,6 +47,8 @@ internal static class Program
             case "reads-past-the-end":
                 await CarelessReader.RunAsync();
                 return 0;
+            case "forgets-a-timer":
+                return await Clocks.ForgetTimerAsync();
             case "remembers":
                 // The framework's static fields outlive a seed.
                 Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");

@@ -38,6 +38,11 @@ internal static unsafe class ProcessCalls
         throw failure;
     }
 
+    /// <summary>Returns at once, because no finalizer runs during a seed.</summary>
+    public static void WaitForFinalizers()
+    {
+    }
+
     public static int ProcessId() => GetPid();
 
     public static int GetPid() => 1000 + ProgramProcess.Current.Loop.Generation;

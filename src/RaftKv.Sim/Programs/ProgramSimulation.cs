@@ -62,6 +62,7 @@ internal sealed class ProgramSimulation
     public static SeedResult Run(
         ProgramOptions options, WorkerRequest request, ProgramCode program, ProgramCode? client)
     {
+        using var finalizers = new FinalizerPause();
         var incidents = new Incidents(request.Schedule.Plan, request.RecordsIncidents);
         var simulation = new ProgramSimulation(
             options, request.Schedule, incidents, request.RecordsTrace, program, client);

@@ -140,6 +140,10 @@ public sealed class ProgramTests
         OrdinaryPrograms.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
 
     [Fact]
+    public void No_finalizer_runs_during_a_seed() => Assert.Null(
+        OrdinaryPrograms.Run(OrdinaryPrograms.Options("forgets-a-timer", FaultKinds.None), 1).Single().Violation);
+
+    [Fact]
     public void A_program_that_reads_a_closed_connection_for_ever_fails_its_seed()
     {
         var options = OrdinaryPrograms.Options("reads-past-the-end", FaultKinds.None, withClient: false);
