@@ -39,7 +39,7 @@ internal sealed class DemoClient(
         {
             var value = name + number.ToString(CultureInfo.InvariantCulture);
             var put = await WaitAndReportAsync(
-                Appends ? clerk.AppendAsync(key, $" {value}", stop).AsTask() : clerk.PutAsync(key, value, stop).AsTask());
+                (Appends ? clerk.AppendAsync(key, $" {value}", stop) : clerk.PutAsync(key, value, stop)).AsTask());
             answered();
             var reading = clerk.GetStringAsync(key, stop).AsTask();
             var get = await WaitAndReportAsync(reading);
@@ -55,7 +55,8 @@ internal sealed class DemoClient(
             }
 
             Rounds++;
-            await Task.Delay(_pause, stop);
+            // With equal pauses, several clients would always call at the same moment.
+            await Task.Delay(name is null ? _pause : _pause * 2 * Random.Shared.NextDouble(), stop);
         }
 
         return true;

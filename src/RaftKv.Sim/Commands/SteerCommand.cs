@@ -20,7 +20,8 @@ internal static class SteerCommand
             var text = parsed.GetRequiredValue(seeds);
             if (SeedRange.TryParse(text, out var range) && !range.IsEndless)
                 return Run(range, parsed.InvocationConfiguration.Output);
-            parsed.InvocationConfiguration.Error.WriteLine($"--seeds: '{text}' is not of the form A..B with A at most B.");
+            parsed.InvocationConfiguration.Error.WriteLine(
+                $"--seeds: '{text}' is not of the form A..B with A at most B.");
             return ExitCode.WrongUsage;
         });
         return command;

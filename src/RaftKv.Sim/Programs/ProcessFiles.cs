@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
@@ -14,9 +15,13 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     private const int Synchronous = 0x100;
     private const int AccessMode = 0x3;
 
+    /// <summary>A process that is about to end may still finish the flushes that it has queued.</summary>
+    private const int MostFlushesAfterFailure = 10;
+
     private readonly Dictionary<nint, OpenFile> _open = [];
     private readonly Dictionary<nint, Queue<string>> _listings = [];
     private readonly HashSet<nint> _folders = [];
+    private int? _flushesAfterFailure;
 
     public FileTree Tree { get; } = tree;
 
@@ -149,10 +154,14 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             Faults.NextFlushFails = false;
             Tell("fail to flush", file, sectors);
             file.File.FailFlush();
+            _flushesAfterFailure ??= 0;
             return Fail(SystemError.InputOutput);
         }
 
         Tell("flush", file, sectors);
+        if (process.Host.EndsAfterFailedFlush && ++_flushesAfterFailure > MostFlushesAfterFailure)
+            process.Scheduler.Fail(process.Loop, new InvariantViolationException(
+                "a server stops when its disk fails", $"it has flushed {_flushesAfterFailure} times since one failed"));
         file.File.Flush();
         Tree.Volume.FlushDirectory();
         return 0;

@@ -49,6 +49,9 @@ internal sealed record ProgramOptions
     /// </summary>
     public long? Slowest { get; init; }
 
+    /// <summary>Whether a process must end when a flush has failed, as RaftKv promises.</summary>
+    public bool EndsAfterFailedFlush { get; init; }
+
     /// <summary>The properties that are checked in the client's process.</summary>
     public IReadOnlyList<ProgramProperty> Properties { get; init; } = [];
 

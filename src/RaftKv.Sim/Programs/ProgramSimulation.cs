@@ -100,6 +100,7 @@ internal sealed class ProgramSimulation
         var host = new ProgramHost(_world, name, code, arguments);
         host.Files.Volume.Faults.MeanLatency = _configuration.FlushLatency;
         host.SwitchesThreads = _configuration.SwitchesThreads;
+        host.EndsAfterFailedFlush = _options.EndsAfterFailedFlush;
         _hosts.Add(host);
         return host;
     }

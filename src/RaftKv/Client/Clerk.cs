@@ -113,7 +113,7 @@ public sealed partial class Clerk : IAsyncDisposable
         RequireSendable(request);
         // Only a command of the log has the time that tells how long a lease lives.
         var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? _options.Reads : null;
-        var trace = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
+        var trace = Tracing.IsWanted ? Tracing.Start(request.Operation.ToString(), ActivityKind.Client) : null;
         return _platform.Loop.IsCurrent
             ? RunOnLoopAsync(request, chosen, trace, cancellationToken)
             : FromElsewhereAsync(request, chosen, trace, cancellationToken);
