@@ -10,12 +10,19 @@ const string Usage = """
            groups [NUMBER]    three nodes with 100 groups on sockets and files: a start, idle, busy, a restart
            start PROGRAM...   from the start of three node processes to the first put, for several builds in turns
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
+           traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
            peers PROGRAM [ROUNDS]    RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
     """;
 
 if (args is ["start", _, ..])
 {
     await StartBench.RunAsync(args[1..], rounds: 9);
+    return 0;
+}
+
+if (args is ["traces", var traced])
+{
+    await TraceBench.RunAsync(traced, rounds: 50);
     return 0;
 }
 

@@ -1,4 +1,4 @@
-# Runs a sweep on 20 pods at once. Nobody has run this file yet.
+# Runs a sweep on 20 pods at once. Kubernetes 1.34 accepts this file and creates the pods; nobody has run them yet.
 #
 #   dotnet publish src/RaftKv.Sim -c Release -t:PublishContainer -p:ContainerRegistry=REGISTRY -p:ContainerRepository=raftkv-sim
 #   kubectl apply -f deploy/sweep-job.yaml

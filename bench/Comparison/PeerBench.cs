@@ -111,7 +111,7 @@ internal static class PeerBench
     }
 
     /// <returns>The times of all operations in milliseconds, in order of their length.</returns>
-    private static async Task<double[]> LoadAsync(IPeerClient client, bool isPut, int callers, TimeSpan duration)
+    public static async Task<double[]> LoadAsync(IPeerClient client, bool isPut, int callers, TimeSpan duration)
     {
         var value = new byte[ValueBytes];
         var began = Stopwatch.GetTimestamp();

@@ -65,6 +65,8 @@ spec:
       labels: { app: raftkv }
     spec:
       terminationGracePeriodSeconds: 30
+      # Otherwise a service named raftkv-... would add variables that look like options of a node.
+      enableServiceLinks: false
       securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
       affinity:
         podAntiAffinity:
