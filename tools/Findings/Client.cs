@@ -9,16 +9,16 @@ internal static class Client
     private const int Count = 200;
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
-    public static async Task<int> RunAsync()
+    public static async Task<int> RunAsync(int nodes)
     {
         var acknowledged = new List<int>();
         var next = 1;
-        while (true)
+        for (var attempt = 0; ; attempt++)
         {
             try
             {
                 using var client = new TcpClient();
-                await client.ConnectAsync("node1", 5000).WaitAsync(_patience);
+                await client.ConnectAsync($"node{1 + (attempt % nodes)}", 5000).WaitAsync(_patience);
                 using var reader = new StreamReader(client.GetStream());
                 await using var writer = new StreamWriter(client.GetStream()) { AutoFlush = true };
                 var stored = (await Ask("")).Split(' ', StringSplitOptions.RemoveEmptyEntries)

@@ -1,12 +1,14 @@
 using RaftKv.Findings;
 
-// Findings.dll DATABASE: serves a database. Findings.dll client: writes to it and checks that nothing is lost.
-return args switch
+// Findings.dll PACKAGE NODE NODES: serves a store. Node 0 is the client, which checks that nothing is lost.
+var (node, nodes) = (int.Parse(args[1]), int.Parse(args[2]));
+return node == 0 ? await Client.RunAsync(nodes) : await Server.RunAsync(args[0] switch
 {
-    ["client"] => await Client.RunAsync(),
-    ["litedb"] => await Server.RunAsync(() => new LiteDbStore("/data/lite.db")),
-    ["zonetree"] => await Server.RunAsync(() => new ZoneTreeStore("/data/zonetree")),
-    ["dbreeze"] => await Server.RunAsync(() => new DBreezeStore("/data/dbreeze")),
-    ["faster"] => await Server.RunAsync(() => new FasterStore("/data/faster")),
-    _ => throw new ArgumentException($"There is no database {string.Join(' ', args)}."),
-};
+    "litedb" => new LiteDbStore("/data/lite.db"),
+    "zonetree" => new ZoneTreeStore("/data/zonetree"),
+    "dbreeze" => new DBreezeStore("/data/dbreeze"),
+    "faster" => new FasterStore("/data/faster"),
+    "dotnext" => new DotNextStore(node, nodes),
+    "kommander" => new KommanderStore(node, nodes),
+    _ => throw new ArgumentException($"There is no package {args[0]}."),
+});

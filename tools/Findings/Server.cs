@@ -10,10 +10,8 @@ namespace RaftKv.Findings;
 /// </summary>
 internal static class Server
 {
-    public static async Task<int> RunAsync(Func<IStore> open)
+    public static async Task<int> RunAsync(IStore store)
     {
-        var store = open();
-        Console.WriteLine($"opened with {store.ReadAll().Count} numbers");
         using var listener = new TcpListener(IPAddress.Any, 5000);
         listener.Start();
         while (true)
@@ -23,16 +21,17 @@ internal static class Server
             {
                 using var reader = new StreamReader(client.GetStream());
                 await using var writer = new StreamWriter(client.GetStream()) { AutoFlush = true };
-                while (await reader.ReadLineAsync() is { } line)
+                while (await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(2)) is { } line)
                 {
                     if (line.Length > 0)
                         store.Add(int.Parse(line, CultureInfo.InvariantCulture));
                     await writer.WriteLineAsync(line.Length > 0 ? "ok" : string.Join(' ', store.ReadAll()));
                 }
             }
-            catch (Exception problem) when (problem is SocketException || problem.InnerException is SocketException)
+            catch (Exception problem) when (problem is SocketException or TimeoutException or UnavailableException
+                || problem.InnerException is SocketException)
             {
-                Console.WriteLine($"the client is gone: {problem.Message}");
+                Console.WriteLine($"closing the connection: {problem.Message}");
             }
         }
     }
