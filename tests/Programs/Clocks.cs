@@ -29,4 +29,25 @@ internal static class Clocks
         await Task.Delay(200);
         return hasFired ? 0 : 1;
     }
+
+    /// <summary>Gets a signal shortly before its time-out, and fails if the next sleep ends early.</summary>
+    public static int SleepAfterSignal()
+    {
+        using var signal = new AutoResetEvent(false);
+        for (var round = 0; round < 100; round++)
+        {
+            _ = Task.Run(() =>
+            {
+                Thread.Sleep(100);
+                signal.Set();
+            });
+            signal.WaitOne(110);
+            var began = Environment.TickCount64;
+            Thread.Sleep(50);
+            if (Environment.TickCount64 - began < 50)
+                return 1;
+        }
+
+        return 0;
+    }
 }

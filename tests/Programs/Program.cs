@@ -49,6 +49,8 @@ internal static class Program
                 return 0;
             case "forgets-a-timer":
                 return await Clocks.ForgetTimerAsync();
+            case "sleeps":
+                return Clocks.SleepAfterSignal();
             case "remembers":
                 // The framework's static fields outlive a seed.
                 Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");

@@ -38,7 +38,13 @@ internal sealed class Waiter(ProgramProcess process) : SimEvent
     public override void Fire(long argument)
     {
         if (argument == TimedOut)
+        {
+            // A paused process holds back a time-out that is due, so Wake may have been too late to cancel it.
+            if (_isOver)
+                return;
             _isOver = _isTimedOut = true;
+        }
+
         ProgramProcess.Carriers.Resume(_carrier);
     }
 }

@@ -140,6 +140,11 @@ public sealed class ProgramTests
         OrdinaryPrograms.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
 
     [Fact]
+    public void A_thread_wakes_once_if_its_signal_and_its_time_out_both_come_during_a_pause() => Assert.All(
+        OrdinaryPrograms.Run(OrdinaryPrograms.Options("sleeps", FaultKinds.Pauses), Seeds(1, 8)),
+        result => Assert.Null(result.Violation));
+
+    [Fact]
     public void No_finalizer_runs_during_a_seed() => Assert.Null(
         OrdinaryPrograms.Run(OrdinaryPrograms.Options("forgets-a-timer", FaultKinds.None), 1).Single().Violation);
 
