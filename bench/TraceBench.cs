@@ -79,7 +79,7 @@ internal static class TraceBench
     {
         using var traces = share == 0 ? null : Sdk.CreateTracerProviderBuilder().AddSource(Tracing.SourceName)
             .SetSampler(new TraceIdRatioBasedSampler(share)).AddOtlpExporter().Build();
-        // The spans of the round before leave meanwhile.
+        // Let the nodes export the previous round's spans first.
         await PeerBench.LoadAsync(client, isPut: true, Callers, _round / 2);
         var (cpu, watch) = (servers.Cpu, Stopwatch.StartNew());
         var puts = (await PeerBench.LoadAsync(client, isPut: true, Callers, _round)).Length;

@@ -3,7 +3,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>Runs simulated clusters of RaftKv on the current thread.</summary>
-/// <param name="scheduleOf">Returns the schedule with a number.</param>
+/// <param name="scheduleOf">Returns the schedule of a seed or a variant.</param>
 internal sealed class ClusterRunner(Func<ulong, Schedule> scheduleOf) : ISeedRunner
 {
     private readonly EscapeDetector _escapes = new();

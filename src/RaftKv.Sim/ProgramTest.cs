@@ -39,7 +39,7 @@ public sealed class ProgramTest
     public ProgramTest During(TimeSpan duration) => new(_options with { Duration = duration });
 
     /// <summary>
-    /// Adds a client, which runs on a host of its own. The seed ends with it, and fails if it throws an exception.
+    /// Adds a client, which runs on a host of its own. The seed fails if it throws an exception.
     /// </summary>
     /// <param name="client">
     /// Ordinary code, with <see cref="HttpClient"/> or sockets. It runs in another process, so it must be static and
@@ -68,7 +68,7 @@ public sealed class ProgramTest
     /// <summary>Demands that a condition is never false, during the faults or after them.</summary>
     /// <param name="name">The name in reports, such as "no order is lost".</param>
     /// <param name="condition">
-    /// Static code, like the client's. It runs every 0.1 simulated seconds in the client's process, so it can read the
+    /// Static code, like the client's. It runs again and again in the client's process, so it can read the
     /// client's static fields and ask the nodes. After a network error or a time-out it runs again. Any other exception
     /// fails the seed.
     /// </param>
@@ -106,7 +106,7 @@ public sealed class ProgramTest
         for (var seed = firstSeed; seed <= lastSeed; seed++)
         {
             var result = worker.Run(seed);
-            unreached.RemoveAll(result.Reached.Contains);
+            unreached.RemoveAll(result.ReachedProperties.Contains);
             if (result.Verdict == SeedVerdict.Passed)
                 continue;
             // Several tests may fail at the same seed.

@@ -49,7 +49,7 @@ internal sealed record SeedResult
     public Situations? Situations { get; init; }
 
     /// <summary>The properties of a <see cref="ProgramTest"/> whose condition was true at least once.</summary>
-    public IReadOnlyList<string> Reached { get; init; } = [];
+    public IReadOnlyList<string> ReachedProperties { get; init; } = [];
 
     /// <summary>The trace, if it was recorded.</summary>
     public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];

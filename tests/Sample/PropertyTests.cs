@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using RaftKv.Programs;
 using RaftKv.Sim;
@@ -43,6 +44,16 @@ public sealed class PropertyTests
     public void Sometimes_fails_if_no_seed_reaches_the_condition() => Fails(
         "negative: the condition was never true in seeds 1 to 2",
         Counter().Sometimes("negative", static async () => _highest < 0));
+
+    [Fact]
+    public void A_404_is_an_answer_and_fails_the_seed() => Fails(
+        "seed 1 failed: found: the condition throws HttpRequestException",
+        Counter().Always("found", static () => throw new HttpRequestException("", null, HttpStatusCode.NotFound)));
+
+    [Fact]
+    public void A_client_cannot_skip_its_properties_by_ending_the_process() => Fails(
+        "seed 1 failed: the client succeeds: it has called Environment.Exit",
+        Counter().Client(static async () => Environment.Exit(0)).Eventually("never", static async () => false));
 
     private static ProgramTest Counter() =>
         ProgramTest.Of<CounterServer>(nodes: 1).WithArguments("counter {i} {n}").Client(UseCounterAsync);

@@ -70,12 +70,12 @@ internal static class RunCommand
                 + "linearizable.",
             HelpName = "PATH",
         };
-        var slowest = new Option<long>("--slowest")
+        var maxLatency = new Option<long>("--max-latency")
         {
             Description = "The longest time that an operation of --history may take in a seed without faults, in the "
                 + "history's unit.",
             HelpName = "N",
-            CustomParser = NumberOption.Parser("--slowest", 1, long.MaxValue),
+            CustomParser = NumberOption.Parser("--max-latency", 1, long.MaxValue),
         };
         var twice = new Option<bool>("--twice")
         {
@@ -112,7 +112,7 @@ internal static class RunCommand
         var command = new Command("run", "Run any .NET program on several simulated hosts, under faults.")
         {
             program, nodes, seeds, client, arguments, clientArguments, setup, faults, targets, duration, history,
-            slowest, twice, stopAfter, reports, jobs, trace, json,
+            maxLatency, twice, stopAfter, reports, jobs, trace, json,
         };
         command.SetAction(parsed =>
         {
@@ -130,7 +130,7 @@ internal static class RunCommand
                 Targets = parsed.GetValue(targets),
                 Duration = TimeSpan.FromSeconds(parsed.GetValue(duration)),
                 History = parsed.GetValue(history),
-                Slowest = parsed.GetResult(slowest) is null ? null : parsed.GetValue(slowest),
+                MaxLatency = parsed.GetResult(maxLatency) is null ? null : parsed.GetValue(maxLatency),
             };
             var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
             if (options.Problem is { } problem)

@@ -36,7 +36,8 @@ internal static class ScheduleArgument
         {
             var schedule = ScheduleFile.Read(text).Schedule;
             if (schedule.Programs?.Missing is { } missing)
-                result.AddError($"'{text}' is a run of {missing}, and there is no such file. Build it first.");
+                result.AddError($"'{text}' is a run of {missing}, and there is no such file. Build it first. "
+                    + "The path in the schedule is relative to the schedule's own folder.");
             return schedule;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)

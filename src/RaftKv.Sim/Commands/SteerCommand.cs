@@ -3,7 +3,7 @@ using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Commands;
 
-/// <summary><c>steer</c>: a sweep, and then as many variants of the seeds that reached rare situations.</summary>
+/// <summary><c>steer</c>: runs a sweep, then varies the timing of seeds that reached rare situations.</summary>
 internal static class SteerCommand
 {
     public static Command Create()
@@ -38,7 +38,8 @@ internal static class SteerCommand
         if (exitCode != ExitCode.Good || reached.Count == 0)
             return exitCode;
 
-        output.WriteLine("Now the variants of the seeds that reached the rarest situations:");
+        output.WriteLine("Now the seeds that reached the rarest situations run with different timing. "
+            + "These variants are numbered from 1, and replay only from their files.");
         var steering = new Steering(reached);
         var variants = new Sweep(
             new SeedRange(1, (ulong)seeds.Finished), Environment.ProcessorCount, TimeSpan.MaxValue,

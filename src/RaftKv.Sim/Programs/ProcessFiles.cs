@@ -159,9 +159,10 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         }
 
         Tell("flush", file, sectors);
-        if (process.Host.EndsAfterFailedFlush && ++_flushesAfterFailure > MostFlushesAfterFailure)
+        if (process.Host.MustEndAfterFailedFlush && ++_flushesAfterFailure > MostFlushesAfterFailure)
             process.Scheduler.Fail(process.Loop, new InvariantViolationException(
-                "a server stops when its disk fails", $"it has flushed {_flushesAfterFailure} times since one failed"));
+                "a server stops when its disk fails",
+                $"the process kept running, and flushed {_flushesAfterFailure} times after a failed flush"));
         file.File.Flush();
         Tree.Volume.FlushDirectory();
         return 0;

@@ -41,8 +41,8 @@ internal sealed class ProgramHost
     /// <summary>Decides where they do.</summary>
     public IDecisions Switches { get; }
 
-    /// <inheritdoc cref="ProgramOptions.EndsAfterFailedFlush"/>
-    public bool EndsAfterFailedFlush { get; set; }
+    /// <inheritdoc cref="ProgramOptions.MustEndAfterFailedFlush"/>
+    public bool MustEndAfterFailedFlush { get; set; }
 
     /// <summary>The random numbers of the program.</summary>
     public IDecisions Entropy { get; }

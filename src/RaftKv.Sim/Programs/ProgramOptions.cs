@@ -47,10 +47,10 @@ internal sealed record ProgramOptions
     /// The longest time that an operation of <see cref="History"/> may take in a calm seed, in the history's own unit;
     /// null: no limit.
     /// </summary>
-    public long? Slowest { get; init; }
+    public long? MaxLatency { get; init; }
 
     /// <summary>Whether a process must end when a flush has failed, as RaftKv promises.</summary>
-    public bool EndsAfterFailedFlush { get; init; }
+    public bool MustEndAfterFailedFlush { get; init; }
 
     /// <summary>The properties that are checked in the client's process.</summary>
     public IReadOnlyList<ProgramProperty> Properties { get; init; } = [];
@@ -63,7 +63,7 @@ internal sealed record ProgramOptions
     [JsonIgnore]
     public string? Problem => Missing is { } missing ? $"There is no file {missing}."
         : History is not null && Client is null ? "--history needs a --client that writes it."
-        : Slowest is not null && History is null ? "--slowest needs a --history with the operations."
+        : MaxLatency is not null && History is null ? "--max-latency needs a --history with the operations."
         : Targets?.Split(',').FirstOrDefault(name => !HasHost(name)) is { } stranger
             ? $"--targets: there is no host '{stranger}'. The hosts are node1 to node{Nodes}"
                 + (Client is null ? "." : " and client.")

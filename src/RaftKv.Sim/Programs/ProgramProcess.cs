@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class ProgramProcess
 {
-    private const int FreeItems = 10_000;
+    private const int BurstItems = 10_000;
     private const long ItemTicks = 10 * TimeSpan.TicksPerMicrosecond;
 
     private static readonly Type _timerQueue = HookTable.CoreType("System.Threading.TimerQueue");
@@ -114,11 +114,11 @@ internal sealed class ProgramProcess
     /// <summary>Queues an item for the thread pool of this process.</summary>
     /// <remarks>
     /// Items take no time, so a loop with <c>await Task.Yield()</c> would stop the clock for ever. Therefore the pool
-    /// runs <see cref="FreeItems"/> at once, and further ones at a fixed rate.
+    /// runs <see cref="BurstItems"/> at once, and further ones at a fixed rate.
     /// </remarks>
     public void QueueItem(object item)
     {
-        _nextItemTicks = Math.Max(_nextItemTicks, Scheduler.NowTicks - (FreeItems * ItemTicks)) + ItemTicks;
+        _nextItemTicks = Math.Max(_nextItemTicks, Scheduler.NowTicks - (BurstItems * ItemTicks)) + ItemTicks;
         var work = new Work(Loop, _runItem, item, 0);
         if (_nextItemTicks <= Scheduler.NowTicks)
             Scheduler.Enqueue(work);

@@ -100,7 +100,7 @@ internal sealed class ProgramSimulation
         var host = new ProgramHost(_world, name, code, arguments);
         host.Files.Volume.Faults.MeanLatency = _configuration.FlushLatency;
         host.SwitchesThreads = _configuration.SwitchesThreads;
-        host.EndsAfterFailedFlush = _options.EndsAfterFailedFlush;
+        host.MustEndAfterFailedFlush = _options.MustEndAfterFailedFlush;
         _hosts.Add(host);
         return host;
     }
@@ -212,7 +212,7 @@ internal sealed class ProgramSimulation
                 break;
         }
 
-        if (_options.Slowest is { } limit && ProgramSchedule.IsCalm(_configuration))
+        if (_options.MaxLatency is { } limit && ProgramSchedule.IsCalm(_configuration))
             CheckDurations(history.Operations, limit);
     }
 
@@ -220,15 +220,18 @@ internal sealed class ProgramSimulation
     /// Checks that no operation has waited for a time-out. Retries hide lost bytes and lost wake-ups from all other
     /// checks.
     /// </summary>
-    private void CheckDurations<TInput, TOutput>(IEnumerable<Operation<TInput, TOutput>> history, long limit)
+    private void CheckDurations<TInput, TOutput>(IReadOnlyList<Operation<TInput, TOutput>> history, long limit)
     {
-        var answered = history.Where(operation => operation.Outcome.IsKnown).ToArray();
         // Operations before the first answer wait for the nodes to start.
-        var ready = answered.Select(operation => operation.Return).DefaultIfEmpty().Min();
-        foreach (var slow in answered.Where(each => each.Call >= ready && each.Return - each.Call > limit).Take(1))
-            Fail("operations are fast without faults",
-                $"an operation of client {slow.Client} began at {slow.Call} and took {slow.Return - slow.Call}, "
-                + $"in the history's unit of time; the limit is {limit}");
+        var ready = history.Where(each => each.Outcome.IsKnown).Select(each => each.Return).DefaultIfEmpty().Min();
+        foreach (var operation in history.Where(each => each.Call >= ready))
+        {
+            long? time = operation.Outcome.IsKnown ? operation.Return - operation.Call : null;
+            if (time is null || time > limit)
+                Fail("operations are fast without faults",
+                    $"an operation of client {operation.Client} began at {operation.Call} and "
+                    + $"{(time is null ? "got no answer" : $"took {time}")}; the limit is {limit} units");
+        }
     }
 
     /// <summary>Ends all processes, and the code that is still blocked in them.</summary>
@@ -249,6 +252,8 @@ internal sealed class ProgramSimulation
         if (code != 0)
             Fail("the client succeeds",
                 $"it has ended with exit code {code}; its last output: {_hosts[^1].LastOutput}");
+        else if (!_checks!.IsComplete)
+            Fail("the client succeeds", "it has called Environment.Exit before its properties were checked");
     }
 
     private void Fail(string property, string details) =>
@@ -270,7 +275,7 @@ internal sealed class ProgramSimulation
         Operations = _operations,
         UnknownOperations = _unknownOperations,
         Elections = 0,
-        Reached = [.. _checks?.Reached ?? []],
+        ReachedProperties = [.. _checks?.Reached ?? []],
         SimulatedTime = _world.Now,
     };
 }

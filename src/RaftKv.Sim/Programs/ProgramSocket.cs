@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Programs;
 internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : IConnectionHandler
 {
     /// <summary>A program that reads the end of one connection this often has not noticed it.</summary>
-    private const int MostReadsOfEnd = 100;
+    private const int MaxEofReads = 100;
 
     private static readonly TimeSpan _retryWhenFull = TimeSpan.FromMilliseconds(1);
 
@@ -17,7 +17,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     private SimConnection? _connection;
     private bool _isEnded;
     private bool _hasFinished;
-    private int _readsOfEnd;
+    private int _eofReads;
 
     /// <summary>True while the system's buffer has no room, so that a non-blocking socket sends nothing.</summary>
     private bool _isFull;
@@ -127,9 +127,9 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return SocketError.NotConnected;
         if (!_isEnded)
             return SocketError.TryAgain;
-        if (++_readsOfEnd == MostReadsOfEnd)
+        if (++_eofReads == MaxEofReads)
             process.Scheduler.Fail(process.Loop, new InvariantViolationException("programs notice closed connections",
-                $"this code has read the end of one connection {MostReadsOfEnd} times:\n{ProcessCalls.Callers()}"));
+                $"this code has read the end of one connection {MaxEofReads} times:\n{ProcessCalls.Callers()}"));
         return SocketError.None;
     }
 

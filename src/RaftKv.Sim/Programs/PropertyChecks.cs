@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 
 namespace RaftKv.Sim.Programs;
@@ -27,6 +28,9 @@ internal sealed class PropertyChecks(
     /// <summary>The properties that still wait for their last result, each with the reason.</summary>
     public IReadOnlyDictionary<string, string> Unsettled => _unsettled;
 
+    /// <summary>Whether each property has its last result.</summary>
+    public bool IsComplete { get; private set; } = properties.Count == 0;
+
     /// <summary>Runs the client, and keeps its process alive until each property has its last result.</summary>
     /// <returns>The client's exit code.</returns>
     public async Task<int> RunBesideAsync(Func<Task<int>> main)
@@ -36,6 +40,7 @@ internal sealed class PropertyChecks(
         _hasClientEnded = true;
         if (code == 0)
             await checks;
+        IsComplete = checks.IsCompleted;
         return code;
     }
 
@@ -79,8 +84,9 @@ internal sealed class PropertyChecks(
     }
 
     private static bool IsUnavailable(Exception problem) =>
-        problem is IOException or SocketException or HttpRequestException or TimeoutException
-            or OperationCanceledException
+        problem is SocketException or TimeoutException or OperationCanceledException
+            or (IOException and not (FileNotFoundException or DirectoryNotFoundException))
+            or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
         || (problem.InnerException is { } cause && IsUnavailable(cause));
 
     private void Fail(ProgramProperty property, string why)

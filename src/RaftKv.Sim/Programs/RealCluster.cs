@@ -23,9 +23,9 @@ internal static class RealCluster
         ClientArguments = "client demo --append --clients 4 --count 40 --endpoints node1:7000,node2:7000,node3:7000 "
             + $"--timeout 60 --history {History}",
         Faults = FaultKinds.All | FaultKinds.Flushes,
-        EndsAfterFailedFlush = true,
+        MustEndAfterFailedFlush = true,
         History = History,
-        Slowest = 100_000_000, // 0.1 s, which is less than any time-out
+        MaxLatency = 100_000_000, // 0.1 s, which is less than any time-out
     };
 
     /// <summary>Finds the server where its own project builds it.</summary>

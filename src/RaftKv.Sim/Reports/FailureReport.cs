@@ -82,6 +82,6 @@ internal static class FailureReport
         yield return $"{Program} debug {path} --at 1    # stop in it and look around";
         if (schedule.Programs is null)
             yield return string.Create(
-                CultureInfo.InvariantCulture, $"{Program} replay {schedule.Seed} --trace    # the original");
+                CultureInfo.InvariantCulture, $"{Program} replay {schedule.Seed} --trace    # the unchanged seed");
     }
 }

@@ -68,7 +68,7 @@ internal static class PropertyText
             "Nothing breaks in this run, so no operation should wait for a time-out. A slow one points to bytes or a "
             + "wake-up that the program itself has lost.",
         "programs notice closed connections" =>
-            "A read of 0 bytes means that the peer has closed the connection. A program that reads on wastes a core.",
+            "A read of 0 bytes means that the peer has closed the connection. More reads only waste a core.",
         _ => property ?? "",
     };
 }

@@ -111,7 +111,7 @@ public sealed class KvServerMeter : IDisposable
         Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.SnapshotBytes, "By");
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
-            "When a client has last read a whole snapshot from this node, in seconds since 1970; 0: never.",
+            "The time of the last backup from this node, in seconds since 1970; 0: never.",
             () => replica.LastBackupSeconds, "s");
     }
 

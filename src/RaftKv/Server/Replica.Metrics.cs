@@ -27,7 +27,7 @@ public sealed partial class Replica<TResult>
     /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
     internal long SnapshotBytes => _persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
 
-    /// <summary>When a client has last read a whole snapshot, in seconds since 1970; 0: never.</summary>
+    /// <summary>The time of the last backup, in seconds since 1970; 0: never.</summary>
     internal long LastBackupSeconds { get; private set; }
 
     /// <summary>Records the duration of each flush of the log, as seen from the loop.</summary>

@@ -25,7 +25,7 @@ public sealed class RealNodeTests
     public void An_operation_that_is_too_slow_fails_a_seed_without_faults()
     {
         // A write needs more than a millisecond: two round trips and a flush.
-        var options = RealCluster.Of(_server) with { Faults = FaultKinds.None, Slowest = 1_000_000 };
+        var options = RealCluster.Of(_server) with { Faults = FaultKinds.None, MaxLatency = 1_000_000 };
         Assert.Equal("operations are fast without faults", OrdinaryPrograms.Run(options, 1).Single().Property);
     }
 }
