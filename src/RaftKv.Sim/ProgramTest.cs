@@ -1,5 +1,7 @@
+using System.IO.Hashing;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
@@ -97,21 +99,24 @@ public sealed class ProgramTest
     /// <exception cref="ProgramTestException">
     /// A seed has failed, or a condition of <see cref="Sometimes"/> was never true.
     /// </exception>
+    /// <exception cref="InvalidOperationException">A program is missing, or a setting is wrong.</exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
+        if (_options.Problem is { } problem)
+            throw new InvalidOperationException(problem);
         using var worker = new WorkerProcess(PrivateRuntime.Prepare(), _options);
         var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
             .Select(property => property.Name).ToList();
-        for (var seed = firstSeed; seed <= lastSeed; seed++)
+        for (var seed = firstSeed; seed <= lastSeed && seed >= firstSeed; seed++)
         {
             var result = worker.Run(seed);
             unreached.RemoveAll(result.ReachedProperties.Contains);
             if (result.Verdict == SeedVerdict.Passed)
                 continue;
             // Several tests may fail at the same seed.
-            var file = Path.GetFullPath(
-                Path.ChangeExtension(ReportCommand.PageOf(seed), $".{(uint)result.TraceHash:x8}.json"));
+            var test = XxHash32.HashToUInt32(JsonSerializer.SerializeToUtf8Bytes(_options));
+            var file = Path.GetFullPath(Path.ChangeExtension(ReportCommand.PageOf(seed), $".{test:x8}.json"));
             ScheduleFile.Of(_options.ScheduleOf(seed), result, []).Write(file);
             throw new ProgramTestException(
                 seed, $"seed {seed} failed: {result.Violation}\n  raftkv-sim replay {file} --trace");

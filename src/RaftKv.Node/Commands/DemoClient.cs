@@ -38,8 +38,9 @@ internal sealed class DemoClient(
         for (var number = 1L; number <= count; number++)
         {
             var value = name + number.ToString(CultureInfo.InvariantCulture);
-            var put = await WaitAndReportAsync(
-                (Appends ? clerk.AppendAsync(key, $" {value}", stop) : clerk.PutAsync(key, value, stop)).AsTask());
+            var put = await WaitAndReportAsync(Appends
+                ? clerk.AppendAsync(key, $" {value}", stop).AsTask()
+                : clerk.PutAsync(key, value, stop).AsTask());
             answered();
             var reading = clerk.GetStringAsync(key, stop).AsTask();
             var get = await WaitAndReportAsync(reading);

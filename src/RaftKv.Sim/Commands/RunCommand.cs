@@ -139,6 +139,8 @@ internal static class RunCommand
                 return ExitCode.WrongUsage;
             }
 
+            if (options.MaxLatency is not null && !HasCalmSeed(options, range))
+                error.WriteLine("--max-latency checks nothing, because all these seeds have faults. Run more seeds.");
             try
             {
                 if (parsed.GetValue(trace))
@@ -162,4 +164,8 @@ internal static class RunCommand
         });
         return command;
     }
+
+    private static bool HasCalmSeed(ProgramOptions options, SeedRange range) =>
+        Enumerable.Sequence(range.First, range.Last, 1UL)
+            .Any(seed => ProgramSchedule.IsCalm(options.ScheduleOf(seed).Configuration));
 }

@@ -38,10 +38,13 @@ internal static partial class SweepReport
     public static string Paragraph(SweepResult sweep)
     {
         var cpu = Math.Max(sweep.CpuSeconds, 1e-9);
+        // The simulator cannot count these for most programs.
+        var counted = sweep is { Operations: 0, Elections: 0 } ? ""
+            : $"{Count(sweep.Operations, "operation")} ({sweep.UnknownOperations} of unknown outcome), "
+                + $"{Count(sweep.Elections, "election")} and ";
         return string.Create(CultureInfo.InvariantCulture,
             $"{Outcome(sweep)} {(sweep.Seeds == 1 ? "It" : "They")} simulated {sweep.SimSeconds:F0} s with "
-            + $"{Count(sweep.Operations, "operation")} ({sweep.UnknownOperations} of unknown outcome), "
-            + $"{Count(sweep.Elections, "election")} and {Count(sweep.Events, "event")}, "
+            + $"{counted}{Count(sweep.Events, "event")}, "
             + $"in {sweep.WallSeconds:F1} s of wall time and {cpu:F1} s of CPU: "
             + $"{Count(Math.Round(sweep.SimSeconds / cpu), "simulated second")} and "
             + $"{Count(Math.Round(sweep.Seeds / cpu), "schedule")} per CPU-second. Digest {sweep.Hash}.");

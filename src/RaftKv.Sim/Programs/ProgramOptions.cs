@@ -62,6 +62,8 @@ internal sealed record ProgramOptions
     /// <summary>The first problem of these options; null: there is none.</summary>
     [JsonIgnore]
     public string? Problem => Missing is { } missing ? $"There is no file {missing}."
+        : Nodes is < 1 or > 100 ? $"The number of nodes must be from 1 to 100, but is {Nodes}."
+        : Duration <= TimeSpan.Zero ? $"The duration must be positive, but is {Duration}."
         : History is not null && Client is null ? "--history needs a --client that writes it."
         : MaxLatency is not null && History is null ? "--max-latency needs a --history with the operations."
         : Targets?.Split(',').FirstOrDefault(name => !HasHost(name)) is { } stranger

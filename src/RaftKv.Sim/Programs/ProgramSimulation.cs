@@ -155,8 +155,15 @@ internal sealed class ProgramSimulation
             _world.RunFor(_configuration.Duration / 4);
         else if (!_world.RunUntil(() => _isClientDone, _patience))
             FailForLackOfProgress();
-        if (_options.History is { } history && _world.Failure is null)
-            CheckHistory(history);
+        try
+        {
+            if (_options.History is { } history && _world.Failure is null)
+                CheckHistory(history);
+        }
+        catch (MalformedHistoryException malformed)
+        {
+            Fail("the client writes a history", malformed.Message);
+        }
     }
 
     private void FailForLackOfProgress()

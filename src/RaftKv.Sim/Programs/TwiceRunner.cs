@@ -26,7 +26,8 @@ internal sealed class TwiceRunner(string dotnet, ProgramOptions options) : ISeed
         {
             Verdict = SeedVerdict.Failed,
             Property = Property,
-            Violation = $"{Property}: run 1 was part of the sweep, run 2 was alone. {difference}".TrimEnd(),
+            Violation = $"{Property}: run 1 was part of the sweep, run 2 was alone, as a replay is. "
+                + $"{difference}".TrimEnd(),
         };
     }
 

@@ -56,6 +56,8 @@ internal sealed class WorkerProcess : ISeedRunner
     /// <summary>Returns a function that creates workers, for the threads of a sweep.</summary>
     public static Func<ISeedRunner> Factory(ProgramOptions options, Action<string> progress, bool runsTwice = false)
     {
+        // Refuses a file that is not a program here, where the caller can still report it.
+        _ = RuntimeConfiguration(options);
         var dotnet = PrivateRuntime.Prepare(progress);
         return () => runsTwice ? new TwiceRunner(dotnet, options) : new WorkerProcess(dotnet, options);
     }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftKv.Client;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Hosting.Threading;

@@ -51,7 +51,7 @@ public sealed class NodeRepairTests
         Settle(world, cluster);
     }
 
-    /// <summary>The server forgets its votes. Only this entry keeps a candidate from winning with one of them.</summary>
+    /// <summary>The server forgets its votes. Only this entry keeps a candidate from winning with one.</summary>
     [Fact]
     public void The_repaired_server_starts_with_an_entry_that_no_earlier_candidate_can_have()
     {
