@@ -18,6 +18,8 @@ internal static class OrderService
         var orders = new List<Order>();
         app.MapPost("/orders", (Order order) =>
         {
+            // Kestrel logs this exception with its stack and the id of the connection.
+            ArgumentOutOfRangeException.ThrowIfEqual(order.Amount % 50, 13);
             lock (orders)
                 orders.Add(order);
             return Results.Created($"/orders/{order.Id}", order);

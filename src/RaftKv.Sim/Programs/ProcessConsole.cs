@@ -11,6 +11,13 @@ internal sealed class ProcessConsole(ProgramProcess process)
     /// <summary>The last lines, newest last.</summary>
     public Queue<string> LastLines { get; } = [];
 
+    /// <summary>
+    /// Whether a line belongs to a stack trace. Such lines are not in the trace hash, because frames disappear when the
+    /// runtime optimizes hot code.
+    /// </summary>
+    public static bool IsStackFrame(string line) => line.StartsWith("   ", StringComparison.Ordinal)
+        && line.AsSpan().TrimStart().StartsWith("at ", StringComparison.Ordinal);
+
     public void Write(ReadOnlySpan<char> text)
     {
         while (text.IndexOf('\n') is >= 0 and var end)
@@ -30,6 +37,17 @@ internal sealed class ProcessConsole(ProgramProcess process)
             return;
         var line = _line.ToString().TrimEnd('\r');
         _line.Clear();
+        if (IsStackFrame(line))
+        {
+            var scheduler = process.Scheduler;
+            if (scheduler.Trace.IsRecording)
+                scheduler.Trace.Add(new TraceLine(scheduler.NowTicks, process.Loop.Name, TraceKind.Output, line)
+                {
+                    Event = scheduler.EventCount - 1,
+                });
+            return;
+        }
+
         if (LastLines.Count == 20)
             LastLines.Dequeue();
         LastLines.Enqueue(line);

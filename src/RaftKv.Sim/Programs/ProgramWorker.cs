@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using System.Text.Json;
@@ -31,6 +32,15 @@ internal static class ProgramWorker
         "System.Diagnostics.Activity, System.Diagnostics.DiagnosticSource",
         "System.Marvin, System.Text.Json",
         "System.Text.RegularExpressions.RegexCache, System.Text.RegularExpressions",
+        .. TypesWithCounters,
+    ];
+
+    /// <summary>
+    /// The types that number the connections and requests of ASP.NET Core, from the real time on. The numbers appear in
+    /// log messages, so each seed starts them at 0.
+    /// </summary>
+    private static string[] TypesWithCounters =>
+    [
         "Microsoft.AspNetCore.Connections.CorrelationIdGenerator, "
             + "Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets",
         "Microsoft.AspNetCore.Http.Features.HttpRequestIdentifierFeature, Microsoft.AspNetCore.Http",
@@ -38,6 +48,9 @@ internal static class ProgramWorker
 
     public static void Run(WorkerSettings settings, TextReader requests, TextWriter results)
     {
+        var counters = TypesWithCounters.Select(name => Type.GetType(name)).OfType<Type>()
+            .SelectMany(type => type.GetFields(BindingFlags.Static | BindingFlags.NonPublic))
+            .Where(field => field.FieldType == typeof(long)).ToList();
         Install();
         _ = new Watchdog(ProgramProcess.Carriers, problem =>
         {
@@ -56,6 +69,7 @@ internal static class ProgramWorker
             var request = JsonSerializer.Deserialize<WorkerRequest>(line, WorkerRequest.Json)!;
             while (request.BreakAt is not null && !Debugger.IsAttached)
                 Thread.Sleep(100);
+            counters.ForEach(counter => counter.SetValue(null, 0L));
             var result = ProgramSimulation.Run(options, request, program, client);
             results.WriteLine(JsonSerializer.Serialize(
                 result with { CpuElsewhere = Environment.CpuUsage.TotalTime - cpuBefore }, WorkerRequest.Json));

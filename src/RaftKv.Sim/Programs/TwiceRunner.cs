@@ -34,5 +34,6 @@ internal sealed class TwiceRunner(string dotnet, ProgramOptions options) : ISeed
     public void Dispose() => _used.Dispose();
 
     private static IEnumerable<string> Lines(SeedResult run) =>
-        run.Trace.Select(line => $"{line}").Append($"trace hash {run.TraceHash:x32} {run.Violation}");
+        run.Trace.Where(line => !ProcessConsole.IsStackFrame(line.Text)).Select(line => $"{line}")
+            .Append($"trace hash {run.TraceHash:x32} {run.Violation}");
 }
