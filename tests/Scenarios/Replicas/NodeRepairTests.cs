@@ -31,7 +31,7 @@ public sealed class NodeRepairTests
                 cluster.Hosts[Victim].Crash(isPowerLoss);
                 world.After(TimeSpan.FromMilliseconds(100), cluster.Hosts[Victim].Start);
             };
-            Settle(world, cluster);
+            AwaitRepair(world, cluster);
             isReached = left <= 0;
         }
     }
@@ -48,7 +48,7 @@ public sealed class NodeRepairTests
         Assert.Equal(before, Files(cluster));
 
         cluster.Hosts[0].Start();
-        Settle(world, cluster);
+        AwaitRepair(world, cluster);
     }
 
     /// <summary>The server forgets its votes. Only this entry keeps a candidate from winning with one.</summary>
@@ -60,8 +60,7 @@ public sealed class NodeRepairTests
         var victim = cluster.ServerOn(Victim)!.Replica.Raft.Role == Role.Leader ? 0 : Victim;
         var last = cluster.Checks.LastCommitted;
         cluster.DamageLog(victim, world.Choose);
-        Settle(world, cluster);
-        Assert.Contains(Situation.DamagedLogRepaired, cluster.Checks.Situations.Reached);
+        AwaitRepair(world, cluster);
         Assert.True(cluster.ServerOn(victim)!.Replica.Raft.Snapshot.Index > last);
     }
 
@@ -70,8 +69,7 @@ public sealed class NodeRepairTests
     {
         var (world, cluster) = Start();
         cluster.DamageLog(Victim, world.Choose);
-        Settle(world, cluster);
-        Assert.Contains(Situation.DamagedLogRepaired, cluster.Checks.Situations.Reached);
+        AwaitRepair(world, cluster);
         Assert.All([0, 1, 2], index => Assert.Equal(0, cluster.ServerOn(index)!.Replica.LastBackupSeconds));
     }
 
@@ -84,6 +82,15 @@ public sealed class NodeRepairTests
             host.Start();
         Settle(world, cluster);
         return (world, cluster);
+    }
+
+    private static void AwaitRepair(SimWorld world, SimCluster cluster)
+    {
+        // Until the new process has taken its first step, the cluster still looks settled.
+        Assert.True(
+            world.RunUntil(() => cluster.Checks.Situations.Reached.Contains(Situation.DamagedLogRepaired), _patience),
+            $"no repair: {world.Failure}");
+        Settle(world, cluster);
     }
 
     private static void Settle(SimWorld world, SimCluster cluster) =>
