@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -56,12 +55,13 @@ public sealed class NodeRepairTests
     public void The_repaired_server_starts_with_an_entry_that_no_earlier_candidate_can_have()
     {
         var (world, cluster) = Start();
-        // A follower, because a new leader would add an entry anyway.
-        var victim = cluster.ServerOn(Victim)!.Replica.Raft.Role == Role.Leader ? 0 : Victim;
         var last = cluster.Checks.LastCommitted;
-        cluster.DamageLog(victim, world.Choose);
+        cluster.DamageLog(Victim, world.Choose);
         AwaitRepair(world, cluster);
-        Assert.True(cluster.ServerOn(victim)!.Replica.Raft.Snapshot.Index > last);
+        // The repair's own entry is a configuration. Other entries may come by chance, and prove nothing.
+        Assert.InRange(
+            cluster.ServerOn(0)!.Replica.Raft.ConfigurationIndex.Value, last.Next.Value,
+            cluster.ServerOn(Victim)!.Replica.Raft.Snapshot.Index.Value);
     }
 
     [Fact]
