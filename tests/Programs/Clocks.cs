@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Reflection;
 
 namespace RaftKv.Programs;
 
@@ -49,5 +50,15 @@ internal static class Clocks
         }
 
         return 0;
+    }
+
+    /// <summary>Prints the times that the runtime's timer queue starts with.</summary>
+    public static void PrintTimerQueue()
+    {
+        const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic;
+        var type = Type.GetType("System.Threading.TimerQueue")!;
+        var queues = (Array)type.GetProperty("Instances", Any | BindingFlags.Static)!.GetValue(null)!;
+        foreach (var time in type.GetFields(Any | BindingFlags.Instance).Where(each => each.FieldType == typeof(long)))
+            Console.WriteLine($"{time.Name} {time.GetValue(queues.GetValue(0))}");
     }
 }

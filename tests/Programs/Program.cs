@@ -51,6 +51,9 @@ internal static class Program
                 return await Clocks.ForgetTimerAsync();
             case "sleeps":
                 return Clocks.SleepAfterSignal();
+            case "timer-queue":
+                Clocks.PrintTimerQueue();
+                return 0;
             case "remembers":
                 // The framework's static fields outlive a seed.
                 Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");

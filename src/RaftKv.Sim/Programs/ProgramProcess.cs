@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
 
@@ -14,8 +15,7 @@ internal sealed class ProgramProcess
 
     private static readonly Type _timerQueue = HookTable.CoreType("System.Threading.TimerQueue");
     private static readonly Array _timerQueues = (Array)_timerQueue
-        .GetProperty("Instances", System.Reflection.BindingFlags.Static | System.Reflection.BindingFlags.NonPublic
-            | System.Reflection.BindingFlags.Public)!.GetValue(null)!;
+        .GetProperty("Instances", BindingFlags.Static | BindingFlags.NonPublic | BindingFlags.Public)!.GetValue(null)!;
 
     private static readonly Action<object, Thread> _dispatch = HookTable.Original<Action<object, Thread>>(
         HookTable.CoreType("System.Threading.ThreadPoolWorkQueue"), "DispatchWorkItem");
@@ -57,9 +57,7 @@ internal sealed class ProgramProcess
             _resetThread(thread);
         };
         // The timers of the process that used this place before must not fire in this one.
-        _timerQueues.SetValue(Activator.CreateInstance(
-            _timerQueue, System.Reflection.BindingFlags.Instance | System.Reflection.BindingFlags.NonPublic
-                | System.Reflection.BindingFlags.Public, null, [host.Node.Index], null), host.Node.Index);
+        _timerQueues.SetValue(NewTimerQueue(host.Node.Index), host.Node.Index);
     }
 
     /// <summary>
@@ -225,6 +223,15 @@ internal sealed class ProgramProcess
     {
         while (_blocked.Count > 0)
             Carriers.Finish(_blocked[^1]);
+    }
+
+    private static object NewTimerQueue(int index)
+    {
+        const BindingFlags Any = BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public;
+        var queue = Activator.CreateInstance(_timerQueue, Any, null, [index], null)!;
+        // The constructor has read the real clock. That would make seeds depend on the uptime of this machine.
+        _timerQueue.GetField("_currentAbsoluteThreshold", Any)!.SetValue(queue, 0L);
+        return queue;
     }
 
     private void QueueLater(Work work) =>

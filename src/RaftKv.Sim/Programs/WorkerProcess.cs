@@ -46,7 +46,6 @@ internal sealed class WorkerProcess : ISeedRunner
         ("DOTNET_PROCESSOR_COUNT", "1"), // locks do not spin
         ("DOTNET_gcServer", "0"),
         ("DOTNET_gcConcurrent", "0"),
-        ("DOTNET_TieredPGO", "0"),
         ("DOTNET_TC_DelaySingleProcMultiplier", "1"), // with one processor, hot code would be optimized much later
         ("DOTNET_EnableWriteXorExecute", "0"), // compiles faster
         ("DOTNET_GCGen0MaxBudget", "10000000"), // RaftKv.Node would otherwise start itself again

@@ -145,6 +145,14 @@ public sealed class ProgramTests
         result => Assert.Null(result.Violation));
 
     [Fact]
+    public void Timers_do_not_depend_on_the_uptime_of_the_real_machine()
+    {
+        using var twice = new TwiceRunner(
+            PrivateRuntime.Prepare(), OrdinaryPrograms.Options("timer-queue", FaultKinds.None));
+        Assert.Null(twice.Run(1).Violation);
+    }
+
+    [Fact]
     public void No_finalizer_runs_during_a_seed() => Assert.Null(
         OrdinaryPrograms.Run(OrdinaryPrograms.Options("forgets-a-timer", FaultKinds.None), 1).Single().Violation);
 
