@@ -44,7 +44,8 @@ internal sealed class AcceptedConnections : IDisposable
     /// </summary>
     /// <returns>The reason if there is no room; otherwise <see langword="null"/>.</returns>
     public string? MakeRoom() =>
-        _all.Count < _options.MaxConnections + ReservedForServers || CloseLongestIdle(DiallerKind.Client)
+        _all.Count < _options.MaxConnections + ReservedForServers
+        || CloseLongestIdle(_all.Values.Where(static connection => connection.Kind != DiallerKind.Server))
             ? null
             : $"all {_all.Count} connections are in use";
 
@@ -64,7 +65,8 @@ internal sealed class AcceptedConnections : IDisposable
         var most = kind == DiallerKind.Server ? ReservedForServers : _options.MaxConnections;
         if (kind == DiallerKind.Server)
             connection.Share = _servers;
-        if (_all.Values.Count(other => other.Kind == kind) <= most || CloseLongestIdle(kind, connection))
+        var others = _all.Values.Where(other => other.Kind == kind && other != connection).ToArray();
+        if (others.Length < most || CloseLongestIdle(others, forMember: connection.IsMember))
             return null;
         return $"all {most} connections of {(kind == DiallerKind.Server ? "servers" : "clients")} are in use";
     }
@@ -113,19 +115,16 @@ internal sealed class AcceptedConnections : IDisposable
     }
 
     /// <summary>
-    /// Closes the client or server that was idle for longest. Anybody can say that it is a server, so members of the
-    /// cluster are closed last, and only for another member.
+    /// Closes the candidate that was idle for longest. Anybody can say that it is a server, so members of the cluster
+    /// are closed last, and only for another member.
     /// </summary>
-    private bool CloseLongestIdle(DiallerKind kind, RpcServerConnection? newcomer = null)
+    private bool CloseLongestIdle(IEnumerable<RpcServerConnection> candidates, bool forMember = false)
     {
-        var isServer = kind == DiallerKind.Server;
-        // A connection that has not identified itself counts as a client. Servers send no requests here, so a request
-        // does not protect a connection that says it is a server.
-        var idle = _all.Values
-            .Where(connection => connection != newcomer && (connection.Kind == DiallerKind.Server) == isServer
-                && (isServer || !connection.IsAwaitingReply))
+        // Servers send no requests here, so a request does not protect a connection that says it is a server.
+        var idle = candidates
+            .Where(connection => connection.Kind == DiallerKind.Server || !connection.IsAwaitingReply)
             .MinBy(connection => (connection.IsMember, connection.LastActivity));
-        if (idle is { IsMember: true } && newcomer is not { IsMember: true })
+        if (idle is { IsMember: true } && !forMember)
             return false;
         idle?.Close($"{_all.Count} connections are open, and this one was idle for longest");
         return idle is not null;

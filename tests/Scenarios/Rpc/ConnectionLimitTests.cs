@@ -60,6 +60,15 @@ public sealed class ConnectionLimitTests : IDisposable
     }
 
     [Fact]
+    public void Connections_without_a_greeting_do_not_raise_the_limit_on_clients()
+    {
+        var silent = _world.Stranger();
+        MemoryConnection[] clients = [Greeted(), Greeted(), Greeted()];
+        Assert.Equal([true, false, false], clients.Select(client => client.Other.IsClosed));
+        Assert.False(silent.Other.IsClosed);
+    }
+
+    [Fact]
     public void Connections_of_members_survive_a_flood_of_invented_servers()
     {
         // Members rarely send on some of their connections: a follower sends to other followers only in elections.
