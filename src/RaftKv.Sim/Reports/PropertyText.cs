@@ -41,6 +41,8 @@ internal static class PropertyText
         "convergence after the faults" or "progress after the faults" or "progress of a side group" =>
             "When all faults have ended, the cluster must recover by itself: one leader, equal logs, and an answer "
             + "for every client.",
+        "time passes" =>
+            "A server must wait when it has nothing to do. A real server would use a whole core here.",
         "a write has one result" =>
             "A client may send a request several times, but it takes effect once. So a server remembers the last "
             + "results of each client, also in snapshots, and returns them again.",

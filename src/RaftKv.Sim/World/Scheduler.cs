@@ -9,12 +9,14 @@ namespace RaftKv.Sim.World;
 internal sealed class Scheduler(Trace trace)
 {
     private const long Prime = 0x100000001B3;
+    private const long MostEventsAtOneTime = 1_000_000;
 
     private readonly EventQueue _events = new();
     private readonly Queue<Work> _ready = [];
     private readonly ThreadGuard _thread = new();
     private long _order;
     private long _untilTicks;
+    private long _eventsBeforeNow;
     private Func<bool>? _isDone;
     private bool _isMet;
 
@@ -126,6 +128,7 @@ internal sealed class Scheduler(Trace trace)
     public bool Run(long untilTicks, Func<bool>? isDone = null)
     {
         (_untilTicks, _isDone, _isMet, IsRunning) = (untilTicks, isDone, false, true);
+        _eventsBeforeNow = EventCount;
         if (Carriers is null)
             Go();
         else
@@ -181,6 +184,8 @@ internal sealed class Scheduler(Trace trace)
 
     private void Advance(in DueEvent due)
     {
+        if (due.TimeTicks > NowTicks)
+            _eventsBeforeNow = EventCount;
         NowTicks = due.TimeTicks;
         var where = ((long)TraceKind.Event << 32) | (uint)(due.Loop?.Index ?? -1);
         Trace.Hash.Add(NowTicks, where, due.Argument, _order);
@@ -216,6 +221,13 @@ internal sealed class Scheduler(Trace trace)
             RunOn(loop, work);
             if (SynchronizationContext.Current != loop)
                 throw new EscapeException("a callback left another synchronization context behind");
+            // Threads may change places any number of times while they compute, so the limit does not apply to them.
+            if (EventCount - _eventsBeforeNow > MostEventsAtOneTime && Carriers is null)
+            {
+                throw new InvariantViolationException("time passes",
+                    $"{MostEventsAtOneTime} callbacks ran at the same time; look for a timer that is always due, or a "
+                    + "callback that posts itself");
+            }
         }
         catch (Exception exception)
         {

@@ -29,6 +29,23 @@ public class SchedulerTests
         Assert.Equal(TimeSpan.FromSeconds(1), _world.Now);
     }
 
+    [Theory]
+    [InlineData(0, "time passes")]
+    [InlineData(1, null)]
+    public void Events_that_keep_the_time_from_passing_fail_the_run(long delayTicks, string? violated)
+    {
+        var left = 1_100_000;
+        Repeat();
+        _world.RunToEnd();
+        Assert.Equal(violated, _world.Failure?.Property);
+
+        void Repeat()
+        {
+            if (left-- > 0)
+                _world.After(TimeSpan.FromTicks(delayTicks), Repeat);
+        }
+    }
+
     [Fact]
     public void An_await_resumes_on_its_own_loop()
     {
