@@ -173,6 +173,10 @@ public sealed partial class Raft
             _configurations.CoverThrough(snapshot.Index);
             Compact(snapshot.Index);
         }
+
+        // This server may have begun an election while it stored the snapshot that takes its vote away.
+        if (!CanCampaign)
+            Role = Role.Follower;
     }
 
     private void ReplyInstalled(in Message message)

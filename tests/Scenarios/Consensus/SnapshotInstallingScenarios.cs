@@ -137,10 +137,29 @@ public sealed class SnapshotInstallingScenarios
             follower.Elapse();
             return follower.Raft.Role == Role.Candidate;
         }
-
-        static Configuration Members(MemberRole own, params int[] voters) => new(
-            [new(Id(1), "", own), .. voters.Select(voter => new Member(Id(voter), "", MemberRole.Voter))]);
     }
+
+    /// <summary>Seed 10090720: the server stayed a candidate, and its timer was due for ever.</summary>
+    [Theory]
+    [InlineData(Role.PreCandidate)]
+    [InlineData(Role.Candidate)]
+    public void A_candidate_gives_up_when_a_snapshot_takes_its_vote(Role role)
+    {
+        var server = new TestServer(
+            1, 3, Recovered(2, Entries(1)),
+            configure: options => options with { PreVote = role == Role.PreCandidate });
+        var install = Install(snapshot: (9, 2), Members(MemberRole.Learner, 2, 3));
+        server.Receive(install);
+        server.Elapse();
+        Assert.Equal(role, server.Raft.Role);
+
+        server.Step(Input.SnapshotStored(install, 10, complete: true));
+
+        Assert.Equal((Role.Follower, long.MaxValue), (server.Raft.Role, server.Raft.NextDeadline));
+    }
+
+    private static Configuration Members(MemberRole own, params int[] voters) => new(
+        [new(Id(1), "", own), .. voters.Select(voter => new Member(Id(voter), "", MemberRole.Voter))]);
 
     private static TestServer Follower(LogEntry[] log, long commit)
     {
