@@ -16,11 +16,13 @@ internal static class TraceBench
 {
     private const int Callers = 64;
     private const int WarmUpRounds = 10;
-    private static readonly double[] _shares = [0, 0.001, 0.01, 1];
+    private static readonly Sampling[] _samplings =
+        [new(0), new(1, TraceEvery: 100), new(1, TraceEvery: 10), new(0.01), new(1)];
+
     private static readonly TimeSpan _round = TimeSpan.FromMilliseconds(500);
 
     /// <param name="program">The program of a node.</param>
-    /// <param name="rounds">How often to measure each share of traced puts.</param>
+    /// <param name="rounds">How often to measure each way to sample.</param>
     public static async Task RunAsync(string program, int rounds)
     {
         var ports = ServerGroup.FreePorts(7);
@@ -30,28 +32,31 @@ internal static class TraceBench
         var peer = Peer.RaftKv(program);
         await peer.PrepareAsync(servers, ports);
         peer.Start(servers, ports);
-        await using var client = peer.Connect(ports, Callers);
-        var results = _shares.ToDictionary(share => share, _ => new List<(double Rate, double Cpu)>());
+        var results = _samplings.ToDictionary(sampling => sampling, _ => new List<(double Rate, double Cpu)>());
         for (var round = -WarmUpRounds; round < rounds; round++)
         {
-            foreach (var share in _shares.Shuffle())
+            foreach (var sampling in _samplings.Shuffle())
             {
-                var result = await MeasureAsync(servers, client, share);
+                await using var client = Peer.RaftKv(program, sampling.TraceEvery).Connect(ports, Callers);
+                var result = await MeasureAsync(servers, client, sampling.Share);
                 if (round >= 0)
-                    results[share].Add(result);
+                    results[sampling].Add(result);
             }
         }
 
-        Console.WriteLine("traced\tputs/s\tserver CPU for each\t(1 = without traces; mean ± two standard errors)");
-        foreach (var share in _shares.Skip(1))
+        var untraced = results[_samplings[0]];
+        Console.WriteLine(
+            "sampler\tTraceEvery\tputs/s\tserver CPU for each\t(1 = without traces; mean ± two standard errors)");
+        foreach (var sampling in _samplings.Skip(1))
         {
-            var pairs = results[share].Zip(results[0]).ToArray();
-            Console.WriteLine($"{share:0.#%}\t{Mean(pairs.Select(pair => pair.First.Rate / pair.Second.Rate))}\t"
+            var pairs = results[sampling].Zip(untraced).ToArray();
+            Console.WriteLine($"{sampling.Share:0%}\t{sampling.TraceEvery}\t"
+                + $"{Mean(pairs.Select(pair => pair.First.Rate / pair.Second.Rate))}\t"
                 + Mean(pairs.Select(pair => pair.First.Cpu / pair.Second.Cpu)));
         }
 
         Console.WriteLine(
-            $"{results[0].Average(each => each.Rate):0} puts/s without traces; {collected >> 20} MB of spans arrived");
+            $"{untraced.Average(each => each.Rate):0} puts/s without traces; {collected >> 20} MB of spans arrived");
     }
 
     /// <summary>Starts a collector that only counts bytes, and tells this process and the nodes to use it.</summary>
@@ -94,4 +99,8 @@ internal static class TraceBench
         var error = Math.Sqrt(logs.Average(log => (log - mean) * (log - mean)) / (logs.Length - 1));
         return $"{Math.Exp(mean):0.000} ± {2 * error * Math.Exp(mean):0.000}";
     }
+
+    /// <param name="Share">The share of traces that the sampler of OpenTelemetry keeps; 0: no tracing at all.</param>
+    /// <param name="TraceEvery">The Clerk offers one in this many puts to the sampler.</param>
+    private sealed record Sampling(double Share, int TraceEvery = 1);
 }

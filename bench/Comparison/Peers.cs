@@ -30,14 +30,20 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
 
     /// <summary>Three nodes of RaftKv, with its own protocol.</summary>
     /// <param name="program">The program of a node.</param>
-    public static Peer RaftKv(string program) => new(
+    /// <param name="traceEvery">See <see cref="ClerkOptions.TraceEvery"/>.</param>
+    public static Peer RaftKv(string program, int traceEvery = 1) => new(
         "RaftKv",
         (servers, ports) =>
         {
             for (var id = 1; id <= 3; id++)
                 servers.Start(program, ["serve", .. NodeOptions(servers, ports, id)]);
         },
-        (ports, _) => new RaftKvCallers(string.Join(',', ports[..3].Select(At))))
+        (ports, _) => new RaftKvCallers(new ClerkOptions
+        {
+            Endpoints = [.. ports[..3].Select(At)],
+            ClusterId = RaftKvClient.DefaultClusterId,
+            TraceEvery = traceEvery,
+        }))
     {
         PrepareAsync = async (servers, ports) =>
         {
@@ -101,9 +107,9 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
 
     private static string At(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
 
-    private sealed class RaftKvCallers(string endpoints) : IPeerClient
+    private sealed class RaftKvCallers(ClerkOptions options) : IPeerClient
     {
-        private readonly Clerk _clerk = RaftKvClient.Connect(endpoints);
+        private readonly Clerk _clerk = RaftKvClient.Connect(options);
 
         public async Task PutAsync(int caller, byte[] value) => await _clerk.PutAsync($"key{caller}", value);
 

@@ -30,6 +30,7 @@ public sealed partial class Clerk : IAsyncDisposable
     private readonly CancellationTokenSource _ended = new();
     private readonly IAsyncDisposable? _owned;
     private long _lastOperation;
+    private long _operationsOutsideTraces;
 
     /// <summary>Creates a Clerk. It connects on its first operation.</summary>
     /// <param name="platform">The platform to run on.</param>
@@ -113,11 +114,16 @@ public sealed partial class Clerk : IAsyncDisposable
         RequireSendable(request);
         // Only a command of the log has the time that tells how long a lease lives.
         var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? _options.Reads : null;
-        var trace = Tracing.IsWanted ? Tracing.Start(request.Operation.ToString(), ActivityKind.Client) : null;
+        var trace = Tracing.IsWanted ? StartSpan(request.Operation) : null;
         return _platform.Loop.IsCurrent
             ? RunOnLoopAsync(request, chosen, trace, cancellationToken)
             : FromElsewhereAsync(request, chosen, trace, cancellationToken);
     }
+
+    private Activity? StartSpan(KvOperation operation) =>
+        Activity.Current is not null || Interlocked.Increment(ref _operationsOutsideTraces) % _options.TraceEvery == 0
+            ? Tracing.Start(operation.ToString(), ActivityKind.Client)
+            : null;
 
     private Task<KvResult> FromElsewhereAsync(
         KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>

@@ -56,6 +56,13 @@ public sealed record ClerkOptions
     /// <summary>Observes all operations, for example to record a history.</summary>
     public IClerkObserver? Observer { get; init; }
 
+    /// <summary>
+    /// Only one in this many operations may start a new trace. This is cheaper than a sampler of OpenTelemetry, which
+    /// creates an Activity even for a trace that it drops. It does not limit operations inside the caller's trace.
+    /// Default 1.
+    /// </summary>
+    public int TraceEvery { get; init; } = 1;
+
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
     public void Validate()
@@ -72,6 +79,7 @@ public sealed record ClerkOptions
         Require(MaxBackoff >= MinBackoff, nameof(MaxBackoff), $"must be at least {nameof(MinBackoff)}");
         Require(MaxBackoff <= TimeSpan.FromMinutes(1), nameof(MaxBackoff), "must be at most one minute");
         Require(MaxPendingPerSession > 0, nameof(MaxPendingPerSession), "must be positive");
+        Require(TraceEvery > 0, nameof(TraceEvery), "must be positive");
         Reads.Validate();
         Rpc.Validate();
         Tls?.Validate();

@@ -19,6 +19,7 @@ public sealed class ClerkOptionsTests
         { "MaxBackoff", _good with { MaxBackoff = TimeSpan.FromMilliseconds(1) } },
         { "MaxBackoff", _good with { MaxBackoff = TimeSpan.FromMinutes(2) } },
         { "MaxPendingPerSession", _good with { MaxPendingPerSession = 0 } },
+        { "TraceEvery", _good with { TraceEvery = 0 } },
     };
 
     [Theory]
