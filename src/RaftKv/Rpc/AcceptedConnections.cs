@@ -115,14 +115,14 @@ internal sealed class AcceptedConnections : IDisposable
     }
 
     /// <summary>
-    /// Closes the candidate that was idle for longest. Anybody can say that it is a server, so members of the cluster
+    /// Closes the connection that was idle for longest. Anybody can say that it is a server, so members of the cluster
     /// are closed last, and only for another member.
     /// </summary>
-    private bool CloseLongestIdle(IEnumerable<RpcServerConnection> candidates, bool forMember = false)
+    private bool CloseLongestIdle(IEnumerable<RpcServerConnection> closable, bool forMember = false)
     {
         // Servers send no requests here, so a request does not protect a connection that says it is a server.
-        var idle = candidates
-            .Where(connection => connection.Kind == DiallerKind.Server || !connection.IsAwaitingReply)
+        var idle = closable
+            .Where(connection => connection.Kind == DiallerKind.Server || !connection.IsBusy)
             .MinBy(connection => (connection.IsMember, connection.LastActivity));
         if (idle is { IsMember: true } && !forMember)
             return false;

@@ -27,7 +27,7 @@ public sealed record RpcOptions
 
     /// <summary>
     /// The most client connections of a server. 64 more are reserved for other servers. Beyond the limit, a new client
-    /// replaces the one that was idle for longest.
+    /// replaces the one that was idle for longest. A client that only waits for a watch counts as idle here.
     /// </summary>
     public int MaxConnections { get; init; } = 1024;
 

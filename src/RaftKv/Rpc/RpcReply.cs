@@ -8,6 +8,7 @@ internal sealed class RpcReply
 {
     private readonly ulong _correlation;
     private RpcServerConnection? _connection;
+    private bool _isLongPoll;
 
     internal RpcReply(RpcServerConnection connection, ulong correlation) =>
         (_connection, _correlation) = (connection, correlation);
@@ -29,6 +30,20 @@ internal sealed class RpcReply
 
     /// <summary>Waits until the response may be made, see <see cref="ReplyBudget.Wait"/>.</summary>
     public Task<bool>? WaitForTurn() => IsUnwanted ? null : _connection!.WaitForTurn();
+
+    /// <summary>
+    /// Says that this request waits as long as its client likes. So it must not keep other clients from getting its
+    /// connection's place. Call this at most once.
+    /// </summary>
+    /// <returns>A token that is cancelled when the connection closes.</returns>
+    public CancellationToken BeginLongPoll()
+    {
+        if (IsUnwanted)
+            return new CancellationToken(canceled: true);
+        _isLongPoll = true;
+        _connection!.LongPolls++;
+        return _connection.Closing;
+    }
 
     /// <summary>Sends the response. A second call does nothing.</summary>
     public void Send(KvReply reply)
@@ -75,6 +90,8 @@ internal sealed class RpcReply
     {
         var connection = _connection;
         _connection = null;
+        if (_isLongPoll && connection is not null)
+            connection.LongPolls--;
         return connection is { IsClosed: false } ? connection : null;
     }
 }

@@ -14,6 +14,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private readonly IConnection _connection;
     private readonly FrameReader _reader = new(Hello.MaxBodyBytes);
     private readonly ITimer _strangerTimer;
+    private readonly CancellationTokenSource _closing = new();
     private Queue<TaskCompletionSource<bool>>? _waitingReads;
     private MemoryShare? _share;
     private StallWatch _stalls;
@@ -50,6 +51,15 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     /// <summary>Whether the dialler is waiting for a response.</summary>
     public bool IsAwaitingReply => _unanswered > 0;
+
+    /// <summary>How many unanswered requests are long polls, see <see cref="RpcReply.BeginLongPoll"/>.</summary>
+    public int LongPolls { get; set; }
+
+    /// <summary>Whether the server works on a request. A long poll only waits.</summary>
+    public bool IsBusy => _unanswered > LongPolls;
+
+    /// <summary>Cancelled when the connection closes. Read it only before that.</summary>
+    public CancellationToken Closing => _closing.Token;
 
     /// <summary>Reads that wait for a later turn, see <see cref="ReplyBudget"/>.</summary>
     public Queue<TaskCompletionSource<bool>> WaitingReads => _waitingReads ??= [];
@@ -159,6 +169,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _strangerTimer.Dispose();
         _connection.Dispose();
         _server.Accepted.Remove(this);
+        _closing.Cancel();
+        _closing.Dispose();
     }
 
     internal Task<bool>? WaitForTurn() => _server.Replies.Wait(this);

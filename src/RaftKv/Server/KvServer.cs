@@ -242,11 +242,12 @@ public sealed class KvServer : IDisposable
             return new KvReply(KvStatus.Rejected, problem);
         var deadline = Deadline.After(Node.Time, request.Time);
         var revision = request.Revision;
+        var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
         while (true)
         {
             // A snapshot may be replacing the state.
             var ready = await Replica.ReadStaleAsync();
-            if (client is { IsUnwanted: true })
+            if (disconnected.IsCancellationRequested)
                 return new KvReply(KvStatus.Busy, "the client has disconnected");
             // Without a leader, another server may know more.
             if (ready.Status != ReadStatus.Ready || Replica.Raft.Leader == NodeId.None)
@@ -265,7 +266,7 @@ public sealed class KvServer : IDisposable
             }
             else
             {
-                revision = await Watches.WaitAsync(request.Range!, revision, deadline);
+                revision = await Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
             }
         }
     }

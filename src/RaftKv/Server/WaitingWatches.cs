@@ -49,8 +49,9 @@ internal sealed class WaitingWatches
     /// <param name="range">The range.</param>
     /// <param name="revision">The first revision that is wanted.</param>
     /// <param name="deadline">When to stop waiting, as a timestamp.</param>
+    /// <param name="disconnected">Ends the wait early. It must be cancelled on the loop.</param>
     /// <returns>The revision from which on to read. Earlier ones have nothing in the range.</returns>
-    public Task<long> WaitAsync(KvScan range, long revision, long deadline)
+    public Task<long> WaitAsync(KvScan range, long revision, long deadline, CancellationToken disconnected)
     {
         var waiting = new Waiting(range, revision);
         var end = range.End;
@@ -65,6 +66,7 @@ internal sealed class WaitingWatches
         if (_deadlines.Count > 2 * Count + MostPerTurn)
             _deadlines = new(_deadlines.UnorderedItems.Where(item => item.Element.List is not null));
         _deadlines.Enqueue(waiting, deadline);
+        waiting.OnDisconnect = disconnected.Register(() => Wake(waiting, revision));
         return waiting.Task;
     }
 
@@ -149,6 +151,7 @@ internal sealed class WaitingWatches
             return;
         list.Remove(waiting.Place);
         waiting.List = null;
+        waiting.OnDisconnect.Unregister();
         Count--;
         if (list.Count == 0 && waiting.Start is { } start)
         {
@@ -208,6 +211,8 @@ internal sealed class WaitingWatches
 
         /// <summary>How the list is found; <see langword="null"/> for other ranges.</summary>
         public (KvKey Start, bool IsPrefix)? Start { get; set; }
+
+        public CancellationTokenRegistration OnDisconnect { get; set; }
 
         public Task<long> Task => _completion.Task;
 

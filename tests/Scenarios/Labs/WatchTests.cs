@@ -137,6 +137,21 @@ public sealed class WatchTests
         async Task WaitAsync(KvCommand watch) => answers.Add(await server.ExecuteAsync(watch));
     });
 
+    [Fact]
+    public void A_watch_ends_with_its_connection() => KvLab.RunFirstSeed(1, lab =>
+    {
+        var client = lab.NewClient();
+        lab.Put(client, "other", "1");
+        var server = lab.ServerOf(0)!;
+        client.Begin(() => Assert.ThrowsAsync<ObjectDisposedException>(
+            () => client.Clerk.ReadEventsAsync(KvScan.Of("quiet"), 1000, TimeSpan.FromDays(1)).AsTask()));
+        lab.Await("the watch waits", () => server.Watches.Count == 1, _patience);
+
+        Do(lab, client, clerk => clerk.DisposeAsync().AsTask());
+
+        lab.Await("the server forgets the watch", () => server.Watches.Count == 0, _patience);
+    });
+
     private static void Do(KvLab lab, KvClient client, Func<Clerk, Task> work)
     {
         var job = client.Begin(() => work(client.Clerk));

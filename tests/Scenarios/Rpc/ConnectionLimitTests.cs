@@ -60,6 +60,29 @@ public sealed class ConnectionLimitTests : IDisposable
     }
 
     [Fact]
+    public void Long_polls_do_not_keep_new_clients_out()
+    {
+        var (writer, watcher) = (_world.Channel(), _world.Channel());
+        // The writer's long poll has ended, so its next request protects the connection.
+        Begin(writer).BeginLongPoll();
+        Answer();
+        Begin(writer);
+        var disconnected = Begin(watcher).BeginLongPoll();
+
+        Greeted();
+
+        Assert.Equal([false, true, false], _world.Network.Dialled.Select(client => client.Other.IsClosed));
+        Assert.True(disconnected.IsCancellationRequested);
+
+        RpcReply Begin(RpcChannel channel)
+        {
+            _ = channel.CallAsync(RpcWorld.Put(1), RpcWorld.Second, default);
+            _world.Network.Deliver();
+            return _world.Commands[^1].Reply;
+        }
+    }
+
+    [Fact]
     public void Connections_without_a_greeting_do_not_raise_the_limit_on_clients()
     {
         var silent = _world.Stranger();
