@@ -13,6 +13,9 @@ public sealed class HostileClientTests : IDisposable
     private const int Mebibyte = 1024 * 1024;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(3);
 
+    // This also limits the greeting of the normal client, which a busy machine may delay.
+    private static readonly TimeSpan _stall = TimeSpan.FromSeconds(3);
+
     private readonly SocketHost _host = new();
     private readonly SocketHost _client = new();
     private readonly FakeLogger _log = new();
@@ -51,7 +54,7 @@ public sealed class HostileClientTests : IDisposable
     [Fact]
     public async Task A_half_sent_message_closes_its_connection()
     {
-        await ServeAsync(new RpcOptions { ConnectTimeout = _patience, StallTimeout = TimeSpan.FromMilliseconds(200) });
+        await ServeAsync(new RpcOptions { ConnectTimeout = _patience, StallTimeout = _stall });
         var stranger = await ConnectAsync();
         stranger.Send(UnfinishedFrame(Mebibyte));
         await stranger.ReadToEndAsync();
@@ -101,7 +104,7 @@ public sealed class HostileClientTests : IDisposable
     [Fact]
     public async Task The_server_disconnects_a_client_that_never_reads()
     {
-        await ServeAsync(new RpcOptions { ConnectTimeout = _patience, StallTimeout = TimeSpan.FromMilliseconds(500) });
+        await ServeAsync(new RpcOptions { ConnectTimeout = _patience, StallTimeout = _stall });
         var stranger = await ConnectAsync();
         for (var request = 1; request <= 20; request++)
             stranger.Get(request);
