@@ -221,12 +221,12 @@ internal sealed class Scheduler(Trace trace)
             RunOn(loop, work);
             if (SynchronizationContext.Current != loop)
                 throw new EscapeException("a callback left another synchronization context behind");
-            // Threads may change places any number of times while they compute, so the limit does not apply to them.
+            // A program may switch threads any number of times at one instant, so skip this check for programs.
             if (EventCount - _eventsBeforeNow > MostEventsAtOneTime && Carriers is null)
             {
                 throw new InvariantViolationException("time passes",
-                    $"{MostEventsAtOneTime} callbacks ran at the same time; look for a timer that is always due, or a "
-                    + "callback that posts itself");
+                    $"{MostEventsAtOneTime} callbacks ran while simulated time stood still; look for a timer that is "
+                    + "always due, or a callback that posts itself");
             }
         }
         catch (Exception exception)

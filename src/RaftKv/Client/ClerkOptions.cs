@@ -58,8 +58,8 @@ public sealed record ClerkOptions
 
     /// <summary>
     /// Only one in this many operations may start a new trace. This is cheaper than a sampler of OpenTelemetry, which
-    /// creates an Activity even for a trace that it drops. It does not limit operations inside the caller's trace.
-    /// Default 1.
+    /// creates an Activity even for a trace that it drops. Choose a prime, such as 101, so that a caller's loop is not
+    /// always traced at the same step. This option does not limit operations inside the caller's trace. Default 1.
     /// </summary>
     public int TraceEvery { get; init; } = 1;
 

@@ -174,7 +174,7 @@ public sealed partial class Raft
             Compact(snapshot.Index);
         }
 
-        // This server may have begun an election while it stored the snapshot that takes its vote away.
+        // This server may have begun an election while it stored the snapshot that makes it a non-voter.
         if (!CanCampaign)
             Role = Role.Follower;
     }

@@ -143,7 +143,7 @@ public sealed class SnapshotInstallingScenarios
     [Theory]
     [InlineData(Role.PreCandidate)]
     [InlineData(Role.Candidate)]
-    public void A_candidate_gives_up_when_a_snapshot_takes_its_vote(Role role)
+    public void A_candidate_gives_up_when_a_snapshot_makes_it_a_non_voter(Role role)
     {
         var server = new TestServer(
             1, 3, Recovered(2, Entries(1)),
