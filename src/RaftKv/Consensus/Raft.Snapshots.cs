@@ -152,6 +152,7 @@ public sealed partial class Raft
 
     private void Install(SnapshotId snapshot, Configuration configuration)
     {
+        var couldCampaign = CanCampaign;
         var suffixMatches = Log.Contains(snapshot.Index, snapshot.Term);
         if (!suffixMatches)
         {
@@ -177,6 +178,9 @@ public sealed partial class Raft
         // This server may have begun an election while it stored the snapshot that makes it a non-voter.
         if (!CanCampaign)
             Role = Role.Follower;
+        // A learner's timer may have run out long ago, without any effect.
+        else if (!couldCampaign)
+            RestartElectionTimer();
     }
 
     private void ReplyInstalled(in Message message)

@@ -158,6 +158,23 @@ public sealed class SnapshotInstallingScenarios
         Assert.Equal((Role.Follower, long.MaxValue), (server.Raft.Role, server.Raft.NextDeadline));
     }
 
+    [Fact]
+    public void A_learner_waits_for_the_leader_after_a_snapshot_gives_it_a_vote()
+    {
+        var server = new TestServer(1, 3, Recovered(2, Entries(1)));
+        var demotion = Install(snapshot: (9, 2), Members(MemberRole.Learner, 2, 3));
+        server.Receive(demotion);
+        server.Step(Input.SnapshotStored(demotion, 10, complete: true));
+        var promotion = Install(snapshot: (19, 2), Members(MemberRole.Voter, 2, 3));
+        server.Receive(promotion);
+        var oldDeadline = server.Raft.NextDeadline;
+        server.Elapse();
+
+        server.Step(Input.SnapshotStored(promotion, 10, complete: true));
+
+        Assert.InRange(server.Raft.NextDeadline, oldDeadline + 1, long.MaxValue - 1);
+    }
+
     private static Configuration Members(MemberRole own, params int[] voters) => new(
         [new(Id(1), "", own), .. voters.Select(voter => new Member(Id(voter), "", MemberRole.Voter))]);
 
