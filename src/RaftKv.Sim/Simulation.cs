@@ -268,18 +268,18 @@ internal sealed class Simulation
     /// <remarks>
     /// A sender gives up a connection with lost bytes only after SilenceMost. Elections and retries come after that. In
     /// the worst case, all servers but one then need a snapshot, have to begin again with a newer one, and receive the
-    /// entries after it one by one.
+    /// entries after it one by one. Their pieces queue at the leader's disk, which reads one at a time.
     /// </remarks>
     private TimeSpan Patience()
     {
         var snapshot = (double)_cluster.SnapshotBytes;
-        var roundTrip = (_configuration.Latency * 2) + _configuration.FlushLatency;
-        var roundTrips = (2 * snapshot / _configuration.SnapshotChunkBytes)
-            + _cluster.Checks.LastCommitted.Value;
+        var perEntry = (_configuration.Latency * 2) + _configuration.FlushLatency;
+        var perPiece = perEntry + (_configuration.FlushLatency * (_cluster.Hosts.Count - 1));
+        var catchUp = (perPiece * (2 * snapshot / _configuration.SnapshotChunkBytes))
+            + (perEntry * _cluster.Checks.LastCommitted.Value);
         var limited = _configuration.SnapshotBytesPerSecond is > 0 and var rate
             ? TimeSpan.FromSeconds(2 * snapshot * _cluster.Hosts.Count / rate) : TimeSpan.Zero;
-        return _world.Network.Options.SilenceMost + (_configuration.ElectionTimeout * 40) + (roundTrip * roundTrips)
-            + limited;
+        return _world.Network.Options.SilenceMost + (_configuration.ElectionTimeout * 40) + catchUp + limited;
     }
 
     private void RequireConvergence()
