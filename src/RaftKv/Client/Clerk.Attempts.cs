@@ -118,7 +118,9 @@ public sealed partial class Clerk
                 _sessions.Retire(session);
                 if (inDoubt)
                     return OutcomeUnknown(operation.Request, reply.Detail);
-                await budget.FailedAsync(pause: false);
+                // In an overloaded cluster, new sessions expire before their first write. Retries without a pause
+                // would keep it overloaded for ever.
+                await budget.FailedAsync(pause: true);
             }
             finally
             {

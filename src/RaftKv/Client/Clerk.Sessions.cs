@@ -67,7 +67,8 @@ public sealed partial class Clerk
     /// <summary>Uses a session three times per time-out while it is needed.</summary>
     private async Task KeepAliveAsync(ClerkSession session)
     {
-        var interval = session.Timeout / 3;
+        // Timers count whole milliseconds, so a shorter interval would be none.
+        var interval = TimeSpan.FromTicks(Math.Max(session.Timeout.Ticks / 3, TimeSpan.TicksPerMillisecond));
         while (true)
         {
             await Task.Delay(interval, _platform.Time, _closing.Token);

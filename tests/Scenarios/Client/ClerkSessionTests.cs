@@ -71,10 +71,37 @@ public sealed class ClerkSessionTests : IDisposable
         var clerk = _world.Clerk();
         _world.Answer = attempt => Reply(attempt.Number == 1 ? KvStatus.Expired : KvStatus.Ok);
         _world.Within(0, clerk.PutAsync("k", "v"));
-        _world.Within(0, clerk.PutAsync("k", "v"));
+        _world.Within(10, clerk.PutAsync("k", "v"));
         _world.Within(0, clerk.PutAsync("k", "v"));
 
         Assert.Equal([(1, 1, 1), (1, 2, 2), (2, 1, 1), (2, 2, 2)], Sent);
+    }
+
+    /// <summary>Seed 10171552: the retries kept the cluster so busy that each new session expired.</summary>
+    [Fact]
+    public void A_write_pauses_longer_after_each_session_that_expires()
+    {
+        _world.Answer = attempt => Reply(attempt.Number < 5 ? KvStatus.Expired : KvStatus.Ok);
+        _world.Within(1_000, _world.Clerk().PutAsync("k", "v"));
+
+        var pauses = _world.Attempts.Zip(_world.Attempts.Skip(1), (first, next) => next.AtMs - first.AtMs);
+        Assert.All(pauses, (pause, number) => Assert.InRange(pause, 5 << number, 10 << number));
+    }
+
+    [Fact]
+    public void A_clerk_pauses_between_keep_alives_even_if_sessions_last_a_millisecond()
+    {
+        _world.GrantsSessions = false;
+        _world.Answer = attempt => attempt switch
+        {
+            { Command.Operation: KvOperation.OpenSession } => Opened(7, TimeSpan.FromMilliseconds(1)),
+            { Number: < 100 } => Reply(KvStatus.Ok),
+            _ => null,
+        };
+        _ = _world.Clerk().PutAsync("k", "v").AsTask();
+        _world.Advance(10);
+
+        Assert.InRange(_world.Attempts.Count(attempt => attempt.Command.Operation == KvOperation.KeepAlive), 1, 10);
     }
 
     [Fact]
@@ -229,7 +256,7 @@ public sealed class ClerkSessionTests : IDisposable
         };
         var clerk = _world.Clerk();
         _ = clerk.PutAsync("slow", "v").AsTask();
-        _world.Within(0, clerk.PutAsync("k", "v"));
+        _world.Within(10, clerk.PutAsync("k", "v"));
         _world.Advance(8_000);
         _world.Within(0, clerk.DisposeAsync());
 
