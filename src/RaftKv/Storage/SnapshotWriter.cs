@@ -23,6 +23,9 @@ internal sealed class SnapshotWriter
     private readonly GroupId _group;
     private readonly int _chunkBytes;
     private readonly List<byte[]> _unflushed = [];
+
+    // New arrays would live until their flush, which is long enough to reach the oldest generation of the heap.
+    private readonly Stack<byte[]> _reusable = [];
     private byte[] _chunk = [];
     private int _filled;
     private long _chunks;
@@ -117,17 +120,21 @@ internal sealed class SnapshotWriter
     private async ValueTask FlushAsync()
     {
         await _file.FlushAsync();
+        _unflushed.ForEach(_reusable.Push);
         _unflushed.Clear();
     }
 
     /// <summary>
-    /// Grows the chunk as needed, because most snapshots of small stores fill only part of one chunk.
+    /// Makes room in the chunk. The first one grows as needed, because a small store fills only part of it.
     /// </summary>
     private void GrowChunk(int bytes)
     {
-        if (bytes > _chunk.Length)
-            Array.Resize(
-                ref _chunk,
-                (int)Math.Min(_chunkBytes + SnapshotHeader.ChecksumBytes, Math.Max(bytes, 2L * _chunk.Length)));
+        if (bytes <= _chunk.Length)
+            return;
+        var whole = _chunkBytes + SnapshotHeader.ChecksumBytes;
+        if (_chunks == 0)
+            Array.Resize(ref _chunk, (int)Math.Min(whole, Math.Max(bytes, 2L * _chunk.Length)));
+        else
+            _chunk = _reusable.TryPop(out var flushed) ? flushed : new byte[whole];
     }
 }

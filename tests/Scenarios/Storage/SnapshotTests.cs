@@ -179,6 +179,27 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void The_memory_of_a_chunk_is_not_reused_while_a_slow_disk_still_needs_it()
+    {
+        var content = new byte[3 << 20];
+        new Random(1).NextBytes(content);
+        _bench.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
+        var disk = new SimDisk(_bench.Scheduler, null, _bench.Volume, _bench.Latencies);
+        Assert.True(_bench.Live(async () =>
+        {
+            var opened = await Persister.OpenAsync(disk, _bench.Options, StorageBench.Identity, FirstStart.Joins);
+            await opened.Persister.SaveSnapshotAsync(_id, new SnapshotBytes(content, 40_000), KeepDiskBusy);
+            Assert.Equal(content, await opened.Persister.LoadSnapshotAsync(_id));
+        }));
+
+        Task KeepDiskBusy()
+        {
+            _ = disk.FlushDirectoryAsync().AsTask();
+            return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
     public async Task The_old_snapshot_stays_until_the_log_durably_names_the_new_one()
     {
         await _bench.OpenAsync();
