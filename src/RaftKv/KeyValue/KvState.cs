@@ -14,7 +14,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     /// <summary>
     /// If more of the state than this part has changed since the last snapshot, the next one contains the whole state,
-    /// so that the changes need not stay in memory.
+    /// so that the changes need not stay in memory. The history counts as state, because snapshots contain it.
     /// </summary>
     private const int ChangedPart = 4;
 
@@ -210,7 +210,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
             return;
         }
 
-        if (KnowsChanges && History.BytesFrom(_firstChange) > Math.Max(FewChangedBytes, MemoryBytes / ChangedPart))
+        var mostChanged = Math.Max(FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
+        if (KnowsChanges && History.BytesFrom(_firstChange) > mostChanged)
             MarkChanges(long.MaxValue);
         for (var i = 0; i < DroppedAtATime && History.Drop() is var number and not 0; i++)
         {

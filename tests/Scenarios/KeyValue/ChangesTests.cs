@@ -45,6 +45,24 @@ public sealed class ChangesTests
     }
 
     [Fact]
+    public void A_long_history_of_few_keys_is_not_written_again_with_each_snapshot()
+    {
+        for (var i = 0; i < 1_000; i++)
+            Apply(KvRequest.Put("k", new byte[1_000]));
+        var whole = _rig.Snapshot;
+        for (var i = 0; i < 100; i++)
+            Apply(KvRequest.Put("k", new byte[1_000]));
+        Apply(KvRequest.Compact(250));
+
+        Assert.True(_rig.Machine.CanCutChanges);
+        var changes = _rig.Changes;
+        Assert.InRange(changes.Length, 1, whole.Length / 8);
+        var restored = new KvStateMachine(new KvOptions());
+        SnapshotTests.RestoreParts(restored, [whole, changes]);
+        Assert.Equal((_rig.Machine.StateHash, _rig.Machine.StateBytes), (restored.StateHash, restored.StateBytes));
+    }
+
+    [Fact]
     public void A_history_of_one_long_record_can_be_compacted_right_after_a_snapshot()
     {
         Apply(KvRequest.Put("k", new byte[500]));
