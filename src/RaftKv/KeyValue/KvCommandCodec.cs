@@ -30,6 +30,26 @@ internal static class KvCommandCodec
     public static KvCommand Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new SpanReader(bytes.Span, "command");
+        var head = ReadHead(ref reader);
+        var request = KvRequestCodec.Read(ref reader, bytes);
+        return new KvCommand(request, head.Client, head.Request, head.FirstUnacknowledged)
+        {
+            TimeMs = head.TimeMs,
+            Limits = ReadEnd(ref reader, head.Version, request),
+        };
+    }
+
+    /// <summary>Throws if <see cref="Decode"/> would. Allocates nothing for a plain Put.</summary>
+    public static void Check(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new SpanReader(bytes.Span, "command");
+        var version = ReadHead(ref reader).Version;
+        var request = KvRequestCodec.Skip(ref reader, bytes);
+        ReadEnd(ref reader, version, request);
+    }
+
+    private static Head ReadHead(ref SpanReader reader)
+    {
         var version = reader.Version(_versions);
         var timeMs = reader.Varint("time");
         if (timeMs > KvCommand.LatestTimeMs)
@@ -39,17 +59,16 @@ internal static class KvCommandCodec
         var pending = reader.Varint("first unacknowledged request");
         if (pending >= requestId)
             throw reader.Malformed("first unacknowledged request", "lies below request 1");
-        var request = KvRequestCodec.Read(ref reader, bytes);
+        return new Head(version, (long)timeMs, new(client), new(requestId), new(requestId - pending));
+    }
+
+    private static KvLimits ReadEnd(ref SpanReader reader, int version, KvRequest request)
+    {
         if (version != VersionOf(request))
             throw reader.Malformed("version", $"is {version} for a {request.Operation}");
         var limits = KvLimitsCodec.Read(ref reader, request);
         reader.End();
-        return new KvCommand(
-            request, new ClientId(client), new RequestId(requestId), new RequestId(requestId - pending))
-        {
-            TimeMs = (long)timeMs,
-            Limits = limits,
-        };
+        return limits;
     }
 
     private static int VersionOf(KvRequest request) => request.NeedsHistory ? _versions.Newest : _versions.Oldest;
@@ -64,4 +83,7 @@ internal static class KvCommandCodec
         KvRequestCodec.Write(ref writer, command.Request);
         KvLimitsCodec.Write(ref writer, command.Request, command.Limits);
     }
+
+    private readonly record struct Head(
+        int Version, long TimeMs, ClientId Client, RequestId Request, RequestId FirstUnacknowledged);
 }

@@ -343,7 +343,8 @@ internal sealed class KvHistory(ScratchSpace? space = null)
             && (Last.Count == 0 || revision - Last.FirstRevision <= ushort.MaxValue))
             return Last;
         var capacity = Math.Clamp(2 * Last.Capacity, 256, BlockBytes);
-        var next = new HistoryBlock(Total, Last.BytesBefore + Last.Used, Math.Max(capacity, bytes));
+        var expected = Last.Count + (Last.Count / 8);
+        var next = new HistoryBlock(Total, Last.BytesBefore + Last.Used, Math.Max(capacity, bytes), expected);
         if (Last.Count > 0)
             Append(next);
         else

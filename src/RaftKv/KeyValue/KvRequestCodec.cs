@@ -13,6 +13,8 @@ internal static class KvRequestCodec
     private const int MinCompareBytes = 2;
     private const int MinRequestBytes = 2;
 
+    private static readonly KvRequest _emptyPut = new(KvOperation.Put, KvKey.Empty);
+
     public static void Write(ref SpanWriter writer, KvRequest request)
     {
         var operation = request.Operation;
@@ -105,6 +107,17 @@ internal static class KvRequestCodec
         return hasOptions == request.HasOptions
             ? request
             : throw reader.Malformed("operation", $"is a {operation} whose options are missing or empty");
+    }
+
+    /// <summary>Like <see cref="Read"/>, but the result may lack its key and value.</summary>
+    public static KvRequest Skip(ref SpanReader reader, ReadOnlyMemory<byte> bytes)
+    {
+        if (bytes.Span[reader.Offset..] is not [(byte)KvOperation.Put, ..])
+            return Read(ref reader, bytes);
+        reader.Byte("operation");
+        reader.Bytes("key");
+        reader.Bytes("value");
+        return _emptyPut;
     }
 
     private static KvRequest ReadSimple(ref SpanReader reader, ReadOnlyMemory<byte> bytes, KvOperation operation)

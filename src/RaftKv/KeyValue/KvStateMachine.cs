@@ -150,7 +150,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     {
         try
         {
-            KvCommandCodec.Decode(command);
+            KvCommandCodec.Check(command);
             return null;
         }
         catch (InvalidDataException problem)

@@ -13,6 +13,9 @@ namespace RaftKv.Server;
 /// </remarks>
 internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> propose)
 {
+    private static readonly KvReply _failed = new(
+        KvStatus.Unknown, "the server failed while it handled the command, which may still be applied");
+
     private readonly Dictionary<(ClientId, RequestId, KvOperation), TaskCompletionSource<KvReply>?> _latest = [];
 
     /// <summary>The number of requests in progress.</summary>
@@ -43,8 +46,7 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
             return await answer;
         }
 
-        var reply = new KvReply(
-            KvStatus.Unknown, "the server failed while it handled the command, which may still be applied");
+        var reply = _failed;
         try
         {
             return reply = await propose(command);

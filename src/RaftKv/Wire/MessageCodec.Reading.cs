@@ -7,6 +7,9 @@ namespace RaftKv.Wire;
 // The field numbers are those of raftkv.proto.
 internal static partial class MessageCodec
 {
+    /// <summary>The longest array that short entries of one message share.</summary>
+    private const int SharedBlockBytes = 4096;
+
     /// <summary>Decodes the body of a frame.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out Message message, [NotNullWhen(false)] out string? error)
     {
@@ -73,7 +76,7 @@ internal static partial class MessageCodec
     {
         var (previous, previousTerm) = (new LogIndex(fields.Number(1)), new Term(fields.Number(2)));
         var commit = new LogIndex(fields.Number(3));
-        var count = 0;
+        var (count, bytesLeft) = (0, 0);
         append = default;
         for (var ahead = fields; ahead.TryMessage(EntryField, out var entry); count++)
         {
@@ -81,13 +84,19 @@ internal static partial class MessageCodec
             // encoded one.
             if (entry.Length < MinEntryBytes)
                 return false;
+            bytesLeft += entry.Length;
         }
 
         LogEntry[] entries = count == 0 ? [] : new LogEntry[count];
+        var block = Memory<byte>.Empty;
         for (var i = 0; i < count; i++)
         {
             fields.TryMessage(EntryField, out var entry);
-            if (!TryReadEntry(entry, previous + (1 + i), out entries[i]))
+            // Entries live long. With an array for each, garbage collections would have many more objects to move.
+            if (entry.Length > block.Length && entry.Length <= SharedBlockBytes / 8)
+                block = new byte[Math.Min(bytesLeft, SharedBlockBytes)];
+            bytesLeft -= entry.Length;
+            if (!TryReadEntry(entry, previous + (1 + i), ref block, out entries[i]))
                 return false;
         }
 
@@ -95,12 +104,23 @@ internal static partial class MessageCodec
         return true;
     }
 
-    private static bool TryReadEntry(ReadOnlySpan<byte> encoded, LogIndex index, out LogEntry entry)
+    private static bool TryReadEntry(
+        ReadOnlySpan<byte> encoded, LogIndex index, ref Memory<byte> block, out LogEntry entry)
     {
         var reader = new FieldReader(encoded);
         var (term, kind) = (new Term(reader.Number(1)), reader.SmallNumber(2));
-        entry = new(index, term, (EntryKind)kind, reader.Bytes(3).ToArray());
+        entry = new(index, term, (EntryKind)kind, Copy(reader.Bytes(3), ref block));
         return reader.IsAtEnd && kind == (byte)kind;
+    }
+
+    /// <summary>Copies data to the free part of a block, or to a new array if it does not fit.</summary>
+    private static ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> data, ref Memory<byte> block)
+    {
+        if (data.IsEmpty || !data.TryCopyTo(block.Span))
+            return data.ToArray();
+        var copy = block[..data.Length];
+        block = block[data.Length..];
+        return copy;
     }
 
     private static string? WhyImpossible(in Message message)

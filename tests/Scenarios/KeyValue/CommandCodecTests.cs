@@ -74,6 +74,23 @@ public sealed class CommandCodecTests
         }
     }
 
+    /// <summary>Otherwise a follower would accept a command that stops it when it is applied.</summary>
+    [Fact]
+    public void A_check_finds_the_same_problems_as_decoding()
+    {
+        var put = KvCommandCodec.Encode(new KvCommand(KvRequest.Put("key", new byte[3]), new(7), new(2), new(1)));
+        for (var at = 0; at < put.Length; at++)
+        {
+            Compare(put[..at]);
+            for (var value = 0; value <= byte.MaxValue; value++)
+                Compare([.. put[..at], (byte)value, .. put[(at + 1)..]]);
+        }
+
+        static void Compare(byte[] bytes) => Assert.Equal(
+            Record.Exception(() => KvCommandCodec.Decode(bytes))?.Message,
+            Record.Exception(() => KvCommandCodec.Check(bytes))?.Message);
+    }
+
     [Property(Arbitrary = [typeof(Rpc.WireRecords)])]
     public void Any_command_survives_the_log(KvCommand command)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
@@ -17,6 +18,24 @@ public class CodecTests
     {
         Assert.True(MessageCodec.TryRead(Body(MessageCodec.Write(new FrameWriter(), message)), out var read, out _));
         Assert.Equal(Describe(message), Describe(read));
+    }
+
+    [Fact]
+    public void Short_entries_of_a_message_share_small_arrays()
+    {
+        var entries = Enumerable.Range(1, 200).Select(number => new LogEntry(
+            new(number), new(1), EntryKind.Command,
+            Enumerable.Repeat((byte)number, number % 50 == 0 ? 5_000 : number).ToArray())).ToArray();
+        var message = new Message(new(1), new(2), new(1), 1, new AppendEntries(new(0), new(0), new(0), entries, 1));
+
+        Assert.True(MessageCodec.TryRead(Body(MessageCodec.Write(new FrameWriter(), message)), out var read, out _));
+
+        var data = read.AppendEntries.Entries.ToArray().Select(entry => entry.Data).ToArray();
+        Assert.Equal(entries.Select(entry => entry.Data.ToArray()), data.Select(bytes => bytes.ToArray()));
+        var shared = data.Where(bytes => bytes.Length < 5_000)
+            .Select(bytes => MemoryMarshal.TryGetArray(bytes, out var part) ? part.Array! : []).Distinct().ToArray();
+        Assert.InRange(shared.Length, 5, 6);
+        Assert.All(shared, array => Assert.InRange(array.Length, 1, 4096));
     }
 
     [Property]
