@@ -155,6 +155,12 @@ public sealed partial class Clerk
             if (result.Outcome == RpcOutcome.TooLarge)
                 return (new KvReply(KvStatus.Rejected, result.Reason), inDoubt);
             var status = result.Reply?.Status;
+            if (status == KvStatus.Expired)
+            {
+                budget.Problems.SomeWereSent = true;
+                budget.Problems.Add(address, result);
+            }
+
             if (status is KvStatus.Ok or KvStatus.Rejected or KvStatus.Expired)
                 return (result.Reply, inDoubt);
 

@@ -67,7 +67,7 @@ public sealed partial class Clerk
     /// <summary>Uses a session three times per time-out while it is needed.</summary>
     private async Task KeepAliveAsync(ClerkSession session)
     {
-        // Timers count whole milliseconds, so a shorter interval would be none.
+        // Timers count whole milliseconds, so a shorter interval would round down to zero.
         var interval = TimeSpan.FromTicks(Math.Max(session.Timeout.Ticks / 3, TimeSpan.TicksPerMillisecond));
         while (true)
         {

@@ -12,7 +12,8 @@ public interface IClerkObserver
     void Invoked(ClerkOperation operation);
 
     /// <summary>
-    /// All servers have failed. The Clerk pauses and tries them again. This may happen any number of times.
+    /// The Clerk pauses before a retry: all servers have failed, the leader is busy, or the session has expired. This
+    /// may happen any number of times.
     /// </summary>
     /// <param name="operation">The operation.</param>
     /// <param name="problems">The last problem of each server, as text for the user.</param>

@@ -85,7 +85,18 @@ public sealed class ClerkSessionTests : IDisposable
         _world.Within(1_000, _world.Clerk().PutAsync("k", "v"));
 
         var pauses = _world.Attempts.Zip(_world.Attempts.Skip(1), (first, next) => next.AtMs - first.AtMs);
+        Assert.Equal(6, _world.Attempts.Count);
         Assert.All(pauses, (pause, number) => Assert.InRange(pause, 5 << number, 10 << number));
+    }
+
+    [Fact]
+    public void A_write_that_times_out_says_that_its_sessions_expired()
+    {
+        _world.Answer = _ => Reply(KvStatus.Expired, detail: "the session has expired");
+        var failure = Assert.Throws<RaftKv.Client.ClerkUnavailableException>(
+            () => _world.Within(30_000, _world.Clerk().PutAsync("k", "v")));
+
+        Assert.EndsWith("not answered in time: a: the session has expired.", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
