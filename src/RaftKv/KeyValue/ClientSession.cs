@@ -39,6 +39,9 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     /// <summary>The time of the session's last use, see <see cref="KvCommand.TimeMs"/>.</summary>
     public long LastUsedMs { get; private set; }
 
+    /// <summary>The group that the session was in last.</summary>
+    public SessionsByUse? Group { get; set; }
+
     /// <summary>The previous session in order of use. Managed by <see cref="SessionsByUse"/>.</summary>
     public ClientSession? Older { get; set; }
 

@@ -44,7 +44,10 @@ internal sealed class ClientSessions
 
     // In the order in which sessions are replaced. There are two groups for each session time-out in use.
     private readonly List<SessionsByUse> _groups = [];
+
+    // The sum lacks the session that was used last. Its next command would only have to subtract it again.
     private ulong _sessionsDigest;
+    private ClientSession? _latest;
 
     public int Count => _byClient.Count;
 
@@ -55,7 +58,7 @@ internal sealed class ClientSessions
     public long MemoryBytes { get; private set; }
 
     /// <summary>The sessions' part of the state hash.</summary>
-    public ulong Digest => HashMixer.Mix(_sessionsDigest, (ulong)NowMs);
+    public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
 
     /// <summary>
     /// All sessions: first those without unacknowledged results, then the others; within that, by time-out.
@@ -181,7 +184,10 @@ internal sealed class ClientSessions
     /// </summary>
     private void TakeOut(ClientSession session)
     {
-        _sessionsDigest -= session.Digest;
+        if (session == _latest)
+            _latest = null;
+        else
+            _sessionsDigest -= session.Digest;
         MemoryBytes -= session.MemoryBytes;
         GroupOf(session).Detach(session);
     }
@@ -189,7 +195,8 @@ internal sealed class ClientSessions
     /// <summary>Adds a session again after its use.</summary>
     private void PutBack(ClientSession session)
     {
-        _sessionsDigest += session.Digest;
+        _sessionsDigest += _latest?.Digest ?? 0;
+        _latest = session;
         MemoryBytes += session.MemoryBytes;
         GroupOf(session).Append(session);
     }
@@ -197,11 +204,13 @@ internal sealed class ClientSessions
     private SessionsByUse GroupOf(ClientSession session)
     {
         var key = (session.HasResults, session.TimeoutMs);
+        if (session.Group?.Key == key)
+            return session.Group;
         var place = 0;
         while (place < _groups.Count && _groups[place].Key.CompareTo(key) < 0)
             place++;
         if (place == _groups.Count || _groups[place].Key != key)
             _groups.Insert(place, new SessionsByUse(key));
-        return _groups[place];
+        return session.Group = _groups[place];
     }
 }
