@@ -9,7 +9,7 @@ namespace RaftKv.Consensus;
 public interface IStateMachine<TResult>
 {
     /// <summary>Applies the next committed command. Called once per command, in index order.</summary>
-    /// <remarks>Copy the bytes that you keep: a short command may share an array of 4 KiB with others.</remarks>
+    /// <remarks>A command that you keep may hold a shared array of 4 KiB in memory. Copy it to avoid that.</remarks>
     /// <exception cref="InvalidDataException">
     /// The command is malformed. The node must stop, because skipping the command would make replicas differ.
     /// </exception>

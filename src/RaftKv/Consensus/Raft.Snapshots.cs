@@ -178,7 +178,7 @@ public sealed partial class Raft
         // This server may have begun an election while it stored the snapshot that makes it a non-voter.
         if (!CanCampaign)
             Role = Role.Follower;
-        // A learner's timer may have run out long ago, without any effect.
+        // A learner's timer may have run out long ago. As a voter, it would then start an election at once.
         else if (!couldCampaign)
             RestartElectionTimer();
     }

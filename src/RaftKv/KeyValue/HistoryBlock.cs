@@ -7,8 +7,8 @@ namespace RaftKv.KeyValue;
 /// <param name="recordsBefore">The number of records in earlier blocks.</param>
 /// <param name="bytesBefore">The bytes of the records in earlier blocks.</param>
 /// <param name="capacity">The length of the block.</param>
-/// <param name="records">The expected number of records.</param>
-internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int capacity, int records = 0)
+/// <param name="expectedRecords">How many records fit before the index of the block must grow.</param>
+internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int capacity, int expectedRecords = 0)
 {
     private const int FewRecords = 4;
 
@@ -18,8 +18,8 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
     private MovableBytes? _movable;
 
     // One more than records: the end of the last one.
-    private int[] _offsets = new int[records + FewRecords];
-    private HistoryLinks[] _links = new HistoryLinks[records + FewRecords];
+    private int[] _offsets = new int[expectedRecords + FewRecords];
+    private HistoryLinks[] _links = new HistoryLinks[expectedRecords + FewRecords];
 
     public int Capacity => _bytes.Length;
 

@@ -44,7 +44,7 @@ internal static class KvCommandCodec
     {
         var reader = new SpanReader(bytes.Span, "command");
         var version = ReadHead(ref reader).Version;
-        var request = KvRequestCodec.Skip(ref reader, bytes);
+        var request = KvRequestCodec.ReadForCheck(ref reader, bytes);
         ReadEnd(ref reader, version, request);
     }
 

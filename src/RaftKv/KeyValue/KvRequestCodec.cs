@@ -110,7 +110,7 @@ internal static class KvRequestCodec
     }
 
     /// <summary>Like <see cref="Read"/>, but the result may lack its key and value.</summary>
-    public static KvRequest Skip(ref SpanReader reader, ReadOnlyMemory<byte> bytes)
+    public static KvRequest ReadForCheck(ref SpanReader reader, ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Span[reader.Offset..] is not [(byte)KvOperation.Put, ..])
             return Read(ref reader, bytes);

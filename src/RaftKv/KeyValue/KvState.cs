@@ -210,8 +210,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
             return;
         }
 
-        var mostChanged = Math.Max(FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
-        if (KnowsChanges && History.BytesFrom(_firstChange) > mostChanged)
+        var maxChangedBytes = Math.Max(FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
+        if (KnowsChanges && History.BytesFrom(_firstChange) > maxChangedBytes)
             MarkChanges(long.MaxValue);
         for (var i = 0; i < DroppedAtATime && History.Drop() is var number and not 0; i++)
         {

@@ -9,8 +9,8 @@ namespace RaftKv.Server;
 /// </summary>
 /// <remarks>
 /// The decision depends only on the log and the resulting state, counted from the last snapshot that was due, whether
-/// it was taken or not. So all replicas take snapshots at the same indexes, and one can continue to send a snapshot
-/// that another has begun to send.
+/// it was taken or not. So replicas usually take snapshots at the same indexes, and one can continue to send a snapshot
+/// that another has begun to send. A replica that has skipped a snapshot may differ: it may no longer know the changes.
 /// </remarks>
 internal sealed class CompactionPolicy(ReplicaOptions options)
 {
