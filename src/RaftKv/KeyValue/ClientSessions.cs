@@ -204,8 +204,8 @@ internal sealed class ClientSessions
     private SessionsByUse GroupOf(ClientSession session)
     {
         var key = (session.HasResults, session.TimeoutMs);
-        if (session.Group?.Key == key)
-            return session.Group;
+        if (session.Group is { } last && last.Key == key)
+            return last;
         var place = 0;
         while (place < _groups.Count && _groups[place].Key.CompareTo(key) < 0)
             place++;
