@@ -166,7 +166,7 @@ public sealed partial class Clerk
 
             inDoubt |= LeavesDoubt(result);
             budget.Problems.SomeWereSent |= result.Outcome != RpcOutcome.NotSent;
-            _servers.Learn(result.Reply?.Members);
+            _servers.Learn(result.Reply?.Members, hasLeader: result.Reply?.LeaderAddress is not null);
             if (budget.Servers is { } servers && status != KvStatus.Busy)
                 servers.MoveOn();
             else if (status != KvStatus.Busy && result.Outcome != RpcOutcome.Cancelled)

@@ -46,7 +46,7 @@ public sealed partial class Clerk
         if (failure is not KvRejectedException { Refusal.Reason: KvReason.Sharded, Found: { } found }
             || ShardMap.Decode(found) is not { } map)
             return false;
-        _servers.Learn(new KvMembers(map.Version, [.. map.Nodes.Select(node => node.Address)]));
+        _servers.Learn(new KvMembers(map.Version, [.. map.Nodes.Select(node => node.Address)]), hasLeader: true);
         _shards ??= new ShardRouter(map, OpenShard);
         _shards.Learn(map);
         return true;

@@ -3,8 +3,8 @@ using RaftKv.KeyValue;
 namespace RaftKv.Client;
 
 /// <summary>
-/// The servers to try: the members of the newest known configuration and the Clerk's endpoints. Some endpoints may have
-/// left the cluster.
+/// The servers to try: the members that servers have named, and the Clerk's endpoints. Some of them may have left the
+/// cluster.
 /// </summary>
 internal sealed class KnownServers
 {
@@ -19,13 +19,21 @@ internal sealed class KnownServers
     /// <summary>The addresses, without duplicates.</summary>
     public IReadOnlyList<string> Addresses { get; private set; }
 
-    /// <summary>Learns the members from a server. Ignores an older configuration than the last.</summary>
-    public void Learn(KvMembers? members)
+    /// <summary>
+    /// Adds the members that a server has named. Forgets the others only if that server has a leader and a later
+    /// configuration.
+    /// </summary>
+    /// <remarks>
+    /// The version alone cannot decide. A former leader may keep a configuration that was never committed, at a higher
+    /// index than the real one.
+    /// </remarks>
+    public void Learn(KvMembers? members, bool hasLeader)
     {
-        if (members is null || members.Version <= _version || members.Addresses.Count is 0 or > MaxLearned)
+        if (members is null || members.Addresses.Count is 0 or > MaxLearned)
             return;
-        _version = members.Version;
-        _members = [.. members.Addresses.Where(address => address.Length > 0)];
+        if (hasLeader && members.Version > _version)
+            (_version, _members) = (members.Version, []);
+        _members = [.. _members.Union(members.Addresses.Where(address => address.Length > 0)).TakeLast(MaxLearned)];
         Replace(_endpoints);
     }
 

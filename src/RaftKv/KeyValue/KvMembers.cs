@@ -1,6 +1,6 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>The addresses of the members of a configuration.</summary>
-/// <param name="Version">The index of the configuration in the log. It grows with each configuration.</param>
+/// <param name="Version">The index of the configuration in the server's log. It may not be committed.</param>
 /// <param name="Addresses">The host and port of each member.</param>
 public sealed record KvMembers(long Version, IReadOnlyList<string> Addresses);

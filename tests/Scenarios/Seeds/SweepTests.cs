@@ -39,6 +39,7 @@ public sealed class SweepTests
     [Theory]
     [InlineData(10171552)] // Retries keep the cluster so busy that each new session expires.
     [InlineData(10188159)] // Several followers need snapshots from the same slow disk.
+    [InlineData(20163027)] // A former leader tells a Clerk about members that were never committed.
     public void A_seed_that_failed_in_a_long_sweep_passes(ulong seed) =>
         Assert.Null(Simulation.Run(Schedule.Of(seed)).Violation);
 
