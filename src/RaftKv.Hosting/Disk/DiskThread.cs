@@ -31,8 +31,9 @@ internal sealed class DiskThread : IDisposable
     private bool _isAwaited;
     private bool _isForLoop;
 
-    // Whether the queue has an operation that can take long.
+    // Whether the queue has an operation that can take long, and whether the running operations have one.
     private bool _isSlow;
+    private bool _isRunningSlow;
 
     // Whether one of the two threads runs operations, and whether it is the loop's.
     private bool _isBusy;
@@ -191,6 +192,7 @@ internal sealed class DiskThread : IDisposable
     private void Take()
     {
         (_queue, _running) = (_running, _queue);
+        _isRunningSlow = _isSlow;
         (_isAwaited, _isForLoop, _isSlow, _isBusy) = (false, false, false, true);
     }
 
@@ -200,6 +202,9 @@ internal sealed class DiskThread : IDisposable
         foreach (var operation in _running)
             Run(operation);
         _running.Clear();
+        // A read or a rename can be fast on any disk, so it says nothing about flushes.
+        if (_isRunningSlow)
+            return;
         var time = Stopwatch.GetElapsedTime(began);
         var limit = (_flushTime * 1.1) + TimeSpan.FromMicroseconds(1);
         _flushTime = time < limit ? time : limit;

@@ -45,6 +45,24 @@ public sealed class DiskThreadTests : IDisposable
     }
 
     [Fact]
+    public async Task Fast_reads_do_not_bring_slow_fsyncs_back_to_the_loop_thread()
+    {
+        var ranOnLoop = new List<bool>();
+        for (var round = 0; round < 80; round++)
+        {
+            await await _loop.RunAsync(() => Task.FromResult(_disk.RunAsync(() => { }).AsTask()));
+            await _loop.RunAsync(() => FlushAsync(() =>
+            {
+                ranOnLoop.Add(_loop.IsCurrent);
+                Thread.Sleep(2);
+            }));
+        }
+
+        // It takes about 50 fsyncs to learn that the disk is slow.
+        Assert.DoesNotContain(true, ranOnLoop[60..]);
+    }
+
+    [Fact]
     public async Task The_loop_continues_while_an_fsync_hangs()
     {
         var done = new List<int>();
