@@ -50,7 +50,11 @@ public sealed class DiskThreadTests : IDisposable
         var ranOnLoop = new List<bool>();
         for (var round = 0; round < 80; round++)
         {
-            await await _loop.RunAsync(() => Task.FromResult(_disk.RunAsync(() => { }).AsTask()));
+            await _loop.RunAsync(async () =>
+            {
+                await _disk.RunAsync(() => { });
+                return true;
+            });
             await _loop.RunAsync(() => FlushAsync(() =>
             {
                 ranOnLoop.Add(_loop.IsCurrent);
@@ -92,6 +96,21 @@ public sealed class DiskThreadTests : IDisposable
         }
 
         Assert.Equal(Enumerable.Range(0, 15), done);
+    }
+
+    [Fact]
+    public async Task An_operation_from_another_thread_waits_for_an_fsync_on_the_loop_thread()
+    {
+        using var hasBegun = new ManualResetEventSlim();
+        var overlaps = false;
+        var later = Task.CompletedTask;
+        await _loop.RunAsync(() => FlushAsync(() =>
+        {
+            later = Task.Run(() => _disk.RunAsync(hasBegun.Set).AsTask());
+            overlaps |= hasBegun.Wait(200);
+        }));
+        await later;
+        Assert.False(overlaps);
     }
 
     [Fact]
