@@ -15,8 +15,11 @@ internal static class Judge
     /// <summary>The exit code after a mutant that did not end. The other mutants need a new process.</summary>
     public const int Hangs = 75;
 
-    /// <summary>A seed takes 50 ms. This is CPU time, because the machine may be busy.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);
+    /// <summary>
+    /// A seed takes 50 ms, but the first one needs seconds to compile the code. This is CPU time, because the machine
+    /// may be busy.
+    /// </summary>
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(12);
 
     private static readonly Type _switch = typeof(Raft).Assembly.GetType("RaftKv.MutantSwitch")!;
     private static readonly FieldInfo _active = _switch.GetField("Active")!;

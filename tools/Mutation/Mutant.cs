@@ -1,3 +1,6 @@
+using System.IO.Hashing;
+using System.Text;
+
 namespace RaftKv.Mutation;
 
 /// <summary>One small change to the code.</summary>
@@ -5,4 +8,20 @@ namespace RaftKv.Mutation;
 /// <param name="Place">File and line.</param>
 /// <param name="Before">The original code.</param>
 /// <param name="After">The changed code.</param>
-internal sealed record Mutant(int Id, string Place, string Before, string After);
+internal sealed record Mutant(int Id, string Place, string Before, string After)
+{
+    private const long DrawSeed = 1;
+
+    /// <summary>Draws a random sample with a fixed seed.</summary>
+    /// <remarks>
+    /// The draw depends on the file and the change, not on the line. So the sample stays almost the same when the code
+    /// changes, and the list of explained survivors stays useful.
+    /// </remarks>
+    public static Mutant[] Draw(IEnumerable<Mutant> mutants, int count) =>
+    [
+        .. mutants.GroupBy(mutant => $"{mutant.Place.Split(':')[0]}\t{mutant.Before}\t{mutant.After}")
+            .SelectMany(alike => alike.Select((mutant, number) => (Mutant: mutant, Name: $"{alike.Key}\t{number}")))
+            .OrderBy(each => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(each.Name), DrawSeed))
+            .Take(count).Select(each => each.Mutant),
+    ];
+}

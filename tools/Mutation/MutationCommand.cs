@@ -5,18 +5,16 @@ using System.Globalization;
 namespace RaftKv.Mutation;
 
 /// <summary>
-/// Draws mutants of the consensus core and the storage with a fixed seed. First unit tests judge each of them, and then
-/// a sweep judges those that are left.
+/// Draws mutants of the consensus core and the storage. A sweep judges all of them, and unit tests judge those that the
+/// sweep misses.
 /// </summary>
 internal static class MutationCommand
 {
-    private const int DrawSeed = 1;
-
     public static int Run(string[] arguments)
     {
         var count = Number("--mutants", 500, "How many mutants to draw.");
-        var runs = Number("--runs", 40, "How many seeds that reach a mutant it must pass to survive.");
-        var seeds = Number("--seeds", 500, "The seeds from which to take them: 1 to N.");
+        var runs = Number("--runs", 20, "How many seeds that reach a mutant it must pass to survive.");
+        var seeds = Number("--seeds", 300, "The seeds from which to take them: 1 to N.");
         var output = new Option<string>("--output", "-o")
         {
             Description = "The file for the table of mutants.",
@@ -52,30 +50,34 @@ internal static class MutationCommand
         {
             var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory);
             var (byTests, bySeeds) = (Path.Combine(directory, "tests.tsv"), Path.Combine(directory, "seeds.txt"));
-            using (var reach = copy.Start("reach-tests", byTests))
-                reach.WaitForExit();
-            using (var reach = copy.Start("reach", "--seeds", $"{seeds}", bySeeds))
-                reach.WaitForExit();
-            var drawn = copy.Mutants.ToArray();
-            new Random(DrawSeed).Shuffle(drawn);
-            Console.WriteLine($"{drawn.Length} mutants compile, of which {Math.Min(count, drawn.Length)} are drawn");
-            drawn = [.. drawn.Take(count)];
+            RunToEnd(copy, "reach-tests", byTests);
+            RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
+            var drawn = Mutant.Draw(copy.Mutants, count);
+            Console.WriteLine($"{copy.Mutants.Count} mutants compile, of which {drawn.Length} are drawn");
             using var table = new StreamWriter(output) { AutoFlush = true };
             table.WriteLine("place\tbefore\tafter\tnoticed by");
-            var afterTests = Survivors(copy, drawn, table, "judge-tests", byTests);
-            var survivors = Survivors(copy, afterTests, table, "judge", "--runs", $"{runs}", bySeeds);
+            var afterSweep = Survivors(copy, drawn, table, "judge", "--runs", $"{runs}", bySeeds);
+            var survivors = Survivors(copy, afterSweep, table, "judge-tests", byTests);
             foreach (var mutant in survivors)
                 Write(table, mutant, "");
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"Unit tests notice {drawn.Length - afterTests.Length}, a sweep notices "
-                + $"{afterTests.Length - survivors.Length} more, and {survivors.Length} survive. See {output}."));
+                $"The sweep notices {drawn.Length - afterSweep.Length}, unit tests notice "
+                + $"{afterSweep.Length - survivors.Length} more, and {survivors.Length} survive. See {output}."));
             return 0;
         }
         finally
         {
             Directory.Delete(directory, recursive: true);
         }
+    }
+
+    private static void RunToEnd(MutatedCopy copy, params string[] command)
+    {
+        using var process = copy.Start(command);
+        process.WaitForExit();
+        if (process.ExitCode != 0)
+            throw new InvalidOperationException($"'{command[0]}' failed without any mutant, so there is no score.");
     }
 
     /// <summary>Judges mutants in several processes, and writes those that are noticed to the table.</summary>

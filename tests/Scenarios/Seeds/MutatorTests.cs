@@ -37,6 +37,20 @@ public sealed class MutatorTests
     }
 
     [Fact]
+    public void New_code_does_not_change_which_of_the_old_mutants_are_drawn()
+    {
+        Mutant[] before = [.. Enumerable.Range(1, 200).Select(n => new Mutant(n, $"A.cs:{n}", $"x{n % 50}", "y"))];
+        var added = new Mutant(1, "A.cs:1", "new", "y");
+        var moved = before.Select(mutant => mutant with { Id = mutant.Id + 1, Place = $"A.cs:{mutant.Id + 1}" });
+
+        var drawn = Mutant.Draw(before, 20).Select(mutant => mutant.Id).ToArray();
+        var drawnLater = Mutant.Draw([added, .. moved], 21).Except([added]).Take(20).Select(mutant => mutant.Id - 1);
+
+        Assert.Equal(drawn, drawnLater);
+        Assert.NotEqual(drawn.Order(), drawn);
+    }
+
+    [Fact]
     public void An_else_stays_with_its_own_if()
     {
         var mutator = new Mutator("Counter.cs", nextId: 1, invalid: new HashSet<int>());
