@@ -29,10 +29,24 @@ internal static class SimCommandLine
         var configuration = new ParserConfiguration { ResponseFileTokenReplacer = null };
         var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : arguments, configuration);
         if (parsed.Action is not ParseErrorAction)
-            return parsed.Invoke(new InvocationConfiguration { Output = output, Error = error });
+            return Invoke(parsed, output, error);
         foreach (var problem in parsed.Errors)
             error.WriteLine(problem.Message);
         error.WriteLine("Use --help to list the commands and their options.");
         return ExitCode.WrongUsage;
+    }
+
+    private static int Invoke(ParseResult parsed, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            return parsed.Invoke(
+                new InvocationConfiguration { Output = output, Error = error, EnableDefaultExceptionHandler = false });
+        }
+        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
+        {
+            error.WriteLine($"Cannot use a file: {problem.Message}");
+            return ExitCode.WrongUsage;
+        }
     }
 }

@@ -1,11 +1,17 @@
 using System.CommandLine;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Commands;
 
-/// <summary><c>steer</c>: runs a sweep, then varies the timing of seeds that reached rare situations.</summary>
+/// <summary><c>steer</c>: runs a sweep, then varies the runs that reached rare situations or rare code.</summary>
 internal static class SteerCommand
 {
+    private const int MostVariants = 10_000_000;
+    private const int ShownSituations = 5;
+
+    private static readonly Situation[] _situations = Enum.GetValues<Situation>();
+
     public static Command Create()
     {
         var seeds = new Option<string>("--seeds")
@@ -14,41 +20,110 @@ internal static class SteerCommand
             HelpName = "A..B",
             DefaultValueFactory = _ => "1..1000",
         };
-        var command = new Command("steer", "Run many seeds, then vary those that reached rare situations.") { seeds };
+        var variants = new Option<int>("--variants")
+        {
+            Description = "The number of variants that run after the seeds.",
+            HelpName = "N",
+            DefaultValueFactory = _ => 1000,
+            CustomParser = NumberOption.Parser("--variants", 0, MostVariants),
+        };
+        var unreached = new Option<string?>("--unreached")
+        {
+            Description = "Write the places in src/RaftKv that no run has reached to this file.",
+            HelpName = "FILE",
+        };
+        var command = new Command("steer", "Run many seeds, then vary those that reached rare situations or rare code.")
+        {
+            seeds, variants, unreached,
+        };
         command.SetAction(parsed =>
         {
             var text = parsed.GetRequiredValue(seeds);
-            if (SeedRange.TryParse(text, out var range) && !range.IsEndless)
-                return Run(range, parsed.InvocationConfiguration.Output);
-            parsed.InvocationConfiguration.Error.WriteLine(
-                $"--seeds: '{text}' is not of the form A..B with A at most B.");
-            return ExitCode.WrongUsage;
+            var problem = !SeedRange.TryParse(text, out var range) || range.IsEndless
+                ? $"--seeds: '{text}' is not of the form A..B with A at most B."
+                : ProbedSimulator.Missing is { } missing
+                ? $"There is no {missing}. Build the simulator from the source code to use steer."
+                : null;
+            if (problem is not null)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(problem);
+                return ExitCode.WrongUsage;
+            }
+
+            // Open it first, so that a wrong name does not cost a whole search.
+            using var list = parsed.GetValue(unreached) is { } file ? File.CreateText(file) : TextWriter.Null;
+            var probed = new ProbedSimulator();
+            return probed.Call<int>(
+                Run, range.First, range.Last, parsed.GetValue(variants), probed.Places,
+                parsed.InvocationConfiguration.Output, list);
         });
         return command;
     }
 
-    private static int Run(SeedRange range, TextWriter output)
+    /// <summary>Runs in the <see cref="ProbedSimulator"/>.</summary>
+    private static int Run(
+        ulong firstSeed, ulong lastSeed, int variants, string?[] places, TextWriter output, TextWriter unreached)
     {
-        var reached = new List<(Situation, ulong)>();
-        var seeds = new Sweep(range, Environment.ProcessorCount, TimeSpan.MaxValue)
-        {
-            Observe = result => reached.AddRange(result.Situations?.Reached.Select(each => (each, result.Seed)) ?? []),
-        };
+        // The first targets are the places, and the situations follow them.
+        var steering = new Steering(places.Length + _situations.Length);
+        var seeds = SweepOf(new SeedRange(firstSeed, lastSeed), Schedule.Of, steering.AddSeed);
         var exitCode = SweepCommand.Run(seeds, reports: 1, json: false, output);
-        if (exitCode != ExitCode.Good || reached.Count == 0)
-            return exitCode;
+        if (exitCode == ExitCode.Good && variants > 0)
+        {
+            output.WriteLine("Now variants of the runs that reached the rarest situations and code follow. "
+                + "They are numbered from 1, and replay only from their files.");
+            exitCode = SweepCommand.Run(
+                SweepOf(new SeedRange(1, (ulong)variants), steering.Variant, steering.AddVariant),
+                reports: 1, json: false, output, steering.Variant);
+        }
 
-        output.WriteLine("Now the seeds that reached the rarest situations run with different timing. "
-            + "These variants are numbered from 1, and replay only from their files.");
-        var steering = new Steering(reached);
-        var variants = new Sweep(
-            new SeedRange(1, (ulong)seeds.Finished), Environment.ProcessorCount, TimeSpan.MaxValue,
-            createRunner: () => new ClusterRunner(steering.Variant));
-        exitCode = SweepCommand.Run(variants, reports: 1, json: false, output, steering.Variant);
-        output.WriteLine("seeds  variants  situation");
-        foreach (var target in steering.Targets)
-            output.WriteLine($"{seeds.Result.Situations[target],5}  "
-                + $"{variants.Result.Situations.GetValueOrDefault(target),8}  {SweepReport.NameOf(target)}");
+        Report(steering, places, output, unreached);
         return exitCode;
+
+        Sweep SweepOf(SeedRange range, Func<ulong, Schedule> scheduleOf, Action<ulong, ReadOnlySpan<bool>> add) => new(
+            range, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 1,
+            createRunner: () => new ProbedRunner(new ClusterRunner(scheduleOf), places.Length, add));
+    }
+
+    private static void Report(Steering steering, string?[] places, TextWriter output, TextWriter unreached)
+    {
+        output.WriteLine("seeds  variants  situation");
+        foreach (var (situation, runs) in _situations
+            .Select(situation => (situation, runs: steering.RunsOf(places.Length + (int)situation)))
+            .OrderBy(each => each.runs.Seeds).Take(ShownSituations))
+            output.WriteLine($"{runs.Seeds,5}  {runs.Variants,8}  {SweepReport.NameOf(situation)}");
+        var code = places.Select((name, place) => (Name: name, Runs: steering.RunsOf(place)))
+            .Where(place => place.Name is not null).ToArray();
+        output.WriteLine(
+            $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} places in src/RaftKv, "
+            + $"and the variants {code.Count(place => place.Runs is (0, > 0))} more.");
+        foreach (var name in code.Where(place => place.Runs is (0, 0)).Select(place => place.Name!).Distinct()
+            .OrderBy(name => name[..name.LastIndexOf(':')], StringComparer.Ordinal))
+            unreached.WriteLine(name);
+    }
+
+    /// <summary>Reports the places and situations that each run has reached.</summary>
+    private sealed class ProbedRunner(ISeedRunner runner, int places, Action<ulong, ReadOnlySpan<bool>> add)
+        : ISeedRunner
+    {
+        public SeedResult Run(ulong seed)
+        {
+            var reached = new bool[places + _situations.Length];
+            SeedResult? result = null;
+            try
+            {
+                CodeProbes.Record(reached, () => result = runner.Run(seed));
+                foreach (var situation in result!.Situations!.Reached)
+                    reached[places + (int)situation] = true;
+                return result;
+            }
+            finally
+            {
+                // The next round waits for this run, even if the simulator has failed.
+                add(seed, reached);
+            }
+        }
+
+        public void Dispose() => runner.Dispose();
     }
 }

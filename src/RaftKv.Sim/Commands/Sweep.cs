@@ -30,9 +30,6 @@ internal sealed class Sweep(
     private ulong _begun;
     private TimeSpan _cpuElsewhere;
 
-    /// <summary>Receives the result of each seed, one at a time.</summary>
-    public Action<SeedResult>? Observe { get; init; }
-
     public int Finished { get; private set; }
     public int Failed { get; private set; }
     private int Undecided { get; set; }
@@ -140,7 +137,6 @@ internal sealed class Sweep(
 
     private void Add(SeedResult result)
     {
-        Observe?.Invoke(result);
         Finished++;
         Events += result.Events;
         Operations += result.Operations;

@@ -21,6 +21,8 @@ public sealed class CommandLineTests
     [InlineData("merge no-such-file", "Cannot merge: ")]
     [InlineData("replay", "SEED")]
     [InlineData("replay abc", "'abc' is neither a seed nor a readable schedule")]
+    [InlineData("timeline 7 -o no-such-folder/run.html", "Cannot use a file: ")]
+    [InlineData("steer --unreached no-such-folder/list.txt", "Cannot use a file: ")]
     [InlineData("bench --rounds 1", "--rounds")]
     [InlineData("swep", "swep")]
     public void Wrong_usage_is_explained_in_one_line_and_exits_with_2(string arguments, string named)

@@ -1,33 +1,89 @@
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
-/// <summary>The command steer spends its second half on the seeds that reached rare situations.</summary>
+/// <summary>The command steer varies the runs that reached rare situations or rare code.</summary>
 public sealed class SteeringTests
 {
+    private const int Round = 4;
+
     [Fact]
-    public void Variants_come_from_the_seeds_of_the_rarest_situations_in_whatever_order_they_ended()
+    public void Variants_come_from_the_seed_that_reached_the_rarest_target()
     {
-        // Situation n is reached by n + 1 seeds, from 100 n on.
-        var reached = Enumerable.Range(0, 7)
-            .SelectMany(n => Enumerable.Range(100 * n, n + 1).Select(seed => ((Situation)n, (ulong)seed))).ToArray();
-        var seeds = SeedsOfVariants(new Steering(reached));
-        Assert.Equal(reached.Select(each => each.Item2).Where(seed => seed < 500), seeds.Distinct().Order());
-        Assert.Equal(seeds, SeedsOfVariants(new Steering(Enumerable.Reverse(reached))));
+        var variants = VariantsOf(AfterSeeds(Enumerable.Range(1, 20)), from: 1);
+
+        Assert.All(variants, variant => Assert.Equal(Schedule.Of(7).Configuration, variant.Configuration));
+        Assert.Distinct(variants.Append(Schedule.Of(7)));
     }
 
     [Fact]
-    public void Each_variant_is_another_run_and_is_reported_under_its_own_number()
+    public void A_variant_that_reaches_new_code_is_varied_next()
     {
-        using var runner = new ClusterRunner(new Steering([(Situation.EntriesReplaced, 7)]).Variant);
-        SeedResult[] runs = [Simulation.Run(Schedule.Of(7)), runner.Run(1), runner.Run(2)];
-        Assert.Equal([7UL, 1UL, 2UL], runs.Select(run => run.Seed));
-        Assert.Distinct(runs.Select(run => run.TraceHash));
+        var steering = AfterSeeds(Enumerable.Range(1, 20));
+        var first = VariantsOf(steering, from: 1);
+        for (var number = 1UL; number <= Round; number++)
+            steering.AddVariant(number, [true, true, number == 2]);
+
+        Assert.All(VariantsOf(steering, from: Round + 1), variant => Assert.True(
+            variant with { Seed = first[1].Seed } == first[1] || variant with { Noise = first[1].Noise } == first[1]));
     }
 
-    private static ulong[] SeedsOfVariants(Steering steering) =>
-        [.. Enumerable.Range(1, 25).Select(number => steering.Variant((ulong)number).Seed)];
+    [Fact]
+    public void A_target_that_its_variants_miss_makes_way_for_others()
+    {
+        var steering = AfterSeeds(Enumerable.Range(1, 20));
+        for (var number = 1UL; number <= 30 * Round; number++)
+            steering.AddVariant(number, []);
+
+        Assert.Contains(
+            Enumerable.Range(1, 30 * Round),
+            number => steering.Variant((ulong)number).Configuration != Schedule.Of(7).Configuration);
+    }
+
+    [Fact]
+    public void The_order_in_which_seeds_end_does_not_change_the_variants() => Assert.Equal(
+        VariantsOf(AfterSeeds(Enumerable.Range(8, 20)), from: 1),
+        VariantsOf(AfterSeeds(Enumerable.Range(8, 20).Reverse()), from: 1));
+
+    [Fact]
+    public void Probes_tell_which_code_the_runs_reach_and_do_not_change_a_run()
+    {
+        using var folder = new TemporaryDirectory();
+        using var output = new StringWriter();
+        var file = folder.File("unreached.txt");
+        var plain = new Sweep(new SeedRange(1, 3), 1, TimeSpan.MaxValue);
+        plain.Run(progress: null);
+
+        var exitCode = SimCommandLine.Run(
+            ["steer", "--seeds", "1..3", "--variants", "2", "--unreached", file], output, TextWriter.Null);
+
+        Assert.Equal(ExitCode.Good, exitCode);
+        Assert.Contains($"Digest {plain.Result.Hash}.", $"{output}", StringComparison.Ordinal);
+        Assert.Contains("PASSED: 2 seeds", $"{output}", StringComparison.Ordinal);
+        var unreached = File.ReadAllLines(file).Select(place => place.Replace('\\', '/')).ToArray();
+        // Every run has an election, and none rebuilds its cluster from one node.
+        Assert.DoesNotContain(FirstStatement("Consensus/Raft.Election.cs", "void BecomeLeader("), unreached);
+        Assert.Contains(unreached, place => place.StartsWith("Server/ClusterRecovery.cs:", StringComparison.Ordinal));
+        Assert.All(unreached, place => Assert.Matches(@"^\w+/[\w.]+\.cs:\d+$", place));
+    }
+
+    private static string FirstStatement(string file, string method) => $"{file}:" + Repository
+        .Read($"src/RaftKv/{file}").Split('\n').Index()
+        .SkipWhile(line => !line.Item.Contains(method, StringComparison.Ordinal))
+        .Where(line => line.Item.EndsWith(';')).Select(line => line.Index + 1).First();
+
+    /// <summary>All seeds reach target 0, only seed 7 reaches target 1, and none reaches target 2.</summary>
+    private static Steering AfterSeeds(IEnumerable<int> seeds)
+    {
+        var steering = new Steering(targetCount: 3, Round);
+        foreach (var seed in seeds)
+            steering.AddSeed((ulong)seed, [true, seed == 7, false]);
+        return steering;
+    }
+
+    private static Schedule[] VariantsOf(Steering steering, int from) =>
+        [.. Enumerable.Range(from, Round).Select(number => steering.Variant((ulong)number))];
 }

@@ -1,0 +1,93 @@
+using System.ComponentModel;
+using Mono.Cecil;
+using Mono.Cecil.Cil;
+using Mono.Cecil.Rocks;
+
+namespace RaftKv.Sim.Runtime;
+
+/// <summary>Records which places in the code of an assembly a thread reaches.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class CodeProbes
+{
+    [ThreadStatic]
+    private static bool[]? _reached;
+
+    /// <summary>Marks a place as reached. Only the code that the simulator has added calls this.</summary>
+    /// <param name="place">The number of the place.</param>
+    public static void Mark(int place)
+    {
+        if (_reached is { } reached)
+            reached[place] = true;
+    }
+
+    /// <summary>Runs code on this thread, and sets the element of each place that it reaches.</summary>
+    internal static void Record(bool[] reached, Action code)
+    {
+        _reached = reached;
+        try
+        {
+            code();
+        }
+        finally
+        {
+            _reached = null;
+        }
+    }
+
+    /// <summary>Copies an assembly, with a probe at the first statement of each method and of each branch.</summary>
+    /// <param name="file">The assembly. Its symbols must be in the same folder.</param>
+    /// <param name="copy">Receives the copy.</param>
+    /// <returns>The file and line of each place, in the order of their numbers.</returns>
+    internal static string[] Add(string file, Stream copy)
+    {
+        using var resolver = new DefaultAssemblyResolver();
+        resolver.AddSearchDirectory(Path.GetDirectoryName(file));
+        using var module = ModuleDefinition.ReadModule(
+            file, new ReaderParameters { AssemblyResolver = resolver, ReadSymbols = true });
+        var mark = module.ImportReference(typeof(CodeProbes).GetMethod(nameof(Mark)));
+        var places = new List<string>();
+        foreach (var method in module.GetTypes().SelectMany(type => type.Methods).Where(method => method.HasBody))
+        {
+            var starts = BranchStarts(method).ToArray();
+            // A short jump may become too far.
+            method.Body.SimplifyMacros();
+            var il = method.Body.GetILProcessor();
+            foreach (var (first, statement) in starts)
+            {
+                // Jumps lead to the first instruction, so that one becomes the probe, and a copy follows it.
+                var moved = il.Create(OpCodes.Nop);
+                (moved.OpCode, moved.Operand) = (first.OpCode, first.Operand);
+                (first.OpCode, first.Operand) = (OpCodes.Ldc_I4, places.Count);
+                il.InsertAfter(first, moved);
+                il.InsertAfter(first, il.Create(OpCodes.Call, mark));
+                places.Add($"{statement.Document.Url}:{statement.StartLine}");
+            }
+
+            method.Body.OptimizeMacros();
+        }
+
+        module.Write(copy);
+        return [.. places];
+    }
+
+    private static IEnumerable<(Instruction First, SequencePoint Statement)> BranchStarts(MethodDefinition method)
+    {
+        var statements = method.DebugInformation.GetSequencePointMapping();
+        var targets = method.Body.Instructions
+            .SelectMany(jump => jump.Operand as Instruction[] ?? (jump.Operand is Instruction one ? [one] : []))
+            .ToHashSet();
+        var isNewBranch = true;
+        foreach (var instruction in method.Body.Instructions)
+        {
+            isNewBranch |= targets.Contains(instruction)
+                || instruction.Previous?.OpCode.FlowControl is not (FlowControl.Next or FlowControl.Call);
+            if (!isNewBranch || !statements.TryGetValue(instruction, out var statement) || statement.IsHidden
+                || IsGenerated(statement.Document.Url))
+                continue;
+            isNewBranch = false;
+            yield return (instruction, statement);
+        }
+    }
+
+    private static bool IsGenerated(string source) => source.Split('/', '\\').Contains("obj");
+}
