@@ -196,6 +196,12 @@ internal sealed partial record SeedConfiguration
             yield return $"{property.Name,-22} {Text(property.GetValue(this))}";
     }
 
+    /// <summary>Describes the settings that differ in another configuration: <c>Nodes 3 → 2</c>.</summary>
+    public IEnumerable<string> ChangesTo(SeedConfiguration other) =>
+        from property in typeof(SeedConfiguration).GetProperties()
+        where !Equals(property.GetValue(this), property.GetValue(other))
+        select $"{property.Name} {Text(property.GetValue(this))} → {Text(property.GetValue(other))}";
+
     /// <summary>The store and the limits of a server.</summary>
     public KvOptions OptionsOf(NodeId server) => (UnlikeServers >> server.Value & 1) == 0
         ? new() { Store = Store, Limits = Limits, MaxHistoryBytes = MaxHistoryBytes }

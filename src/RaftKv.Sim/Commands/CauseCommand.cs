@@ -9,6 +9,9 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>cause</c>: finds the event that made a failure likely.</summary>
 internal static class CauseCommand
 {
+    public const string NoDecidingEvent =
+        "No single event made the failure likely. It was likely from the start, or several events contributed to it.";
+
     public static Command Create()
     {
         var run = ScheduleArgument.Create();
@@ -34,9 +37,7 @@ internal static class CauseCommand
             return ExitCode.Violation;
         }
 
-        output.WriteLine(
-            "No single event made the failure likely. It was likely from the start, or several events contributed to "
-            + "it. These are the events, and the share of futures from there that fail:");
+        output.WriteLine($"{NoDecidingEvent} These are the events, and the share of futures from there that fail:");
         foreach (var (fromEvent, share) in finder.Shares)
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{fromEvent,10}  {share,4:P0}"));
         return ExitCode.Violation;

@@ -21,8 +21,11 @@ internal sealed class Minimizer
         Schedule schedule, SeedResult failure, Func<SeedResult, bool> isFailure, EscapeDetector? escapes)
     {
         (Failure, _isFailure, _escapes) = (failure, isFailure, escapes);
-        Smallest = schedule with { Plan = failure.Incidents };
+        (Original, Smallest) = (schedule, schedule with { Plan = failure.Incidents });
     }
+
+    /// <summary>The schedule before it was made smaller.</summary>
+    public Schedule Original { get; }
 
     /// <summary>The smallest schedule so far.</summary>
     public Schedule Smallest { get; private set; }
@@ -67,6 +70,15 @@ internal sealed class Minimizer
         }
         while (Plan.Count < before || LeaveOutUnderOtherNoise(progress));
     }
+
+    /// <summary>Describes each change of the settings after which the smallest schedule passes.</summary>
+    /// <remarks>A setting may only shift the timing. So a change counts only if other timings pass, too.</remarks>
+    public IEnumerable<string> NeededSettings() =>
+        from simpler in Simplifications.All.Select(step => step(Smallest.Configuration, Plan)).Distinct()
+        where simpler != Smallest.Configuration && !Enumerable.Range(1, Noises).Select(noise => (ulong)noise)
+            .Prepend(Smallest.Noise)
+            .Any(noise => _isFailure(Run(Smallest with { Configuration = simpler, Noise = noise }, _escapes)))
+        select string.Join("; ", Smallest.Configuration.ChangesTo(simpler));
 
     private void Simplify(Action<Minimizer>? progress)
     {

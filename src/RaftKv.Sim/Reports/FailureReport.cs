@@ -46,8 +46,9 @@ internal static class FailureReport
                 .. Operations(failure),
                 new("The last events", "", [.. LastSteps.Of(failure.Trace)]),
                 new("The logs at the end", "", failure.Logs),
-                .. Likely(finder),
-                new("Go on", "", [.. Commands(minimizer.Smallest, path)]),
+                .. Settings(minimizer),
+                Likely(finder),
+                new("Go on", "", [.. Commands(minimizer.Original, path)]),
             ],
         }));
     }
@@ -65,23 +66,34 @@ internal static class FailureReport
         ]);
     }
 
-    private static IEnumerable<Timeline.Section> Likely(CauseFinder finder)
+    private static IEnumerable<Timeline.Section> Settings(Minimizer minimizer)
     {
-        if (finder.Find() is { } found)
+        if (minimizer.NeededSettings().ToArray() is { Length: > 0 } settings)
             yield return new(
-                "When it became likely",
-                "This event brought the servers into the situation in which they fail. The mistake itself may be in "
-                + "what they did before or after it.",
-                [.. CauseCommand.Explain(finder, found)]);
+                "The settings that it needs",
+                "With any one of these changes, the run passes. It also passes with other timing.", settings);
     }
 
-    private static IEnumerable<string> Commands(Schedule schedule, string path)
+    private static Timeline.Section Likely(CauseFinder finder)
+    {
+        var found = finder.Find();
+        var text = "The curve shows how often the run still fails if all random choices after a moment are drawn "
+            + "again. " + (found is null ? CauseCommand.NoDecidingEvent
+                : "The marked event brought the servers into the situation in which they fail. The mistake itself may "
+                + "be in what they did before or after it.");
+        return new("When it became likely", text, found is null ? [] : [.. CauseCommand.Explain(finder, found)])
+        {
+            Picture = CauseCurve.Of(finder, found),
+        };
+    }
+
+    private static IEnumerable<string> Commands(Schedule original, string path)
     {
         const string Program = "dotnet run -c Release --project src/RaftKv.Sim --";
         yield return $"{Program} replay {path} --trace    # this run";
         yield return $"{Program} debug {path} --at 1    # stop in it and look around";
-        if (schedule.Programs is null)
+        if (original == Schedule.Of(original.Seed))
             yield return string.Create(
-                CultureInfo.InvariantCulture, $"{Program} replay {schedule.Seed} --trace    # the unchanged seed");
+                CultureInfo.InvariantCulture, $"{Program} replay {original.Seed} --trace    # the unchanged seed");
     }
 }

@@ -25,6 +25,9 @@ internal sealed partial record Timeline
     public required IReadOnlyList<Operation> Operations { get; init; }
     public required IReadOnlyList<Note> Notes { get; init; }
 
+    /// <summary>The flushes and other events of the disks.</summary>
+    public required IReadOnlyList<Note> Flushes { get; init; }
+
     /// <summary>The text around the picture. The first section is above it.</summary>
     [JsonIgnore]
     public IReadOnlyList<Section> Sections { get; init; } = [];
@@ -54,9 +57,12 @@ internal sealed partial record Timeline
             [
                 .. lines.Where(line => line.Kind is TraceKind.Fault or TraceKind.Membership or TraceKind.Clock
                         or TraceKind.Lose or TraceKind.Node or TraceKind.Output or TraceKind.Exit)
-                    .Select(line => new Note(Lane(hosts, line), Micros(line.TimeTicks), Words(line))),
+                    .Select(NoteOf),
             ],
+            Flushes = [.. lines.Where(line => line.Kind == TraceKind.Disk).Select(NoteOf)],
         };
+
+        Note NoteOf(TraceLine line) => new(Lane(hosts, line), Micros(line.TimeTicks), Words(line));
     }
 
     /// <summary>Describes an event in the words of the list below the picture.</summary>
@@ -115,7 +121,11 @@ internal sealed partial record Timeline
     private static partial Regex Address();
 
     /// <summary>A heading, a sentence and some lines.</summary>
-    internal sealed record Section(string Title, string Text, IReadOnlyList<string> Lines);
+    internal sealed record Section(string Title, string Text, IReadOnlyList<string> Lines)
+    {
+        /// <summary>An SVG element between the sentence and the lines.</summary>
+        public string Picture { get; init; } = "";
+    }
 
     /// <summary>A message that arrived. The page draws each kind in its own colour.</summary>
     internal sealed record Message(int From, int To, long Sent, long Arrived, string Kind, string Text);

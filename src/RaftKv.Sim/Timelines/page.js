@@ -15,11 +15,13 @@ const events = [
   ...run.spans.map(s => ({at: s.from, kind: 'span', span: s,
     text: `${s.lane < 0 ? '' : run.lanes[s.lane] + '  '}${s.what}: ${s.text}, until ${seconds(s.to)}`})),
   ...run.notes.map(n => ({at: n.at, kind: 'note', lane: n.lane, text: n.text})),
+  ...run.flushes.map(f => ({at: f.at, kind: 'flush', lane: f.lane, text: f.text})),
 ].sort((a, b) => a.at - b.at);
 if (run.violation) events.push({at: run.end, kind: 'failure', isWrong: true, text: run.violation});
 
 let from = 0, to = Math.max(run.end, 1), chosen = null;
 const shows = event => (event.kind !== 'beat' || document.getElementById('heartbeats').checked)
+  && (event.kind !== 'flush' || document.getElementById('flushes').checked)
   && (event.kind !== 'client' || document.getElementById('clients').checked);
 
 function element(name, attributes, text) {
@@ -89,6 +91,11 @@ function draw() {
     const y = event.lane < 0 ? top - 4 : middle(event.lane) - 18;
     pick(add('circle', {class: 'note' + (event === chosen ? ' chosen' : ''), cx: x(event.at), cy: y, r: 3}), event);
   }
+  for (const event of events) {
+    if (event.kind !== 'flush' || event.at < from || event.at > to || !shows(event)) continue;
+    pick(add('rect', {class: 'flush' + (event === chosen ? ' chosen' : ''), x: x(event.at) - 1.5, width: 3,
+      y: middle(event.lane) + 12, height: 6}), event);
+  }
   if (run.violation && run.end >= from && run.end <= to)
     add('line', {class: 'end', x1: x(run.end), x2: x(run.end), y1: 0, y2: height});
   if (chosen && chosen.at >= from && chosen.at <= to)
@@ -146,11 +153,11 @@ function list() {
 }
 
 document.getElementById('legend').innerHTML = [['append', 'entries'], ['vote', 'votes'], ['snapshot', 'snapshots'], ['client', 'clients']]
-  .map(([kind, text]) => `<b style="color:var(--${kind})">→</b> ${text}`).join(' &nbsp;');
+  .map(([kind, text]) => `<b style="color:var(--${kind})">→</b> ${text}`).join(' &nbsp;') + ' &nbsp;<b style="color:var(--ink)">▮</b> flush';
 for (const button of document.querySelectorAll('[data-do]')) button.onclick = actions[button.dataset.do];
 for (const box of document.querySelectorAll('input')) box.onchange = () => { draw(); list(); };
 document.addEventListener('keydown', event => {
-  if (event.ctrlKey || event.altKey || event.metaKey || event.target.tagName === 'INPUT') return;
+  if (event.ctrlKey || event.altKey || event.metaKey) return;
   const pan = sign => look(from + sign * (to - from) / 4, to + sign * (to - from) / 4);
   const keys = {ArrowRight: () => event.shiftKey ? pan(1) : step(1), ArrowLeft: () => event.shiftKey ? pan(-1) : step(-1),
     '+': actions.in, '=': actions.in, '-': actions.out, f: actions.failure, a: actions.all, End: actions.failure, Home: actions.all};

@@ -1,5 +1,7 @@
+using System.Xml.Linq;
 using RaftKv.Sim;
 using RaftKv.Sim.Causes;
+using RaftKv.Sim.Reports;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
@@ -34,6 +36,11 @@ public sealed class CauseTests
         Assert.InRange(found.Event!.After - found.Event.Before, 0.25, 1);
         Assert.NotEmpty(found.Event.LinesOf(found.Finder.Failure));
         Assert.All(Contrast.Of(found.Finder, found.Event.Number), rare => Assert.InRange(rare.Share, 0, 0.25));
+        var curve = XElement.Parse(CauseCurve.Of(found.Finder, found.Event));
+        Assert.Equal(found.Finder.Shares.Count, curve.Elements("circle").Count());
+        Assert.Contains(curve.Elements("text"), label => label.Value == $"event {found.Event.Number}");
+        Assert.Contains(curve.Descendants("title"), point => point.Value == FormattableString.Invariant(
+            $"{found.Event.Before:P0} of the futures from event {found.Event.Number} on fail"));
     }
 
     private static Schedule Brief(ulong seed)

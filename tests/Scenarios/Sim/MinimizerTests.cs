@@ -1,4 +1,5 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
 using Xunit;
@@ -56,6 +57,18 @@ public sealed class MinimizerTests
         Assert.Contains(moment, result.Violation, StringComparison.Ordinal);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);
         Assert.Equal(moment, file.Schedule.Until);
+    }
+
+    [Fact]
+    public void The_minimizer_names_the_settings_that_a_result_needs()
+    {
+        var minimizer = Enumerable.Range(1, 100)
+            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed), ReadsByLease)).First(found => found is not null)!;
+        minimizer.Run();
+
+        Assert.Contains("LeaseReads True → False", minimizer.NeededSettings());
+
+        static bool ReadsByLease(SeedResult result) => result.Situations!.Reached.Contains(Situation.ReadByLease);
     }
 
     [Fact]

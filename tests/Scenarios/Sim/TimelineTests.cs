@@ -87,6 +87,19 @@ public sealed class TimelineTests
     }
 
     [Fact]
+    public void A_page_with_too_many_changes_of_state_shows_the_end_of_the_run_and_says_so()
+    {
+        var page = TimelinePage.Of(_timeline with
+        {
+            States = [.. _timeline.States.SelectMany(state => Enumerable.Repeat(state, 200))],
+            Sections = [new("Long", "", [.. Enumerable.Repeat(new string('x', 100), 20_000)])],
+        });
+
+        Assert.InRange(Encoding.UTF8.GetByteCount(page), 10_000, 1_000_000);
+        Assert.Matches(@"<h1>Seed 3, from [\d.]+ s on</h1>", page);
+    }
+
+    [Fact]
     public void A_report_contains_the_smallest_schedule_of_a_failure()
     {
         var page = Path.Combine(Path.GetTempPath(), $"report-{Environment.ProcessId}", "seed.html");
@@ -99,6 +112,10 @@ public sealed class TimelineTests
             FailureReport.Write(minimizer, CauseFinder.Of(minimizer.Smallest, HasLeader)!, page);
 
             Assert.Contains("What it takes", File.ReadAllText(page), StringComparison.Ordinal);
+            // Every future elects a leader.
+            Assert.Contains(CauseCommand.NoDecidingEvent, File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains("<svg id='curve'", File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.DoesNotContain("the unchanged seed", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Equal(minimizer.Smallest.Plan, ScheduleFile.Read(Path.ChangeExtension(page, ".json")).Schedule.Plan);
         }
         finally
