@@ -64,8 +64,7 @@ internal static class SteerCommand
     private static int Run(
         ulong firstSeed, ulong lastSeed, int variants, string?[] places, TextWriter output, TextWriter unreached)
     {
-        // The first targets are the places, and the situations follow them.
-        var steering = new Steering(places.Length + _situations.Length);
+        var steering = new Steering(places.Length, _situations.Length);
         var seeds = SweepOf(new SeedRange(firstSeed, lastSeed), Schedule.Of, steering.AddSeed);
         var exitCode = SweepCommand.Run(seeds, reports: 1, json: false, output);
         if (exitCode == ExitCode.Good && variants > 0)
@@ -98,7 +97,8 @@ internal static class SteerCommand
             $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} places in src/RaftKv, "
             + $"and the variants {code.Count(place => place.Runs is (0, > 0))} more.");
         foreach (var name in code.Where(place => place.Runs is (0, 0)).Select(place => place.Name!).Distinct()
-            .OrderBy(name => name[..name.LastIndexOf(':')], StringComparer.Ordinal))
+            .OrderBy(name => name[..name.LastIndexOf(':')], StringComparer.Ordinal)
+            .ThenBy(name => name.Length).ThenBy(name => name, StringComparer.Ordinal))
             unreached.WriteLine(name);
     }
 

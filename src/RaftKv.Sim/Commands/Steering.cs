@@ -10,15 +10,16 @@ namespace RaftKv.Sim.Commands;
 /// Variants come in rounds. A round is planned when all earlier runs have ended, so the same seeds give the same
 /// variants with any number of threads.
 /// </remarks>
-/// <param name="targetCount">The number of targets.</param>
+/// <param name="places">The number of places. These are the first targets.</param>
+/// <param name="situations">The number of situations. These targets follow the places.</param>
 /// <param name="variantsPerRound">The number of variants that are planned together.</param>
-internal sealed class Steering(int targetCount, int variantsPerRound = 100)
+internal sealed class Steering(int places, int situations, int variantsPerRound = 100)
 {
     private const int KeptPerTarget = 8;
     private const int VariantsPerTarget = 4;
 
     private readonly object _gate = new();
-    private readonly Target[] _targets = [.. Enumerable.Range(0, targetCount).Select(_ => new Target())];
+    private readonly Target[] _targets = [.. Enumerable.Range(0, places + situations).Select(_ => new Target())];
     private readonly List<Schedule> _variants = [];
     private int _endedVariants;
 
@@ -66,17 +67,21 @@ internal sealed class Steering(int targetCount, int variantsPerRound = 100)
 
     private void PlanRound()
     {
-        // The same runs usually reach all places of a rare method. These count as one target.
-        var rarest = _targets.Where(target => target.Runs > 0)
-            .GroupBy(target => (target.Runs, target.Kept.Keys[0], target.Kept.Keys[^1]))
-            // A target that its variants keep missing makes way for others.
-            .OrderBy(alike => alike.Key.Runs + alike.Max(target => target.Rounds))
-            .Take(Math.Max(1, variantsPerRound / VariantsPerTarget)).ToArray();
+        // Situations get a fixed share, because hundreds of places are rarer than any of them.
+        var count = variantsPerRound / VariantsPerTarget;
+        Target[][] rarest =
+            [.. Rarest(_targets[places..]).Take(count / 5).Concat(Rarest(_targets[..places])).Take(count)];
         for (var index = 0; index < variantsPerRound; index++)
-            _variants.Add(Vary(rarest[index % rarest.Length].First().Kept.Values, (ulong)_variants.Count + 1));
+            _variants.Add(Vary(rarest[index % rarest.Length][0].Kept.Values, (ulong)_variants.Count + 1));
         foreach (var target in rarest.SelectMany(alike => alike))
             target.Rounds++;
     }
+
+    /// <summary>Sorts the reached targets, and groups those that the same runs reach.</summary>
+    private static IEnumerable<Target[]> Rarest(Target[] targets) => targets.Where(target => target.Runs > 0)
+        .GroupBy(target => (target.Runs, target.Kept.Keys[0], target.Kept.Keys[^1]), (_, alike) => alike.ToArray())
+        // A target that its variants keep missing makes way for others.
+        .OrderBy(alike => alike[0].Runs + alike.Max(target => target.Rounds));
 
     /// <summary>Keeps a run's configuration. Changes either its timing, or also its faults and operations.</summary>
     private static Schedule Vary(IList<Schedule> kept, ulong number)

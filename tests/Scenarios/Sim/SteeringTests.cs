@@ -44,6 +44,18 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public void A_rare_situation_gets_variants_although_many_places_are_rarer()
+    {
+        var steering = new Steering(places: 50, situations: 1);
+        for (var seed = 0; seed < 52; seed++)
+            steering.AddSeed((ulong)seed, [.. Enumerable.Range(0, 51).Select(target => target == Math.Min(seed, 50))]);
+
+        Assert.Contains(
+            VariantsOf(steering, from: 1).Select(variant => variant.Configuration),
+            varied => varied == Schedule.Of(50).Configuration || varied == Schedule.Of(51).Configuration);
+    }
+
+    [Fact]
     public void The_order_in_which_seeds_end_does_not_change_the_variants() => Assert.Equal(
         VariantsOf(AfterSeeds(Enumerable.Range(8, 20)), from: 1),
         VariantsOf(AfterSeeds(Enumerable.Range(8, 20).Reverse()), from: 1));
@@ -78,7 +90,7 @@ public sealed class SteeringTests
     /// <summary>All seeds reach target 0, only seed 7 reaches target 1, and none reaches target 2.</summary>
     private static Steering AfterSeeds(IEnumerable<int> seeds)
     {
-        var steering = new Steering(targetCount: 3, Round);
+        var steering = new Steering(places: 3, situations: 0, Round);
         foreach (var seed in seeds)
             steering.AddSeed((ulong)seed, [true, seed == 7, false]);
         return steering;
