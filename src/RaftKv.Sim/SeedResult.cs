@@ -68,7 +68,7 @@ internal sealed record SeedResult
     /// <summary>The logs of this group's servers at the end, if the trace was recorded.</summary>
     public IReadOnlyList<string> Logs { get; init; } = [];
 
-    /// <summary>The incidents that took place, if they were recorded.</summary>
+    /// <summary>The incidents that repeat the run, if they were recorded.</summary>
     public IReadOnlyList<PlannedIncident> Incidents { get; init; } = [];
 
     /// <summary>The result of a seed on which the simulator itself failed.</summary>

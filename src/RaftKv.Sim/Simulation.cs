@@ -94,7 +94,7 @@ internal sealed class Simulation
         schedule.Branch?.Prepare(simulation._world);
         prepare?.Invoke(simulation._world);
         var (verdict, violation) = simulation.Run();
-        var result = simulation.Result(schedule.Seed, verdict, violation) with { Incidents = incidents.Begun };
+        var result = simulation.Result(schedule.Seed, verdict, violation) with { Incidents = incidents.Recorded };
         if (trace is null)
             return result;
         simulation.WriteTrace(trace);

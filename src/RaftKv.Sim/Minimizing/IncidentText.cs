@@ -12,9 +12,12 @@ internal static class IncidentText
         var parts = lines.Where(line => line.Kind
                 is not (TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection))
             .Select(line => Words(line, planned.AtTicks)).Distinct().ToArray();
-        return parts.Length == 0
-            ? $"{planned.Incident.Concern}: nothing visible, but it changes the random choices after it"
-            : string.Join("; ", parts.Take(MaxParts)) + (parts.Length > MaxParts ? "; …" : "");
+        if (parts.Length > 0)
+            return string.Join("; ", parts.Take(MaxParts)) + (parts.Length > MaxParts ? "; …" : "");
+        // The lane of a user is ten times the number of its client, plus its own number.
+        return planned.Incident is { Concern: Concern.Workload, Lane: >= 10 and var user }
+            ? $"c{user / 10} has another operation to do, so it keeps its session open"
+            : $"{planned.Incident.Concern}: nothing visible, but it changes the random choices after it";
     }
 
     private static string Words(TraceLine line, long beganTicks)

@@ -69,6 +69,11 @@ internal sealed class Minimizer
             LeaveOutIncidents(progress);
         }
         while (Plan.Count < before || LeaveOutUnderOtherNoise(progress));
+
+        if (!_isFailure(Run(Smallest, _escapes)))
+            throw new InvalidOperationException(
+                $"The reduced run of seed {Smallest.Seed} does not repeat its failure. Use 'diverge' to check that "
+                + "the run is deterministic.");
     }
 
     /// <summary>Describes each change of the settings after which the smallest schedule passes.</summary>
@@ -141,7 +146,7 @@ internal sealed class Minimizer
         var result = Run(candidate, _escapes);
         if (!_isFailure(result))
             return false;
-        // Keep the incidents that took place before the failure.
+        // Drop the incidents after the failure.
         (Smallest, Failure) = (candidate with { Plan = result.Incidents }, result);
         return true;
     }

@@ -69,7 +69,7 @@ internal sealed class ProgramSimulation
         if (request.BreakAt is { } moment)
             simulation._world.After(moment, Debugger.Break);
         simulation.Run();
-        return simulation.Result(request.Schedule.Seed) with { Incidents = incidents.Begun };
+        return simulation.Result(request.Schedule.Seed) with { Incidents = incidents.Recorded };
     }
 
     private IEnumerable<ProgramHost> Targets()

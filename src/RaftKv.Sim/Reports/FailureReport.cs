@@ -71,7 +71,7 @@ internal static class FailureReport
         if (minimizer.NeededSettings().ToArray() is { Length: > 0 } settings)
             yield return new(
                 "The settings that it needs",
-                "With any one of these changes, the run passes. It also passes with other timing.", settings);
+                "The run passes after any one of these changes, even if its timing is varied.", settings);
     }
 
     private static Timeline.Section Likely(CauseFinder finder)

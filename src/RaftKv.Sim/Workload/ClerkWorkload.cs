@@ -42,6 +42,7 @@ internal sealed class ClerkWorkload(
         {
             foreach (var planned in plan)
             {
+                world.Decisions.Incidents.Announce(planned);
                 var wait = new TimeSpan(planned.AtTicks) - (world.Now - began);
                 if (wait > TimeSpan.Zero)
                     await WaitAsync(wait);
@@ -53,8 +54,11 @@ internal sealed class ClerkWorkload(
             var think = _choose;
             for (var number = 1; world.Now - began < configuration.Duration; number++)
             {
-                await WaitAsync(think.Exponential("think", configuration.ThinkTime));
-                await AskAsync(new Incident(Concern.Workload, client, number));
+                var wait = think.Exponential("think", configuration.ThinkTime);
+                var next = new PlannedIncident(new(Concern.Workload, client, number), (world.Now + wait).Ticks);
+                world.Decisions.Incidents.Announce(next);
+                await WaitAsync(wait);
+                await AskAsync(next.Incident);
             }
         }
 

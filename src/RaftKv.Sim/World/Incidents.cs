@@ -4,18 +4,32 @@ namespace RaftKv.Sim.World;
 /// Decides which incidents of a run take place, and records them. Without a plan, all incidents take place.
 /// </summary>
 /// <param name="plan">The incidents that take place, with their times; null: all.</param>
-/// <param name="record">Whether to fill <see cref="Begun"/>.</param>
+/// <param name="record">Whether to fill <see cref="Recorded"/>.</param>
 internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = null, bool record = false)
 {
     private readonly HashSet<Incident>? _allowed = plan?.Select(planned => planned.Incident).ToHashSet();
     private readonly List<PlannedIncident> _begun = [];
+    private readonly List<PlannedIncident> _announced = [];
 
-    /// <summary>The incidents that took place, in order, if they are recorded.</summary>
+    /// <summary>
+    /// The plan that repeats the run, if incidents are recorded: those that took place, and then those that were only
+    /// announced.
+    /// </summary>
     /// <remarks>
     /// Two kinds of faults may share a lane, and so their numbers. Each number is listed once. Otherwise the minimizer
     /// would remove one of the two for ever, and the other would bring it back.
     /// </remarks>
-    public IReadOnlyList<PlannedIncident> Begun => [.. _begun.DistinctBy(begun => begun.Incident)];
+    public IReadOnlyList<PlannedIncident> Recorded => [.. _begun.Concat(_announced).DistinctBy(each => each.Incident)];
+
+    /// <summary>
+    /// Records an operation for which a client begins to wait. It affects the run even if the run ends first: without
+    /// it, the client would close its session, or not start at all.
+    /// </summary>
+    public void Announce(in PlannedIncident operation)
+    {
+        if (record)
+            _announced.Add(operation);
+    }
 
     /// <summary>Begins an incident.</summary>
     /// <returns>False if the plan does not contain it, so it must not take place.</returns>

@@ -13,6 +13,6 @@ public sealed class IncidentsTests
         var incidents = new Incidents(plan, record: true);
         Assert.True(incidents.TryBegin(plan[0].Incident, 10));
         Assert.True(incidents.TryBegin(plan[0].Incident, 20));
-        Assert.Equal(plan, incidents.Begun);
+        Assert.Equal(plan, incidents.Recorded);
     }
 }

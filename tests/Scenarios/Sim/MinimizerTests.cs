@@ -23,6 +23,20 @@ public sealed class MinimizerTests
         Assert.Equal(original.TraceHash, repeated.TraceHash);
     }
 
+    /// <summary>A client without further operations closes its session, and one without any does not start.</summary>
+    [Fact]
+    public void The_incidents_of_a_run_that_fails_early_repeat_its_failure()
+    {
+        var runs = Enumerable.Range(1, 40)
+            .Select(seed => Schedule.Of((ulong)seed) with { Until = "Leader in term 3" })
+            .Select(schedule => (Schedule: schedule, Result: Simulation.Run(schedule, recordsIncidents: true)))
+            .Where(run => run.Result.Violation is not null).ToArray();
+
+        Assert.NotEmpty(runs);
+        Assert.All(runs, run => Assert.Equal(
+            run.Result.TraceHash, Simulation.Run(run.Schedule with { Plan = run.Result.Incidents }).TraceHash));
+    }
+
     [Fact]
     public void Nothing_can_be_left_out_of_a_minimal_schedule()
     {
