@@ -65,4 +65,26 @@ public sealed class ConfigurationTests
         var change = new MemberChange(MemberChangeKind.AddLearner, new(3), new string('a', length));
         Assert.Equal(isValid, ConfigurationChange.Begin(new(_members), [change], out _) is null);
     }
+
+    [Fact]
+    public void A_configuration_cannot_contain_a_server_twice() =>
+        Assert.Throws<ArgumentException>(() => new Configuration([_members[0], _members[0]]));
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void An_id_comes_after_lower_ids_only(int id, bool isAfterTwo)
+    {
+        Assert.Equal(isAfterTwo, new NodeId(id) > new NodeId(2));
+        Assert.Equal(isAfterTwo, new GroupId(id) > new GroupId(2));
+    }
+
+    [Fact]
+    public void A_change_of_the_members_is_not_idempotent_but_reading_is()
+    {
+        Assert.False(new MembershipRequest([new(MemberChangeKind.Promote, new(2))], WhenSettled: false).IsRepeatable);
+        Assert.True(new MembershipRequest([], WhenSettled: false).IsRepeatable);
+        Assert.True(new SnapshotRequest(SnapshotId.None, 0).IsRepeatable);
+    }
 }

@@ -155,6 +155,21 @@ public sealed class ForgedMessageScenarios
         Assert.Equal((Role.Leader, new LogIndex(3)), (server.Raft.Role, server.Raft.CommitIndex));
     }
 
+    [Fact]
+    public void A_new_leader_cannot_answer_a_read_that_was_sent_to_the_former_one()
+    {
+        var follower = Working()[3];
+        follower.Step(Input.Read(7, byLease: false));
+        var request = Assert.Single(follower.Take());
+        var append = new AppendEntries(default, default, default, default);
+
+        follower.Step(
+            Input.Received(new Message(Id(2), Id(3), new(2), 1, append)),
+            Input.Received(new Message(Id(2), Id(3), new(2), request.Number, new ReadIndexReply(new(1)))));
+
+        Assert.Equal(ReadStatus.NoLeader, Assert.Single(follower.Reads).Status);
+    }
+
     private static TestCluster Working()
     {
         var cluster = TestCluster.Of(3, options => options with { PreVote = true, CheckQuorum = true });

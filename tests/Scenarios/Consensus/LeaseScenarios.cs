@@ -141,6 +141,35 @@ public sealed class LeaseScenarios
         Assert.Throws<ArgumentException>(() => (options with { ClockDriftBound = double.NaN }).Validate());
     }
 
+    [Theory]
+    [InlineData(63, 10)]
+    [InlineData(64, 5)]
+    public void A_very_late_reply_does_not_get_the_time_of_a_newer_round(int newerRounds, long confirmedAt)
+    {
+        var rounds = new HeartbeatRounds();
+        rounds.Restart(now: 5);
+        Assert.Equal((0L, 0L), (rounds.Last, rounds.Confirmed));
+        for (var round = 0; round <= newerRounds; round++)
+            rounds.Begin(now: 10 + round);
+
+        Assert.True(rounds.Confirm(1));
+
+        Assert.Equal(confirmedAt, rounds.ConfirmedAt);
+    }
+
+    [Fact]
+    public void Neither_a_pause_nor_a_snapshot_reply_confirms_a_round()
+    {
+        var (leader, probe) = Elected();
+        var reply = new SnapshotReply(SnapshotId.None, NextOffset: 0, Installed: false);
+
+        leader.Now += _timeout.Ticks;
+        leader.Receive(new Message(probe.To, probe.From, probe.Term, probe.Number, reply));
+
+        Assert.Contains(leader.Notices, notice => notice.Kind == NoticeKind.LoopLate);
+        Assert.All(leader.Raft.Followers, follower => Assert.Equal(0, follower.Round));
+    }
+
     private static TestCluster Leased(int size)
     {
         var cluster = TestCluster.Of(size, WithLease);

@@ -73,6 +73,30 @@ public sealed class NoticeScenarios
             Trace(drawn => drawn.WithRivals(0) with { CrashEvery = TimeSpan.FromMilliseconds(500) }));
     }
 
+    [Fact]
+    public void A_successor_reports_the_transfer_and_every_server_counts_the_new_leader_once()
+    {
+        var cluster = TestCluster.Of(3);
+        cluster.Elect(1);
+
+        cluster[1].Step(Input.Transfer(1, Id(2)));
+        cluster.Run();
+        cluster.Heartbeat(2);
+
+        Assert.Contains(new Notice(NoticeKind.ToldToStand, Id(1), 0), cluster[2].Notices);
+        Assert.All([1, 2, 3], id => Assert.Equal(2, cluster[id].Raft.LeaderChanges));
+    }
+
+    [Fact]
+    public void A_server_reports_an_absurd_term_as_a_refusal()
+    {
+        var server = new TestServer(1, 3);
+
+        server.Receive(new Message(Id(2), Id(1), new(long.MaxValue), 1, new RequestVote(new(1), new(1))));
+
+        Assert.Equal(NoticeKind.TermTooFar, Assert.Single(server.Notices, notice => notice.IsRefusal).Kind);
+    }
+
     private static string Trace(Func<SeedConfiguration, SeedConfiguration> configure)
     {
         using var trace = new StringWriter();

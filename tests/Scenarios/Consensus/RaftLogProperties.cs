@@ -156,4 +156,40 @@ public sealed class RaftLogProperties
             log.CompactThrough(log.LastIndex - 1_234);
         }
     }
+
+    /// <summary>A chunk has 512 slots, so entry 513 is the first of its chunk.</summary>
+    [Theory]
+    [InlineData(300)]
+    [InlineData(513)]
+    [InlineData(514)]
+    public void Entries_that_replace_truncated_ones_do_not_change_a_slice(long from)
+    {
+        var log = new RaftLog(SnapshotId.None);
+        Fill(term: 1);
+        var slice = log.Slice(new(513), log.LastIndex);
+        var kept = slice.ToArray();
+
+        log.TruncateFrom(new(from));
+        Fill(term: 2);
+
+        Assert.Equal(kept, slice.ToArray());
+
+        void Fill(long term)
+        {
+            while (log.LastIndex < new LogIndex(600))
+                log.Append(new LogEntry(log.LastIndex.Next, new(term), EntryKind.Command, default));
+        }
+    }
+
+    [Fact]
+    public void A_log_continues_after_a_snapshot_that_is_many_chunks_ahead()
+    {
+        var log = new RaftLog(SnapshotId.None);
+        var entry = new LogEntry(new(5001), new(1), EntryKind.Command, default);
+
+        log.Restart(new(new(5000), new(1)));
+        log.Append(entry);
+
+        Assert.Equal(entry, log[entry.Index]);
+    }
 }

@@ -111,6 +111,18 @@ public sealed class SingleServerScenarios
         Assert.Equal("recovered state", Violation(() => _ = new TestServer(1, 3, Recovered(1, Entries(1, 2)))));
     }
 
+    [Fact]
+    public void A_driver_may_report_the_same_applied_index_twice()
+    {
+        var server = new TestServer(1, 1);
+        server.Elapse();
+
+        server.Apply();
+        server.Apply();
+
+        Assert.Equal(new LogIndex(1), server.Raft.AppliedIndex);
+    }
+
     private static NoticeKind Refusal(TestServer server, Message message)
     {
         server.Notices.Clear();

@@ -175,6 +175,34 @@ public sealed class SnapshotInstallingScenarios
         Assert.InRange(server.Raft.NextDeadline, oldDeadline + 1, long.MaxValue - 1);
     }
 
+    [Fact]
+    public void A_follower_does_not_answer_a_snapshot_chunk_of_an_earlier_term()
+    {
+        var follower = Follower(Entries(1), commit: 1);
+        var install = Install(snapshot: (9, 2));
+        follower.Receive(install);
+        follower.Receive(new Message(Id(3), Id(1), new(4), 1, new AppendEntries(new(1), new(1), new(1), default)));
+        follower.Take();
+
+        follower.Step(Input.SnapshotStored(install, 10, complete: true));
+
+        Assert.Single(follower.Restores);
+        Assert.Empty(follower.Take());
+    }
+
+    [Fact]
+    public void A_snapshot_with_other_members_than_the_matching_log_stops_the_server()
+    {
+        var follower = Follower(Entries(1, 1, 1), commit: 1);
+        var install = Install(snapshot: (2, 1), Voters(5));
+        follower.Receive(install);
+
+        var error = Assert.Throws<InvariantViolationException>(
+            () => follower.Step(Input.SnapshotStored(install, 10, complete: true)));
+
+        Assert.Equal("configuration is a function of snapshot and log", error.Invariant);
+    }
+
     private static Configuration Members(MemberRole own, params int[] voters) => new(
         [new(Id(1), "", own), .. voters.Select(voter => new Member(Id(voter), "", MemberRole.Voter))]);
 

@@ -202,6 +202,18 @@ public sealed class TransferScenarios
         Assert.Equal(Role.Leader, cluster[1].Raft.Role);
     }
 
+    [Fact]
+    public void A_leader_prefers_a_successor_that_answers()
+    {
+        var cluster = Led(3);
+        cluster.Isolate(2);
+        cluster.Heartbeat(leader: 1);
+
+        cluster[1].Step(Input.Transfer(1, NodeId.None));
+
+        Assert.Equal(Id(3), cluster[1].Raft.Successor);
+    }
+
     private static TestCluster Led(int size)
     {
         var cluster = TestCluster.Of(size, PreVoteScenarios.Both);

@@ -50,5 +50,19 @@ public sealed class BatchTests
         static bool CanRead(ReadOnlySpan<byte> bytes) => RecordCodec.TryDecode(ref bytes, out _, out _);
     }
 
+    [Fact]
+    public void A_buffer_is_not_copied_for_each_small_record()
+    {
+        var buffer = new BatchBuffer();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        for (var i = 0; i < 1000; i++)
+        {
+            buffer.GetMemory(100);
+            buffer.Advance(100);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 5 * buffer.WrittenCount);
+    }
+
     private static readonly LogEntry _entry = new(new(1), new(1), EntryKind.Command, new byte[1 << 20]);
 }

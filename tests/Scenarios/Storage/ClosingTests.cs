@@ -47,6 +47,26 @@ public sealed class ClosingTests
         Assert.Equal(0, _disk.OpenFiles);
     }
 
+    [Fact]
+    public async Task Recovery_keeps_only_the_last_segment_open()
+    {
+        var persister = (await OpenAsync()).Persister;
+        persister.Append(new(1, StorageWriteKind.HardState) { HardState = new(new(1), default) });
+        for (var index = 1; index <= 3; index++)
+        {
+            var entry = StorageBench.Entry(index, new(1), 3000);
+            persister.Append(new(index + 1, StorageWriteKind.Append) { Entries = new[] { entry } });
+            await persister.FlushAsync();
+        }
+
+        persister.Dispose();
+        Assert.Contains(SegmentHeader.FileName(3), _volume.Files.Keys);
+
+        await OpenAsync();
+
+        Assert.Equal(1, _disk.OpenFiles);
+    }
+
     private Task<Recovered> OpenAsync() =>
         Persister.OpenAsync(_disk, _options, StorageBench.Identity, FirstStart.Joins);
 

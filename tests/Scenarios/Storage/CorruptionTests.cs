@@ -109,10 +109,51 @@ public sealed class CorruptionTests
         Assert.Equal(offset, UsedBytes(volume.Files[name]));
     }
 
+    [Fact]
+    public void A_last_batch_that_is_complete_but_damaged_is_not_cut_off()
+    {
+        var bench = ThreeSegmentsAndASnapshot();
+        var (name, file) = bench.Volume.Files.Last();
+
+        var refusal = Open(bench, (damaged, _) => damaged[name].FlipBit(UsedBytes(file) - 100, 3), out _);
+
+        Assert.Contains("no part of it is missing", refusal?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_segment_of_another_log_with_the_same_batch_numbers_is_refused()
+    {
+        var (bench, other) = (ThreeSegmentsAndASnapshot(), ThreeSegmentsAndASnapshot(entryBytes: 699));
+        var (name, file) = other.Volume.Files.Last();
+        var bytes = new byte[file.Length];
+        file.Read(0, bytes);
+
+        var refusal = Open(bench, (damaged, _) => damaged[name].Write(0, bytes), out _);
+
+        Assert.Contains($"but {name} continues it", refusal?.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Otherwise a second crash could leave a header that looks complete but damaged.</summary>
+    [Fact]
+    public void Recovery_flushes_the_cleared_end_of_a_torn_batch_before_it_clears_the_beginning()
+    {
+        var bench = ThreeSegmentsAndASnapshot();
+        var volume = Copy(bench.Volume);
+        var file = volume.Files.Values.Last();
+        var end = UsedBytes(file);
+        file.Write(end - 100, new byte[100]);
+        volume.Faults.NextFlushFails = true;
+
+        Assert.Throws<IOException>(() => Difference(bench, volume));
+
+        // Only the beginning of the header is left.
+        Assert.InRange(UsedBytes(file) - (end - LastBatchBytes), 1, BatchHeader.Bytes);
+    }
+
     /// <summary>The last batch: header, a record of one entry of 700 bytes, end mark, padding.</summary>
     private const int LastBatchBytes = (40 + 13 + 13 + 700 + 1 + 7) / 8 * 8;
 
-    private static StorageBench ThreeSegmentsAndASnapshot()
+    private static StorageBench ThreeSegmentsAndASnapshot(int entryBytes = 700)
     {
         var bench = new StorageBench();
         Assert.True(bench.Live(async () =>
@@ -122,7 +163,7 @@ public sealed class CorruptionTests
             await bench.FlushAsync();
             for (var index = 1; index <= 12; index++)
             {
-                bench.WriteEntries(index, 700);
+                bench.WriteEntries(index, entryBytes);
                 await bench.FlushAsync();
                 if (index == 3)
                     await bench.CompactAsync(3, 1);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using FsCheck;
 using FsCheck.Xunit;
 using RaftKv.Checksums;
@@ -95,4 +96,59 @@ public sealed class FormatTests
             && !SnapshotHeader.TryParseName(SnapshotHeader.FileName(group, id) + TemporaryFiles.Suffix, out _, out _)
             && !SegmentHeader.TryParseName(SegmentHeader.FileName(number.Get) + TemporaryFiles.Suffix, out _);
     }
+
+    [Theory]
+    [InlineData("old-0000000000000001.log")]
+    [InlineData("wal-0000000000000001.copy.log")]
+    [InlineData("wal-1.log")]
+    public void A_file_with_a_similar_name_is_not_a_segment(string name) =>
+        Assert.False(SegmentHeader.TryParseName(name, out _));
+
+    [Fact]
+    public void A_segment_that_ends_in_its_header_has_no_owner() =>
+        Assert.Throws<CorruptStorageException>(() => SegmentHeader.OwnerOf(Segment().AsSpan(0, 100), "segment"));
+
+    [Theory]
+    [InlineData(2, 4096)]
+    [InlineData(1, 2048)]
+    public void A_renamed_or_shortened_segment_is_refused(long sequence, int length) =>
+        Assert.Throws<CorruptStorageException>(() => Decode(Segment()[..length], sequence));
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(9)]
+    [InlineData(int.MaxValue)]
+    public void A_segment_header_with_an_impossible_number_of_groups_is_refused(int groups) =>
+        Assert.Throws<CorruptStorageException>(() => Decode(Forge(Segment(), offset: 124, groups)));
+
+    /// <summary>The header of 20 groups has three sectors.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void A_segment_of_an_unknown_version_is_refused(int groups)
+    {
+        var segment = Forge(Segment(groups), offset: 12, SegmentHeader.Versions.Newest + 1);
+        Assert.Throws<ForeignStorageException>(() => Decode(segment));
+    }
+
+    private static byte[] Segment(int groups = 0)
+    {
+        var segment = new byte[4096];
+        var states = Enumerable.Range(0, groups).Select(id => (new GroupId(id), default(LogSummary))).ToArray();
+        new SegmentHeader(1, segment.Length, 0, 0, states).Encode(StorageBench.Identity, out _).CopyTo(segment, 0);
+        Assert.Equal(groups, Decode(segment).Groups.Count);
+        return segment;
+    }
+
+    /// <summary>Changes a number in the header and corrects the checksum.</summary>
+    private static byte[] Forge(byte[] segment, int offset, int number)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(segment.AsSpan(offset), number);
+        var checksum = Crc32C.Append(0, segment.AsSpan(12..SegmentHeader.LengthOf(segment)));
+        BinaryPrimitives.WriteUInt32LittleEndian(segment.AsSpan(8), checksum);
+        return segment;
+    }
+
+    private static SegmentHeader Decode(byte[] segment, long sequence = 1) =>
+        SegmentHeader.Decode(segment, "segment", sequence, StorageBench.Identity, out _);
 }

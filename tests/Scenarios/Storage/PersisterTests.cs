@@ -265,5 +265,22 @@ public sealed class PersisterTests
             Persister.OpenAsync(disk, _bench.Options, new StorageIdentity("", new(1)), FirstStart.Joins));
     }
 
+    [Fact]
+    public async Task A_founder_that_restarts_keeps_its_term_and_vote()
+    {
+        var founds = FirstStart.Founds(Configuration.Of([StorageBench.Identity.Node]));
+        var disk = new SimDisk(_bench.Scheduler, null, _bench.Volume, _bench.Latencies);
+        var voted = new HardState(new(3), new(1));
+        using (var persister = (await OpenAsync()).Persister)
+        {
+            persister.Append(new(1, StorageWriteKind.HardState) { HardState = voted });
+            await persister.FlushAsync();
+        }
+
+        Assert.Equal(voted, (await OpenAsync()).State.HardState);
+
+        Task<Recovered> OpenAsync() => Persister.OpenAsync(disk, _bench.Options, StorageBench.Identity, founds);
+    }
+
     private void Refused(StorageWrite write) => Assert.Throws<InvariantViolationException>(() => _bench.Write(write));
 }

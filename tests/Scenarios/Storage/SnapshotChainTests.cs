@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Scenarios.Labs;
 using RaftKv.Storage;
 using Xunit;
 
@@ -102,6 +103,68 @@ public sealed class SnapshotChainTests
         _leader.Volume.Delete(name);
         var missing = await Assert.ThrowsAsync<CorruptStorageException>(() => _leader.OpenAsync());
         Assert.Contains("-0000000000000000003-0000000000000000001-changes", missing.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>A chunk has 512 bytes.</summary>
+    [Theory]
+    [InlineData(5000, 0, 0, false)]
+    [InlineData(6000, 1, 5000, true)]
+    [InlineData(6000, 1, 7000, false)]
+    [InlineData(6000, 31, 10, true)]
+    [InlineData(6000, 32, 10, false)]
+    public async Task Only_a_large_state_with_few_and_small_changes_is_extended(
+        int wholeBytes, int changes, int changeBytes, bool canExtend)
+    {
+        await _leader.OpenAsync();
+        await _leader.Persister.SaveSnapshotAsync(Id(1), new byte[wholeBytes]);
+        for (var change = 1; change <= changes; change++)
+            await _leader.Persister.SaveSnapshotAsync(Id(1 + change), new byte[changeBytes], isChanges: true);
+
+        Assert.Equal(canExtend, _leader.Persister.CanExtend(Id(1 + changes)));
+    }
+
+    [Fact]
+    public void A_state_machine_cuts_no_changes_by_default() =>
+        Assert.False(((IStateMachine<long>)new Ledger()).CanCutChanges);
+
+    [Fact]
+    public async Task Changes_build_on_the_whole_state_that_has_replaced_a_chain()
+    {
+        await SaveAsync(_leader, 1, 2);
+        await _leader.Persister.SaveSnapshotAsync(Id(2), Content(2));
+        await _leader.Persister.MaintainAsync();
+
+        await _leader.Persister.SaveSnapshotAsync(Id(3), Content(3), isChanges: true);
+
+        var chain = new SnapshotChain(_leader.Persister.NewestSnapshot!);
+        Assert.Equal([Id(2), Id(3)], chain.Files.Select(file => file.Id));
+    }
+
+    [Fact]
+    public async Task A_follower_keeps_the_base_of_the_changes_that_it_is_receiving()
+    {
+        await SaveAsync(_leader, 1, 2, 5);
+        await SaveAsync(_follower, 1, 2);
+        var next = (await SendPieceAsync(_leader, Id(5), 0)).NextOffset;
+        await _follower.Persister.SaveSnapshotAsync(Id(3), Content(3));
+        await PutInForceAsync(_follower, 3);
+
+        await SendAsync(Id(5), offset: next);
+        await PutInForceAsync(_follower, 5);
+
+        Assert.Equal(Id(5), (await _follower.OpenAsync()).State.Snapshot);
+    }
+
+    [Fact]
+    public async Task A_reader_keeps_its_snapshot_however_many_came_before_it()
+    {
+        await SaveAsync(_leader, [.. Enumerable.Range(1, 10).Select(index => (long)index)]);
+        await _leader.Persister.ReadSnapshotAsync(Id(10), 0, _reader);
+
+        await _leader.Persister.SaveSnapshotAsync(Id(11), Content(11));
+        await PutInForceAsync(_leader, 11);
+
+        Assert.Equal(11, Snapshots(_leader).Length);
     }
 
     private static readonly NodeId _reader = new(2);

@@ -280,6 +280,55 @@ public sealed class SnapshotTests
         await Assert.ThrowsAsync<IOException>(async () => await _bench.Persister.SaveSnapshotAsync(_id, new byte[9]));
     }
 
+    [Fact]
+    public void A_snapshot_that_is_taken_and_received_at_the_same_time_survives_a_restart()
+    {
+        _bench.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
+        Assert.True(_bench.Live(() =>
+        {
+            // Without a loop, the second method that awaits a task would continue on another thread.
+            SynchronizationContext.SetSynchronizationContext(new SimLoop(_bench.Scheduler, "n1", 0, 1));
+            return TakeAndReceiveAsync();
+        }));
+
+        async Task TakeAndReceiveAsync()
+        {
+            await _bench.OpenAsync();
+            _bench.WriteTerm(1);
+            await StoreAsync(_id, 0, 100);
+            var saving = _bench.Persister.SaveSnapshotAsync(_id, NaiveLog.Content(_id)).AsTask();
+            await StoreAsync(_id, 100, Stream(_id).Length - 100);
+            await saving;
+            _bench.Write(new StorageWrite(0, StorageWriteKind.Reset) { Snapshot = _id });
+            await _bench.FlushAsync();
+
+            Assert.Equal(_id, (await _bench.OpenAsync()).State.Snapshot);
+        }
+    }
+
+    [Fact]
+    public async Task A_snapshot_file_with_the_name_of_another_snapshot_is_refused()
+    {
+        await _bench.OpenAsync();
+        _bench.WriteTerm(1);
+        await _bench.ResetAsync(_id);
+        await _bench.FlushAsync();
+        await _bench.Persister.SaveSnapshotAsync(_other, NaiveLog.Content(_other));
+
+        _bench.Volume.Rename(
+            SnapshotHeader.FileName(GroupId.First, _other), SnapshotHeader.FileName(GroupId.First, _id));
+
+        var refusal = await Assert.ThrowsAsync<CorruptStorageException>(() => _bench.OpenAsync());
+        Assert.Contains($"the header says snapshot {_other}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_snapshot_chunk_has_at_least_64_bytes()
+    {
+        new StorageOptions { SnapshotChunkBytes = 64 }.Validate();
+        Assert.Throws<ArgumentOutOfRangeException>(new StorageOptions { SnapshotChunkBytes = 63 }.Validate);
+    }
+
     private static byte[] Stream(SnapshotId id) => SnapshotBytes.Stream(NaiveLog.Content(id));
 
     private ValueTask<SnapshotReceipt> StoreAsync(SnapshotId id, int offset, int bytes)
