@@ -8,10 +8,12 @@ internal static class LogText
     /// <summary>Describes what the checks know of a server.</summary>
     public static string Of(NodeView node) =>
         $"{$"{node.Id}",-9}  {Of(node.LastIndex, node.TermAt)}\n"
-        + $"           {node.Role} in term {node.Term}; committed up to {node.Commit}, on disk up to {node.Durable}"
+        + $"           {node.Role} in term {node.Term}; committed up to {node.Commit}, "
+        + $"applied up to {node.Applied}, on disk up to {node.Durable}"
         + (node.DurableHardState.VotedFor == NodeId.None ? ""
             : $"; voted for {node.DurableHardState.VotedFor} in term {node.DurableHardState.Term}")
-        + (node.Electorates is [.., var (_, electorate)] ? $"; voters {electorate.Description}" : "");
+        + (node.Electorates is [.., var (index, electorate)]
+            ? $"; entry {index} names the voters {electorate.Description}" : "");
 
     /// <summary>Describes the entries up to an index, such as "1 of term 0, 2 to 5 of term 3".</summary>
     public static string Of(LogIndex last, Func<LogIndex, Term> termAt)

@@ -45,7 +45,7 @@ internal static class FailureReport
                         CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))]),
                 .. Operations(failure),
                 new("The last events", "", [.. LastSteps.Of(failure.Trace)]),
-                new("The logs at the end", "", failure.Logs),
+                new("The logs at the end", "Each server as it was after its last complete turn.", failure.Logs),
                 .. Settings(minimizer),
                 Likely(finder),
                 new("Go on", "", [.. Commands(minimizer.Original, path)]),

@@ -17,10 +17,14 @@ internal static partial class LastSteps
         var last = lines.Length == 0 ? 0 : lines[^1].TimeTicks;
         return lines
             .Where(line => !Routine.Contains(line)
-                || (line.TimeTicks == last && line.Kind == TraceKind.Deliver))
+                || (line.TimeTicks == last ? line.Kind == TraceKind.Deliver : SaysWhyServerStops(line)))
             .DistinctBy(line => (line.Node, line.Kind, Numbers().Replace(line.Text, "")))
             .TakeLast(LinesMost).Select(line => Timeline.Describe(line));
     }
+
+    /// <summary>At the time of the failure, such a line only repeats it. Before that, it explains a crash.</summary>
+    private static bool SaysWhyServerStops(in TraceLine line) =>
+        line.Text.Contains(" stops: ", StringComparison.Ordinal);
 
     /// <summary>The numbers that differ when a message is sent again.</summary>
     [GeneratedRegex(@"#\d+ |, round \d+")]

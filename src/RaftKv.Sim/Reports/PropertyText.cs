@@ -27,15 +27,20 @@ internal static class PropertyText
             "Some order of the operations must explain all answers. Each operation takes effect once, between its "
             + "call and its answer. One that fails has no effect. One whose outcome is unknown may have one.",
         "a read sees what was committed before it" =>
-            "A read must see every write that was acknowledged before it began. So a leader answers only while no "
-            + "other server can lead, and only when it has applied all entries that were committed when the read "
-            + "began.",
+            "A read must see every write that was acknowledged before it began. So the leader must confirm that no "
+            + "other server leads. And the server that answers must have applied all entries that were committed "
+            + "when the read began.",
         "durable state survives" or "recovered state" =>
             "A power loss must not remove what a server has confirmed. So it flushes entries, votes and the names "
             + "of files first.",
         "no unhandled exception" =>
             "A server stops when it finds something that cannot happen. A damaged or missing file can mean that it "
-            + "confirmed something before the flush.",
+            + "confirmed something before the flush, or that its recovery misjudges a torn write.",
+        "applied <= commit" =>
+            "A server applies only committed entries. It has reported an entry as applied that is not committed.",
+        "the last configuration in the log is in force" =>
+            "A server uses the last configuration in its log, even before that is committed. If it removes that entry, "
+            + "the one before it counts again.",
         "equal states at equal applied index" =>
             "Servers that have applied the same entries must have the same state, also after a snapshot.",
         "convergence after the faults" or "progress after the faults" or "progress of a side group" =>
@@ -63,7 +68,7 @@ internal static class PropertyText
         "progress while one disk hangs" =>
             "One disk that hangs must not hold up the cluster. So a leader hands over when its own disk hangs.",
         "one change at a time" or "no change before an entry of the own term is committed"
-            or "quorums of neighbouring configurations intersect" or "the last configuration in the log is in force" =>
+            or "quorums of neighbouring configurations intersect" =>
             "Every majority before a change of the members must share a server with every majority after it. So a "
             + "leader completes one change before the next, and first commits an entry of its own term.",
         "operations are fast without faults" =>

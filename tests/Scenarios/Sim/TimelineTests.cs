@@ -7,6 +7,7 @@ using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Timelines;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
@@ -124,6 +125,15 @@ public sealed class TimelineTests
         }
 
         static bool HasLeader(SeedResult result) => result.Elections > 0;
+    }
+
+    [Fact]
+    public void The_last_events_say_why_a_server_stopped_earlier()
+    {
+        var stop = _result.Trace.First(line => line.Kind == TraceKind.Node) with { Text = "n1 stops: a full disk" };
+        var failure = stop with { TimeTicks = stop.TimeTicks + 1, Text = "n2 stops: election safety" };
+
+        Assert.Equal([Timeline.Describe(stop)], LastSteps.Of([stop, failure]));
     }
 
     [Fact]
