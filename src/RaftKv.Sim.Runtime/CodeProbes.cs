@@ -49,7 +49,7 @@ public static class CodeProbes
         foreach (var method in module.GetTypes().SelectMany(type => type.Methods).Where(method => method.HasBody))
         {
             var starts = BranchStarts(method).ToArray();
-            // A short jump may become too far.
+            // Probes can push a target out of a short jump's range.
             method.Body.SimplifyMacros();
             var il = method.Body.GetILProcessor();
             foreach (var (first, statement) in starts)
@@ -82,12 +82,13 @@ public static class CodeProbes
             isNewBranch |= targets.Contains(instruction)
                 || instruction.Previous?.OpCode.FlowControl is not (FlowControl.Next or FlowControl.Call);
             if (!isNewBranch || !statements.TryGetValue(instruction, out var statement) || statement.IsHidden
-                || IsGenerated(statement.Document.Url))
+                || IsGenerated(statement, method.Module.Assembly.Name.Name))
                 continue;
             isNewBranch = false;
             yield return (instruction, statement);
         }
     }
 
-    private static bool IsGenerated(string source) => source.Split('/', '\\').Contains("obj");
+    private static bool IsGenerated(SequencePoint statement, string project) =>
+        statement.Document.Url.Replace('\\', '/').Contains($"/{project}/obj/", StringComparison.Ordinal);
 }

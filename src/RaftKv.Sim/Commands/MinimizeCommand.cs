@@ -36,7 +36,7 @@ internal static class MinimizeCommand
         }
 
         Console.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
-        Console.WriteLine($"{minimizer.Smallest.Plan!.Count} incidents before the failure");
+        Console.WriteLine($"{minimizer.Smallest.Plan!.Count} incidents at first");
         minimizer.Run(Console.IsOutputRedirected ? null : Progress);
         Progress(minimizer);
         Console.WriteLine();

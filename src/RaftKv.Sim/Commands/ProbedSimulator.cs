@@ -37,7 +37,7 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
     }
 
     /// <summary>The file with the library's line numbers, if it is missing.</summary>
-    public static string? Missing =>
+    public static string? MissingSymbolsFile =>
         Path.ChangeExtension(_library, ".pdb") is var symbols && File.Exists(symbols) ? null : symbols;
 
     /// <summary>The file and line of each place in the library; null for code that static constructors run.</summary>

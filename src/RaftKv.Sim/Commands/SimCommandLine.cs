@@ -43,10 +43,16 @@ internal static class SimCommandLine
             return parsed.Invoke(
                 new InvocationConfiguration { Output = output, Error = error, EnableDefaultExceptionHandler = false });
         }
-        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
+        catch (Exception problem)
+            when (problem is IOException or UnauthorizedAccessException or ArgumentException { ParamName: "path" })
         {
             error.WriteLine($"Cannot use a file: {problem.Message}");
             return ExitCode.WrongUsage;
+        }
+        catch (Exception failure)
+        {
+            error.WriteLine($"The simulator failed: {failure}");
+            return ExitCode.Violation;
         }
     }
 }

@@ -41,7 +41,7 @@ internal static class SteerCommand
             var text = parsed.GetRequiredValue(seeds);
             var problem = !SeedRange.TryParse(text, out var range) || range.IsEndless
                 ? $"--seeds: '{text}' is not of the form A..B with A at most B."
-                : ProbedSimulator.Missing is { } missing
+                : ProbedSimulator.MissingSymbolsFile is { } missing
                 ? $"There is no {missing}. Build the simulator from the source code to use steer."
                 : null;
             if (problem is not null)
@@ -67,9 +67,13 @@ internal static class SteerCommand
         var steering = new Steering(places.Length, _situations.Length);
         var seeds = SweepOf(new SeedRange(firstSeed, lastSeed), Schedule.Of, steering.AddSeed);
         var exitCode = SweepCommand.Run(seeds, reports: 1, json: false, output);
-        if (exitCode == ExitCode.Good && variants > 0)
+        if (exitCode != ExitCode.Good)
         {
-            output.WriteLine("Now variants of the runs that reached the rarest situations and code follow. "
+            output.WriteLine("No variants ran, because not all seeds have passed. The rest counts the seeds that ran.");
+        }
+        else if (variants > 0)
+        {
+            output.WriteLine($"Running {variants} variants of the runs that reached the rarest situations and code. "
                 + "They are numbered from 1, and replay only from their files.");
             exitCode = SweepCommand.Run(
                 SweepOf(new SeedRange(1, (ulong)variants), steering.Variant, steering.AddVariant),
@@ -94,8 +98,8 @@ internal static class SteerCommand
         var code = places.Select((name, place) => (Name: name, Runs: steering.RunsOf(place)))
             .Where(place => place.Name is not null).ToArray();
         output.WriteLine(
-            $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} places in src/RaftKv, "
-            + $"and the variants {code.Count(place => place.Runs is (0, > 0))} more.");
+            $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} places in src/RaftKv. "
+            + $"The variants reached {code.Count(place => place.Runs is (0, > 0))} more.");
         foreach (var name in code.Where(place => place.Runs is (0, 0)).Select(place => place.Name!).Distinct()
             .OrderBy(name => name[..name.LastIndexOf(':')], StringComparer.Ordinal)
             .ThenBy(name => name.Length).ThenBy(name => name, StringComparer.Ordinal))

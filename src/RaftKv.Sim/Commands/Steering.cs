@@ -80,7 +80,7 @@ internal sealed class Steering(int places, int situations, int variantsPerRound 
     /// <summary>Sorts the reached targets, and groups those that the same runs reach.</summary>
     private static IEnumerable<Target[]> Rarest(Target[] targets) => targets.Where(target => target.Runs > 0)
         .GroupBy(target => (target.Runs, target.Kept.Keys[0], target.Kept.Keys[^1]), (_, alike) => alike.ToArray())
-        // A target that its variants keep missing makes way for others.
+        // Each round lowers a target's priority, so that it cannot starve the others.
         .OrderBy(alike => alike[0].Runs + alike.Max(target => target.Rounds));
 
     /// <summary>Keeps a run's configuration. Changes either its timing, or also its faults and operations.</summary>
@@ -102,7 +102,7 @@ internal sealed class Steering(int places, int situations, int variantsPerRound 
         /// <summary>The number of rounds that had variants for this target.</summary>
         public int Rounds { get; set; }
 
-        /// <summary>The runs with the lowest numbers, in whatever order they have ended.</summary>
+        /// <summary>The runs with the lowest numbers, so that the timing of threads does not matter.</summary>
         public SortedList<(bool IsVariant, ulong Number), Schedule> Kept { get; } = [];
 
         public void Add((bool IsVariant, ulong Number) run, Schedule schedule)

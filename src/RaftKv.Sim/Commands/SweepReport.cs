@@ -20,9 +20,20 @@ internal static partial class SweepReport
             output.WriteLine($"  {(replayCommand ?? SeedResult.ReplayCommandOf)(finding.Seed)}");
         }
 
-        explain?.Invoke();
+        try
+        {
+            explain?.Invoke();
+        }
+        catch (Exception problem)
+        {
+            // The verdict matters more than its explanation.
+            output.WriteLine($"The report could not be written: {problem.Message}");
+        }
+
         output.WriteLine(Paragraph(result));
-        if (result.Verdict == SeedVerdict.Passed && NeverReached(result) is { Length: > 0 } situations)
+        // Variants, which replay from files, need not reach what their seeds have reached.
+        if (result.Verdict == SeedVerdict.Passed && replayCommand is null
+            && NeverReached(result) is { Length: > 0 } situations)
             output.WriteLine($"No seed reached these situations: {string.Join(", ", situations)}.");
         if (json)
             output.WriteLine(result.ToJson());

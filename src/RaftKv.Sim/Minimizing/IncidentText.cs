@@ -16,7 +16,7 @@ internal static class IncidentText
             return string.Join("; ", parts.Take(MaxParts)) + (parts.Length > MaxParts ? "; …" : "");
         // The lane of a user is ten times the number of its client, plus its own number.
         return planned.Incident is { Concern: Concern.Workload, Lane: >= 10 and var user }
-            ? $"c{user / 10} has another operation to do, so it keeps its session open"
+            ? $"c{user / 10} is connected, because it plans an operation for this time"
             : $"{planned.Incident.Concern}: nothing visible, but it changes the random choices after it";
     }
 

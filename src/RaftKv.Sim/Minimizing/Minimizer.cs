@@ -76,14 +76,18 @@ internal sealed class Minimizer
                 + "the run is deterministic.");
     }
 
-    /// <summary>Describes each change of the settings after which the smallest schedule passes.</summary>
-    /// <remarks>A setting may only shift the timing. So a change counts only if other timings pass, too.</remarks>
+    /// <summary>Describes each change of the settings that removes the failure, under all timings tried.</summary>
     public IEnumerable<string> NeededSettings() =>
         from simpler in Simplifications.All.Select(step => step(Smallest.Configuration, Plan)).Distinct()
-        where simpler != Smallest.Configuration && !Enumerable.Range(1, Noises).Select(noise => (ulong)noise)
-            .Prepend(Smallest.Noise)
-            .Any(noise => _isFailure(Run(Smallest with { Configuration = simpler, Noise = noise }, _escapes)))
+        where simpler != Smallest.Configuration && !FailingNoises(simpler).Any()
         select string.Join("; ", Smallest.Configuration.ChangesTo(simpler));
+
+    /// <summary>Whether most other timings remove the failure, so that any change may remove it by chance.</summary>
+    public bool NeedsExactTiming() => FailingNoises(Smallest.Configuration).Count() <= Noises / 3;
+
+    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => Enumerable.Range(1, Noises)
+        .Select(noise => (ulong)noise).Prepend(Smallest.Noise).Distinct()
+        .Where(noise => _isFailure(Run(Smallest with { Configuration = configuration, Noise = noise }, _escapes)));
 
     private void Simplify(Action<Minimizer>? progress)
     {

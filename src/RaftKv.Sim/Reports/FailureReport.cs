@@ -70,8 +70,10 @@ internal static class FailureReport
     {
         if (minimizer.NeededSettings().ToArray() is { Length: > 0 } settings)
             yield return new(
-                "The settings that it needs",
-                "The run passes after any one of these changes, even if its timing is varied.", settings);
+                "Settings that the failure needs",
+                "Each of these changes removes the failure." + (minimizer.NeedsExactTiming()
+                    ? " But the failure also depends on exact timing, and some changes may only shift that." : ""),
+                settings);
     }
 
     private static Timeline.Section Likely(CauseFinder finder)

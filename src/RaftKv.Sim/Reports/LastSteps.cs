@@ -13,7 +13,8 @@ internal static partial class LastSteps
     public static IEnumerable<string> Of(IEnumerable<TraceLine> trace)
     {
         var lines = trace.TakeWhile(line => line.Kind != TraceKind.Failure).ToArray();
-        // Even a heartbeat matters if a server fails because of it.
+        // Even a heartbeat matters if a server fails because of it. An earlier stop explains a crash, but the last one
+        // only repeats the failure.
         var last = lines.Length == 0 ? 0 : lines[^1].TimeTicks;
         return lines
             .Where(line => !Routine.Contains(line)
@@ -22,7 +23,6 @@ internal static partial class LastSteps
             .TakeLast(LinesMost).Select(line => Timeline.Describe(line));
     }
 
-    /// <summary>At the time of the failure, such a line only repeats it. Before that, it explains a crash.</summary>
     private static bool SaysWhyServerStops(in TraceLine line) =>
         line.Text.Contains(" stops: ", StringComparison.Ordinal);
 

@@ -37,7 +37,7 @@ internal static class PropertyText
             "A server stops when it finds something that cannot happen. A damaged or missing file can mean that it "
             + "confirmed something before the flush, or that its recovery misjudges a torn write.",
         "applied <= commit" =>
-            "A server applies only committed entries. It has reported an entry as applied that is not committed.",
+            "A server applies only committed entries, and its applied index never decreases.",
         "the last configuration in the log is in force" =>
             "A server uses the last configuration in its log, even before that is committed. If it removes that entry, "
             + "the one before it counts again.",

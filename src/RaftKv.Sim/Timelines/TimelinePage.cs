@@ -55,7 +55,7 @@ internal static partial class TimelinePage
             + (lines.Length == 0 ? "" : $"<pre>{WebUtility.HtmlEncode(lines)}</pre>\n");
     }
 
-    /// <summary>Removes what has ended before a time. The failure is at the end, so that matters least.</summary>
+    /// <summary>Removes everything that ended before a time. The end stays: the failure is there.</summary>
     private static Timeline Later(Timeline all, long from) => all with
     {
         Title = string.Create(CultureInfo.InvariantCulture, $"{all.Title}, from {from / 1e6:F3} s on"),

@@ -12,14 +12,15 @@ internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = nul
     private readonly List<PlannedIncident> _announced = [];
 
     /// <summary>
-    /// The plan that repeats the run, if incidents are recorded: those that took place, and then those that were only
-    /// announced.
+    /// The plan that repeats the run, if incidents are recorded: the incidents that began, followed by the operations
+    /// that clients were waiting to start.
     /// </summary>
     /// <remarks>
     /// Two kinds of faults may share a lane, and so their numbers. Each number is listed once. Otherwise the minimizer
     /// would remove one of the two for ever, and the other would bring it back.
     /// </remarks>
-    public IReadOnlyList<PlannedIncident> Recorded => [.. _begun.Concat(_announced).DistinctBy(each => each.Incident)];
+    public IReadOnlyList<PlannedIncident> Recorded =>
+        [.. _begun.Concat(_announced.OrderBy(each => each.AtTicks)).DistinctBy(each => each.Incident)];
 
     /// <summary>
     /// Records an operation for which a client begins to wait. It affects the run even if the run ends first: without

@@ -23,6 +23,7 @@ public sealed class CommandLineTests
     [InlineData("replay abc", "'abc' is neither a seed nor a readable schedule")]
     [InlineData("timeline 7 -o no-such-folder/run.html", "Cannot use a file: ")]
     [InlineData("steer --unreached no-such-folder/list.txt", "Cannot use a file: ")]
+    [InlineData("steer --unreached ", "Cannot use a file: ")]
     [InlineData("bench --rounds 1", "--rounds")]
     [InlineData("swep", "swep")]
     public void Wrong_usage_is_explained_in_one_line_and_exits_with_2(string arguments, string named)
@@ -43,6 +44,18 @@ public sealed class CommandLineTests
         var json = JsonDocument.Parse(output.ToString().TrimEnd().Split('\n')[^1]).RootElement;
         Assert.Equal("undecided", json.GetProperty("verdict").GetString());
         Assert.Equal(1_000_000, json.GetProperty("seeds").GetInt32() + json.GetProperty("unrun").GetInt32());
+    }
+
+    [Fact]
+    public void A_report_that_cannot_be_written_does_not_hide_the_verdict()
+    {
+        using var output = new StringWriter();
+        var failed = new Sweep(new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result with { Seeds = 1, Failed = 1 };
+
+        var exitCode = SweepReport.Print(failed, json: false, output, () => throw new IOException("The disk is full."));
+
+        Assert.Equal(ExitCode.Violation, exitCode);
+        Assert.Matches(@"The disk is full\.\s+FAILED: ", $"{output}");
     }
 
     [Fact]

@@ -32,6 +32,20 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public async Task A_round_waits_for_the_last_variant_of_the_round_before()
+    {
+        var steering = AfterSeeds(Enumerable.Range(1, 20));
+        for (var number = 2UL; number <= Round; number++)
+            steering.AddVariant(number, []);
+
+        var next = Task.Run(() => steering.Variant(Round + 1));
+
+        Assert.NotSame(next, await Task.WhenAny(next, Task.Delay(300)));
+        steering.AddVariant(1, []);
+        await next.WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
     public void A_target_that_its_variants_miss_makes_way_for_others()
     {
         var steering = AfterSeeds(Enumerable.Range(1, 20));
