@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using PuppeteerSharp;
-using PuppeteerSharp.Media;
 using RaftKv.Sim;
 using RaftKv.Sim.Timelines;
 using Xunit;
