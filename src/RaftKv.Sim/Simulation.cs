@@ -285,10 +285,15 @@ internal sealed class Simulation
     private void RequireConvergence()
     {
         var patience = Patience();
-        if (!_world.RunUntil(() => _cluster.Unsettled() is null, patience))
-            Fail("convergence after the faults",
-                $"{Seconds.Duration(patience)} after everything was repaired, {_cluster.Unsettled()}; "
-                + _cluster.DescribeFollowers());
+        if (_world.RunUntil(() => _cluster.Unsettled() is null, patience) || _world.Failure is not null)
+            return;
+        // The leader may have committed a backlog meanwhile. Then its snapshot is larger than the limit assumed.
+        var more = Patience() - patience;
+        if (more > TimeSpan.Zero && _world.RunUntil(() => _cluster.Unsettled() is null, more))
+            return;
+        Fail("convergence after the faults",
+            $"{Seconds.Duration(more > TimeSpan.Zero ? patience + more : patience)} after everything was repaired, "
+            + $"{_cluster.Unsettled()}; {_cluster.DescribeFollowers()}");
     }
 
     /// <summary>Lets a new client write once and read every key.</summary>
