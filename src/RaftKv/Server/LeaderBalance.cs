@@ -6,14 +6,22 @@ namespace RaftKv.Server;
 /// Spreads the leaders of many groups over their nodes. If this node leads at least two groups more than another node,
 /// it lets that one lead one of them. It looks again after ten election time-outs, so that load moves slowly.
 /// </summary>
+/// <remarks>
+/// A successor may reach the leader but no majority. Then each hand-over costs the group an election, and the
+/// leadership comes back. So the wait doubles when the same hand-over is needed again and again.
+/// </remarks>
 internal sealed class LeaderBalance : IDisposable
 {
     private const int IntervalInElectionTimeouts = 10;
+    private const int TriesWithoutBackoff = 2;
+    private const int DoublingsMost = 6;
 
     private readonly IReadOnlyDictionary<GroupId, IReplica> _groups;
     private readonly TimeSpan _interval;
     private readonly Func<NodeId, NodeId> _nodeOf;
     private readonly ITimer _timer;
+    private (IReplica Replica, NodeId Successor)? _last;
+    private int _tries;
 
     public LeaderBalance(
         IReadOnlyDictionary<GroupId, IReplica> groups, TimeProvider time, Func<NodeId, NodeId> nodeOf)
@@ -62,8 +70,12 @@ internal sealed class LeaderBalance : IDisposable
     private void OnTimer()
     {
         IReplica[] groups = [.. _groups.OrderBy(group => group.Key).Select(group => group.Value)];
-        if (Find(groups, _nodeOf) is var (replica, successor))
+        var next = Find(groups, _nodeOf);
+        _tries = next is not null && next == _last ? _tries + 1 : 1;
+        _last = next;
+        if (next is var (replica, successor))
             _ = replica.TransferAsync(successor);
-        _timer.Change(_interval, Timeout.InfiniteTimeSpan);
+        var doublings = Math.Clamp(_tries - TriesWithoutBackoff, 0, DoublingsMost);
+        _timer.Change(_interval * (1 << doublings), Timeout.InfiniteTimeSpan);
     }
 }
