@@ -38,6 +38,45 @@ public sealed class LeaderBalanceTests
             Assert.Equal(0, Leaders()[2]);
     }
 
+    /// <summary>Seed 30111754: every hand-over cost the group an election.</summary>
+    [Fact]
+    public void A_node_backs_off_from_a_successor_that_reaches_no_majority()
+    {
+        var members = new Configuration(Enumerable.Range(1, 5).Select(id =>
+            new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
+        var first = new List<Replica<bool>>();
+        foreach (var member in members.Members)
+            _world.AddNode(member.Address, platform => _ = StartTwoGroupsAsync(member, platform));
+        _world.Network.Partition([1], [2, 3, 4]);
+        foreach (var node in _world.Nodes)
+            node.Start();
+
+        _world.RunFor(TimeSpan.FromMinutes(2));
+
+        // A hand-over to n2 and the return to n1 take a term each. Without a back-off, that happens every 3 s.
+        Assert.Null(_world.Failure);
+        Assert.InRange(first.Max(replica => replica.Raft.Term.Value), 5, 20);
+
+        async Task StartTwoGroupsAsync(Member member, NodePlatform platform)
+        {
+            var isFirst = member.Id.Value == 1;
+            var node = new RaftNode(
+                new() { ClusterId = "groups", Id = member.Id, Address = member.Address, SpreadLeaders = isFirst },
+                platform);
+            var options = new ReplicaOptions
+            {
+                Raft = new() { Id = member.Id, ElectionPriority = isFirst ? RaftOptions.HighestPriority : 1 },
+                FirstStart = FirstStart.Founds(members),
+            };
+            for (var group = 0; group < 2; group++)
+            {
+                var replica = await node.StartGroupAsync(new GroupId(group), options, new Nothing());
+                if (isFirst)
+                    first.Add(replica);
+            }
+        }
+    }
+
     private int[] Leaders() =>
     [
         .. Enumerable.Range(0, 3).Select(node => Enumerable.Range(0, Groups).Count(
