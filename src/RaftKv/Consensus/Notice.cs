@@ -63,6 +63,9 @@ public enum NoticeKind : byte
 
     /// <summary>Refused: the peer acknowledges index <see cref="Notice.Value"/>, which this leader never had.</summary>
     AcknowledgesUnknown,
+
+    /// <summary>Refused: the peer's snapshot at <see cref="Notice.Value"/> has other members than the log.</summary>
+    ContradictsMembers,
 }
 
 /// <summary>An event that should be explained to operators. It contains data only; the core formats no text.</summary>

@@ -100,6 +100,7 @@ public sealed partial class Raft
         : snapshot.Index <= LogIndex.Zero || snapshot.Index - LastIndex > MaxIndexLead
             ? (NoticeKind.ImpossibleMessage, snapshot.Index.Value)
         : Contradicts(snapshot.Index, snapshot.Term) ? (NoticeKind.ContradictsCommitted, snapshot.Index.Value)
+        : ContradictsMembers(message.InstallSnapshot) ? (NoticeKind.ContradictsMembers, snapshot.Index.Value)
         : CheckTerms(message, snapshot.Term);
 
     private bool IsSecondLeader(in Message message) =>
@@ -108,4 +109,9 @@ public sealed partial class Raft
     /// <summary>Whether a leader's message has another term for an entry that is committed here.</summary>
     private bool Contradicts(LogIndex index, Term term) =>
         index <= CommitIndex && index >= Log.BaseIndex && Log.TermAt(index) != term;
+
+    /// <summary>Whether a new snapshot ends at an entry of this log, but names other members.</summary>
+    private bool ContradictsMembers(in InstallSnapshot install) =>
+        install.Snapshot.Index > CommitIndex && Log.Contains(install.Snapshot.Index, install.Snapshot.Term)
+        && !_configurations.At(install.Snapshot.Index).Equals(install.Configuration ?? Configuration.Empty);
 }

@@ -191,16 +191,30 @@ public sealed class SnapshotInstallingScenarios
     }
 
     [Fact]
-    public void A_snapshot_with_other_members_than_the_matching_log_stops_the_server()
+    public void A_snapshot_with_other_members_than_the_matching_log_is_refused()
     {
         var follower = Follower(Entries(1, 1, 1), commit: 1);
+
+        follower.Receive(Install(snapshot: (2, 1), Voters(5)));
+
+        Assert.Empty(follower.SnapshotChunks);
+        Assert.Equal(new Notice(NoticeKind.ContradictsMembers, Id(2), 2), follower.Notices[^1]);
+    }
+
+    [Fact]
+    public void A_snapshot_with_other_members_is_refused_if_its_last_entry_arrives_while_it_is_stored()
+    {
+        var follower = Follower(Entries(1), commit: 1);
         var install = Install(snapshot: (2, 1), Voters(5));
         follower.Receive(install);
+        follower.Receive(Append(prev: (1, 1), commit: 1, Entries(1, 1)[1..]));
+        follower.Take();
 
-        var error = Assert.Throws<InvariantViolationException>(
-            () => follower.Step(Input.SnapshotStored(install, 10, complete: true)));
+        follower.Step(Input.SnapshotStored(install, 10, complete: true));
 
-        Assert.Equal("configuration is a function of snapshot and log", error.Invariant);
+        Assert.Empty(follower.Restores);
+        Assert.Empty(follower.Take());
+        Assert.Equal(new Notice(NoticeKind.ContradictsMembers, Id(2), 2), follower.Notices[^1]);
     }
 
     private static Configuration Members(MemberRole own, params int[] voters) => new(
