@@ -43,7 +43,9 @@ internal sealed class ElectionSafety(CommittedLog committed)
             : votes.Contains(id);
         if (!ConfigurationSafety.IsAgreed(node, Voted))
             throw new InvariantViolationException("a leader has the votes of a quorum",
-                $"{node.Id} leads term {raft.Term} with the votes of {string.Join(' ', votes)} and perhaps itself");
+                $"{node.Id} leads term {raft.Term}, but "
+                + (votes.Count == 0 ? "no other server" : $"of the other servers only {string.Join(' ', votes)}")
+                + " voted for it in that term");
 
         var index = committed.LastCommittedBefore(raft.Term);
         var term = committed.TermAt(index);
