@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.World;
 
@@ -37,9 +38,11 @@ internal static class MinimizeCommand
 
         Console.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
         Console.WriteLine($"{minimizer.Smallest.Plan!.Count} incidents at first");
-        minimizer.Run(Console.IsOutputRedirected ? null : Progress);
+        RunUntilInterrupted(minimizer);
         Progress(minimizer);
         Console.WriteLine();
+        if (minimizer.WasStopped)
+            Console.WriteLine($"Interrupted. The failure may not need all these incidents; 'minimize {path}' goes on.");
 
         var result = Simulation.Run(minimizer.Smallest, TextWriter.Null, escapes);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);
@@ -49,6 +52,16 @@ internal static class MinimizeCommand
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{incident.At,10:F4} s  {incident.What}"));
         Console.WriteLine($"Run it again: dotnet run -c Release --project src/RaftKv.Sim -- replay {path}");
         return ExitCode.Violation;
+    }
+
+    /// <summary>The first Ctrl+C keeps the smallest schedule so far. The second one ends the process.</summary>
+    private static void RunUntilInterrupted(Minimizer minimizer)
+    {
+        var signals = 0;
+        void Interrupt(PosixSignalContext signal) => signal.Cancel = Interlocked.Increment(ref signals) == 1;
+        using (PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt))
+        using (PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt))
+            minimizer.Run(Console.IsOutputRedirected ? null : Progress, () => Volatile.Read(ref signals) > 0);
     }
 
     private static void Progress(Minimizer minimizer) => Console.Write(

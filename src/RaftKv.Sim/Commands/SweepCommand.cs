@@ -132,7 +132,8 @@ internal static class SweepCommand
             foreach (var result in failed.Take(reports))
             {
                 var page = ReportCommand.PageOf(result.Seed);
-                if (FailureReport.Write((scheduleOf ?? Schedule.Of)(result.Seed), page))
+                var schedule = (scheduleOf ?? Schedule.Of)(result.Seed);
+                if (FailureReport.Write(schedule, page, reductionTime: FailureReport.AutomaticReductionTime))
                     output.WriteLine($"{page} explains seed {result.Seed}.");
             }
         }, scheduleOf is null ? null : seed => SeedResult.ReplayCommandOf(FileOf(seed)));

@@ -8,14 +8,17 @@ namespace RaftKv.Sim.Minimizing;
 /// </summary>
 /// <remarks>
 /// Some incidents matter only because they delay something by the right time. So the minimizer also tries to remove
-/// each remaining incident with other message delays and election time-outs.
+/// the remaining incidents with other noise: other message delays and election time-outs.
 /// </remarks>
 internal sealed class Minimizer
 {
     private const int Noises = 12;
+    private const int NoisesPerIncident = 4;
 
     private readonly EscapeDetector? _escapes;
     private readonly Func<SeedResult, bool> _isFailure;
+    private Action<Minimizer>? _progress;
+    private Func<bool>? _mustStop;
 
     private Minimizer(
         Schedule schedule, SeedResult failure, Func<SeedResult, bool> isFailure, EscapeDetector? escapes)
@@ -35,6 +38,9 @@ internal sealed class Minimizer
 
     /// <summary>The number of runs so far.</summary>
     public int Runs { get; private set; } = 1;
+
+    /// <summary>Whether the reduction was stopped early. The failure may then not need every incident.</summary>
+    public bool WasStopped { get; private set; }
 
     private IReadOnlyList<PlannedIncident> Plan => Smallest.Plan!;
 
@@ -58,17 +64,19 @@ internal sealed class Minimizer
 
     /// <summary>Removes everything that the failure does not need.</summary>
     /// <param name="progress">Called after every step that made the schedule smaller.</param>
-    public void Run(Action<Minimizer>? progress = null)
+    /// <param name="mustStop">Asked before every run. After an early stop, <see cref="Smallest"/> still fails.</param>
+    public void Run(Action<Minimizer>? progress = null, Func<bool>? mustStop = null)
     {
+        (_progress, _mustStop, WasStopped) = (progress, mustStop, false);
+        // The first round removes most incidents. Other noise would only make it slower.
+        Round(triesOtherNoise: false);
         int before;
         do
         {
             before = Plan.Count;
-            Simplify(progress);
-            LeaveOutSources(progress);
-            LeaveOutIncidents(progress);
+            Round(triesOtherNoise: true);
         }
-        while (Plan.Count < before || LeaveOutUnderOtherNoise(progress));
+        while (Plan.Count < before);
 
         if (!_isFailure(Run(Smallest, _escapes)))
             throw new InvalidOperationException(
@@ -85,73 +93,72 @@ internal sealed class Minimizer
     /// <summary>Whether most other timings remove the failure, so that any change may remove it by chance.</summary>
     public bool NeedsExactTiming() => FailingNoises(Smallest.Configuration).Count() <= Noises / 3;
 
-    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => Enumerable.Range(1, Noises)
-        .Select(noise => (ulong)noise).Prepend(Smallest.Noise).Distinct()
+    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => OwnNoiseAnd(Noises)
         .Where(noise => _isFailure(Run(Smallest with { Configuration = configuration, Noise = noise }, _escapes)));
 
-    private void Simplify(Action<Minimizer>? progress)
+    private IEnumerable<ulong> OwnNoiseAnd(int others) =>
+        Enumerable.Range(1, others).Select(noise => (ulong)noise).Prepend(Smallest.Noise).Distinct();
+
+    private void Round(bool triesOtherNoise)
+    {
+        Simplify();
+        // Most kinds of incidents do not matter at all, and neither do most clients and links.
+        LeaveOutGroups(incident => incident.Concern, triesOtherNoise);
+        LeaveOutGroups(incident => (incident.Concern, incident.Lane), triesOtherNoise: false);
+        LeaveOutPieces(triesOtherNoise);
+    }
+
+    private void Simplify()
     {
         foreach (var simplification in Simplifications.All)
         {
             var simpler = simplification(Smallest.Configuration, Plan);
-            if (simpler != Smallest.Configuration && Fails(Smallest with { Configuration = simpler }))
-                progress?.Invoke(this);
+            if (simpler != Smallest.Configuration)
+                TryAdopt(Smallest with { Configuration = simpler });
         }
     }
 
-    /// <summary>Removes all incidents of a source at once, because most sources do not matter.</summary>
-    private void LeaveOutSources(Action<Minimizer>? progress)
+    private void LeaveOutGroups<TGroup>(Func<Incident, TGroup> groupOf, bool triesOtherNoise)
+        where TGroup : notnull
     {
-        foreach (var source in Plan.Select(Source).Distinct().ToArray())
-        {
-            if (Fails(Smallest with { Plan = [.. Plan.Where(planned => Source(planned) != source)] }))
-                progress?.Invoke(this);
-        }
-
-        static (Concern, int) Source(PlannedIncident planned) => (planned.Incident.Concern, planned.Incident.Lane);
+        foreach (var group in Plan.Select(planned => groupOf(planned.Incident)).Distinct().ToArray())
+            TryReduceTo([.. Plan.Where(planned => !group.Equals(groupOf(planned.Incident)))], triesOtherNoise);
     }
 
-    /// <summary>Removes large groups of incidents first and single ones last (Zeller and Hildebrandt 2002).</summary>
-    private void LeaveOutIncidents(Action<Minimizer>? progress)
+    /// <summary>Removes long pieces first and single incidents last (Zeller and Hildebrandt 2002).</summary>
+    private void LeaveOutPieces(bool triesOtherNoise)
     {
         for (var piece = Math.Max(1, Plan.Count / 2); piece >= 1; piece /= 2)
         {
             for (var from = 0; from < Plan.Count;)
             {
-                if (Fails(Smallest with { Plan = Without(from, piece) }))
-                    progress?.Invoke(this);
-                else
+                if (!TryReduceTo([.. Plan.Take(from), .. Plan.Skip(from + piece)], triesOtherNoise))
                     from += piece;
             }
         }
     }
 
-    private bool LeaveOutUnderOtherNoise(Action<Minimizer>? progress)
+    /// <summary>Tries a shorter plan. The more incidents it saves, the more runs it is worth.</summary>
+    private bool TryReduceTo(PlannedIncident[] plan, bool triesOtherNoise)
     {
-        for (var from = 0; from < Plan.Count; from++)
-        {
-            for (var noise = 1UL; noise <= Noises; noise++)
-            {
-                if (!Fails(Smallest with { Plan = Without(from, 1), Noise = noise }))
-                    continue;
-                progress?.Invoke(this);
-                return true;
-            }
-        }
-
-        return false;
+        var saved = Plan.Count - plan.Length;
+        return saved > 0 && OwnNoiseAnd(triesOtherNoise ? Math.Max(Noises, NoisesPerIncident * saved) : 0)
+            .Any(noise => TryAdopt(Smallest with { Plan = plan, Noise = noise }));
     }
 
-    private PlannedIncident[] Without(int from, int count) => [.. Plan.Take(from), .. Plan.Skip(from + count)];
-
-    private bool Fails(Schedule candidate)
+    /// <summary>Makes a schedule the smallest one if it still fails.</summary>
+    private bool TryAdopt(Schedule candidate)
     {
+        WasStopped = WasStopped || _mustStop?.Invoke() == true;
+        if (WasStopped)
+            return false;
         Runs++;
         var result = Run(candidate, _escapes);
         if (!_isFailure(result))
             return false;
         // Drop the incidents after the failure.
         (Smallest, Failure) = (candidate with { Plan = result.Incidents }, result);
+        _progress?.Invoke(this);
         return true;
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Commands;
@@ -13,18 +14,27 @@ namespace RaftKv.Sim.Reports;
 /// </summary>
 internal static class FailureReport
 {
+    /// <summary>How long a report that nobody has asked for may reduce its schedule.</summary>
+    public static readonly TimeSpan AutomaticReductionTime = TimeSpan.FromMinutes(1);
+
     /// <summary>Writes the page, and the schedule beside it as JSON.</summary>
+    /// <param name="schedule">The schedule.</param>
+    /// <param name="page">The path of the page.</param>
+    /// <param name="escapes">The detector of this thread; null: none.</param>
+    /// <param name="reductionTime">The time after which the reduction stops; null: it runs to its end.</param>
     /// <returns>False when the schedule violates nothing: then nothing is written.</returns>
-    public static bool Write(Schedule schedule, string page, EscapeDetector? escapes = null)
+    public static bool Write(
+        Schedule schedule, string page, EscapeDetector? escapes = null, TimeSpan? reductionTime = null)
     {
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
             return false;
-        minimizer.Run();
+        var watch = Stopwatch.StartNew();
+        minimizer.Run(mustStop: () => watch.Elapsed >= reductionTime);
         Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page);
         return true;
     }
 
-    /// <summary>Writes the page of a schedule that is minimal already.</summary>
+    /// <summary>Writes the page of a schedule that is reduced already.</summary>
     public static void Write(Minimizer minimizer, CauseFinder finder, string page)
     {
         var failure = finder.Failure with { Trace = GroupLines.Of(finder.Failure.Group, finder.Failure.Trace) };
@@ -38,8 +48,10 @@ internal static class FailureReport
                 new("What must hold", PropertyText.Of(failure.Property), []),
                 new(
                     "What it takes",
-                    file.Incidents is []
-                        ? "The run fails without any fault."
+                    file.Incidents is [] ? "The run fails without any fault."
+                        : minimizer.WasStopped
+                        ? "The run fails with these faults and operations, but it may not need all of them: the time "
+                            + "for the reduction ran out. The first command under 'Go on' finishes it."
                         : "The run fails with these faults and operations alone. Without any one of them, it passes.",
                     [.. file.Incidents!.Select(line => string.Create(
                         CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))]),
@@ -48,7 +60,7 @@ internal static class FailureReport
                 new("The logs at the end", "Each server as it was after its last complete turn.", failure.Logs),
                 .. Settings(minimizer),
                 Likely(finder),
-                new("Go on", "", [.. Commands(minimizer.Original, path)]),
+                new("Go on", "", [.. Commands(minimizer, path)]),
             ],
         }));
     }
@@ -89,9 +101,12 @@ internal static class FailureReport
         };
     }
 
-    private static IEnumerable<string> Commands(Schedule original, string path)
+    private static IEnumerable<string> Commands(Minimizer minimizer, string path)
     {
         const string Program = "dotnet run -c Release --project src/RaftKv.Sim --";
+        var original = minimizer.Original;
+        if (minimizer.WasStopped)
+            yield return $"{Program} report {path}    # finish the reduction, and write a new report";
         yield return $"{Program} replay {path} --trace    # this run";
         yield return $"{Program} debug {path} --at 1    # stop in it and look around";
         if (original == Schedule.Of(original.Seed))

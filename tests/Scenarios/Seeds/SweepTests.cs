@@ -31,7 +31,8 @@ public sealed class SweepTests
         }
 
         var page = Path.Combine(Repository.Root, ReportCommand.PageOf(first.Seed));
-        var isExplained = FailureReport.Write(Schedule.Of(first.Seed), page);
+        var isExplained = FailureReport.Write(
+            Schedule.Of(first.Seed), page, reductionTime: FailureReport.AutomaticReductionTime);
         Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
             + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
     }

@@ -47,6 +47,7 @@ public sealed class MinimizerTests
         minimizer.Run();
 
         var smallest = minimizer.Smallest;
+        Assert.False(minimizer.WasStopped);
         Assert.InRange(smallest.Plan!.Count, 1, before / 4);
         Assert.True(IsWanted(Simulation.Run(smallest)));
         Assert.All(smallest.Plan, incident => Assert.False(
@@ -71,6 +72,21 @@ public sealed class MinimizerTests
         Assert.Contains(moment, result.Violation, StringComparison.Ordinal);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);
         Assert.Equal(moment, file.Schedule.Until);
+    }
+
+    [Fact]
+    public void A_reduction_that_is_stopped_keeps_a_smaller_schedule_that_still_fails()
+    {
+        var minimizer = Enumerable.Range(1, 100)
+            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed) with { Until = "removes its entries" }))
+            .First(found => found is not null)!;
+        var before = minimizer.Smallest.Plan!.Count;
+
+        minimizer.Run(mustStop: () => minimizer.Smallest.Plan!.Count < before);
+
+        Assert.True(minimizer.WasStopped);
+        Assert.InRange(minimizer.Smallest.Plan!.Count, 0, before - 1);
+        Assert.Equal(minimizer.Failure.Violation, Simulation.Run(minimizer.Smallest).Violation);
     }
 
     [Fact]

@@ -128,6 +128,26 @@ public sealed class TimelineTests
     }
 
     [Fact]
+    public void A_report_says_that_its_reduction_ran_out_of_time()
+    {
+        var folder = Directory.CreateTempSubdirectory();
+        try
+        {
+            var page = Path.Combine(folder.FullName, "seed.html");
+            var failing = Schedule.Of(3) with { Until = "Leader in term" };
+
+            Assert.True(FailureReport.Write(failing, page, reductionTime: TimeSpan.Zero));
+
+            Assert.Contains("may not need all of them", File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains("finish the reduction", File.ReadAllText(page), StringComparison.Ordinal);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
     public void The_last_events_say_why_a_server_stopped_earlier()
     {
         var stop = _result.Trace.First(line => line.Kind == TraceKind.Node) with { Text = "n1 stops: a full disk" };
