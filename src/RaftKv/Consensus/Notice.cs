@@ -64,7 +64,7 @@ public enum NoticeKind : byte
     /// <summary>Refused: the peer acknowledges index <see cref="Notice.Value"/>, which this leader never had.</summary>
     AcknowledgesUnknown,
 
-    /// <summary>Refused: the peer's snapshot at <see cref="Notice.Value"/> has other members than the log.</summary>
+    /// <summary>Refused: the peer's snapshot and the log differ in the members at <see cref="Notice.Value"/>.</summary>
     ContradictsMembers,
 }
 

@@ -139,13 +139,6 @@ public sealed partial class Raft
     private void OnSnapshotStored(in Message message, long nextOffset, bool complete)
     {
         var snapshot = message.InstallSnapshot.Snapshot;
-        // The snapshot's last entry may have arrived while the piece was being stored.
-        if (ContradictsMembers(message.InstallSnapshot))
-        {
-            Report(NoticeKind.ContradictsMembers, message.From, snapshot.Index.Value);
-            return;
-        }
-
         // A leader has every committed entry in its log and applies them from there.
         if (complete && snapshot.Index > CommitIndex && Role != Role.Leader)
             Install(snapshot, message.InstallSnapshot.Configuration ?? Configuration.Empty);

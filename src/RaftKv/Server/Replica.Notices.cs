@@ -89,7 +89,8 @@ public sealed partial class Replica<TResult>
         NoticeKind.TermTooFar => $"its term {refusal.Value} is too far above term {_raft.Term} to be real",
         NoticeKind.SecondLeader => $"it claims to lead term {refusal.Value}, which {_raft.Leader} leads",
         NoticeKind.ContradictsCommitted => $"it contradicts entry {refusal.Value}, which is committed here",
-        NoticeKind.ContradictsMembers => $"its snapshot names other members than the log has at entry {refusal.Value}",
+        NoticeKind.ContradictsMembers =>
+            $"the members in its snapshot differ from those in the log at entry {refusal.Value}",
         NoticeKind.AcknowledgesUnknown =>
             $"it acknowledges entry {refusal.Value}, but the log ends at {_raft.LastIndex}",
         _ => $"impossible term or index {refusal.Value}",

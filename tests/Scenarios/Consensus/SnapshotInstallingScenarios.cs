@@ -201,20 +201,19 @@ public sealed class SnapshotInstallingScenarios
         Assert.Equal(new Notice(NoticeKind.ContradictsMembers, Id(2), 2), follower.Notices[^1]);
     }
 
+    /// <summary>It is too late to refuse: the storage has the snapshot, and would use it for a later one.</summary>
     [Fact]
-    public void A_snapshot_with_other_members_is_refused_if_its_last_entry_arrives_while_it_is_stored()
+    public void A_stored_snapshot_with_other_members_than_the_matching_log_stops_the_server()
     {
         var follower = Follower(Entries(1), commit: 1);
         var install = Install(snapshot: (2, 1), Voters(5));
         follower.Receive(install);
         follower.Receive(Append(prev: (1, 1), commit: 1, Entries(1, 1)[1..]));
-        follower.Take();
 
-        follower.Step(Input.SnapshotStored(install, 10, complete: true));
+        var error = Assert.Throws<InvariantViolationException>(
+            () => follower.Step(Input.SnapshotStored(install, 10, complete: true)));
 
-        Assert.Empty(follower.Restores);
-        Assert.Empty(follower.Take());
-        Assert.Equal(new Notice(NoticeKind.ContradictsMembers, Id(2), 2), follower.Notices[^1]);
+        Assert.Equal("configuration is a function of snapshot and log", error.Invariant);
     }
 
     private static Configuration Members(MemberRole own, params int[] voters) => new(
