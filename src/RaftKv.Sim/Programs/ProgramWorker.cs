@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Loader;
 using System.Text.Json;
 using RaftKv.Sim.Commands;
@@ -13,6 +14,10 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal static class ProgramWorker
 {
+    private const int Interrupt = 2;
+    private const nint DefaultAction = 0;
+    private const nint Ignore = 1;
+
     /// <summary>The classes whose public methods are hooks.</summary>
     public static Type[] HookClasses =>
     [
@@ -67,6 +72,9 @@ internal static class ProgramWorker
         {
             var cpuBefore = Environment.CpuUsage.TotalTime;
             var request = JsonSerializer.Deserialize<WorkerRequest>(line, WorkerRequest.Json)!;
+            // The terminal sends Ctrl+C to this process, too. Its parent decides whether the seed may finish, and then
+            // closes the input. But a seed in a debugger may never finish.
+            _ = Signal(Interrupt, request.BreakAt is null ? Ignore : DefaultAction);
             while (request.BreakAt is not null && !Debugger.IsAttached)
                 Thread.Sleep(100);
             counters.ForEach(counter => counter.SetValue(null, 0L));
@@ -76,6 +84,10 @@ internal static class ProgramWorker
             results.Flush();
         }
     }
+
+    /// <summary>Not <see cref="PosixSignalRegistration"/>, whose calls the hooks take for those of a program.</summary>
+    [DllImport("libc", EntryPoint = "signal")]
+    private static extern nint Signal(int signal, nint action);
 
     private static void Install()
     {

@@ -1,0 +1,46 @@
+using System.Diagnostics;
+using RaftKv.Scenarios.Node;
+using Xunit;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>A terminal sends Ctrl+C to the simulator and to all its workers.</summary>
+public sealed class InterruptTests
+{
+    // Not the copy in this folder, whose server has more packages beside it.
+    private static readonly string _simulator = Path.Combine(
+        AppContext.BaseDirectory.Replace("tests/Scenarios", "src/RaftKv.Sim", StringComparison.Ordinal),
+        "RaftKv.Sim.dll");
+
+    [Fact]
+    public async Task Ctrl_C_does_not_fail_the_seed_that_a_worker_runs()
+    {
+        // The sweep gets its own process group, and does not inherit that a background job ignores SIGINT.
+        using var sweep = Process.Start(new ProcessStartInfo("env",
+        [
+            "--default-signal=INT", "setsid", "dotnet", _simulator,
+            "sweep", "--program", "--seeds", "1..1000", "--jobs", "1", "--reports", "0",
+        ])
+        {
+            RedirectStandardOutput = true,
+        })!;
+        try
+        {
+            var output = sweep.StandardOutput.ReadToEndAsync();
+            await Eventually.HoldsAsync("a worker runs seeds", () => Process.GetProcesses().Any(IsBusyWorker));
+
+            using (var kill = Process.Start("kill", ["-s", "INT", "--", $"-{sweep.Id}"]))
+                await kill.WaitForExitAsync();
+
+            await Eventually.HoldsAsync("the sweep ends", () => sweep.HasExited);
+            Assert.Contains("UNDECIDED: interrupted", await output, StringComparison.Ordinal);
+        }
+        finally
+        {
+            sweep.Kill(entireProcessTree: true);
+        }
+
+        bool IsBusyWorker(Process process) => process.SessionId == sweep.Id && process.Id != sweep.Id
+            && process.TotalProcessorTime > TimeSpan.FromSeconds(2);
+    }
+}
