@@ -45,7 +45,7 @@ internal sealed class ElectionSafety(CommittedLog committed)
             throw new InvariantViolationException("a leader has the votes of a quorum",
                 $"{node.Id} leads term {raft.Term}, but "
                 + (votes.Count == 0 ? "no other server" : $"of the other servers only {string.Join(' ', votes)}")
-                + " voted for it in that term");
+                + " voted for it in that term" + (Voted(node.Id) ? "" : ", and its own vote is not durable"));
 
         var index = committed.LastCommittedBefore(raft.Term);
         var term = committed.TermAt(index);

@@ -42,7 +42,7 @@ internal static class MinimizeCommand
         Progress(minimizer);
         Console.WriteLine();
         if (minimizer.WasStopped)
-            Console.WriteLine($"Interrupted. The failure may not need all these incidents; 'minimize {path}' goes on.");
+            Console.WriteLine($"Interrupted, so some incidents may be needless. To continue, run 'minimize {path}'.");
 
         var result = Simulation.Run(minimizer.Smallest, TextWriter.Null, escapes);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);

@@ -4,7 +4,7 @@ namespace RaftKv.Sim.Minimizing;
 
 /// <summary>
 /// Makes a failing schedule smaller. It removes incidents, servers and options as long as the schedule still violates
-/// the same property. At the end, no single incident can be removed.
+/// the same property. Unless it is stopped early, no single incident can be removed at the end.
 /// </summary>
 /// <remarks>
 /// Some incidents matter only because they delay something by the right time. So the minimizer also tries to remove
@@ -13,7 +13,7 @@ namespace RaftKv.Sim.Minimizing;
 internal sealed class Minimizer
 {
     private const int Noises = 12;
-    private const int NoisesPerIncident = 4;
+    private const int NoisesPerRemovedIncident = 4;
 
     private readonly EscapeDetector? _escapes;
     private readonly Func<SeedResult, bool> _isFailure;
@@ -93,18 +93,18 @@ internal sealed class Minimizer
     /// <summary>Whether most other timings remove the failure, so that any change may remove it by chance.</summary>
     public bool NeedsExactTiming() => FailingNoises(Smallest.Configuration).Count() <= Noises / 3;
 
-    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => OwnNoiseAnd(Noises)
+    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => NoisesToTry(Noises)
         .Where(noise => _isFailure(Run(Smallest with { Configuration = configuration, Noise = noise }, _escapes)));
 
-    private IEnumerable<ulong> OwnNoiseAnd(int others) =>
+    private IEnumerable<ulong> NoisesToTry(int others) =>
         Enumerable.Range(1, others).Select(noise => (ulong)noise).Prepend(Smallest.Noise).Distinct();
 
     private void Round(bool triesOtherNoise)
     {
         Simplify();
         // Most kinds of incidents do not matter at all, and neither do most clients and links.
-        LeaveOutGroups(incident => incident.Concern, triesOtherNoise);
-        LeaveOutGroups(incident => (incident.Concern, incident.Lane), triesOtherNoise: false);
+        LeaveOutBy(incident => incident.Concern, triesOtherNoise);
+        LeaveOutBy(incident => (incident.Concern, incident.Lane), triesOtherNoise: false);
         LeaveOutPieces(triesOtherNoise);
     }
 
@@ -118,11 +118,11 @@ internal sealed class Minimizer
         }
     }
 
-    private void LeaveOutGroups<TGroup>(Func<Incident, TGroup> groupOf, bool triesOtherNoise)
-        where TGroup : notnull
+    private void LeaveOutBy<TKey>(Func<Incident, TKey> keyOf, bool triesOtherNoise)
+        where TKey : notnull
     {
-        foreach (var group in Plan.Select(planned => groupOf(planned.Incident)).Distinct().ToArray())
-            TryReduceTo([.. Plan.Where(planned => !group.Equals(groupOf(planned.Incident)))], triesOtherNoise);
+        foreach (var key in Plan.Select(planned => keyOf(planned.Incident)).Distinct().ToArray())
+            TryReduceTo([.. Plan.Where(planned => !key.Equals(keyOf(planned.Incident)))], triesOtherNoise);
     }
 
     /// <summary>Removes long pieces first and single incidents last (Zeller and Hildebrandt 2002).</summary>
@@ -138,12 +138,12 @@ internal sealed class Minimizer
         }
     }
 
-    /// <summary>Tries a shorter plan. The more incidents it saves, the more runs it is worth.</summary>
+    /// <summary>Tries a shorter plan. The more incidents it removes, the more runs it is worth.</summary>
     private bool TryReduceTo(PlannedIncident[] plan, bool triesOtherNoise)
     {
-        var saved = Plan.Count - plan.Length;
-        return saved > 0 && OwnNoiseAnd(triesOtherNoise ? Math.Max(Noises, NoisesPerIncident * saved) : 0)
-            .Any(noise => TryAdopt(Smallest with { Plan = plan, Noise = noise }));
+        var removed = Plan.Count - plan.Length;
+        var others = triesOtherNoise ? Math.Max(Noises, NoisesPerRemovedIncident * removed) : 0;
+        return removed > 0 && NoisesToTry(others).Any(noise => TryAdopt(Smallest with { Plan = plan, Noise = noise }));
     }
 
     /// <summary>Makes a schedule the smallest one if it still fails.</summary>

@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Reports;
 /// </summary>
 internal static class FailureReport
 {
-    /// <summary>How long a report that nobody has asked for may reduce its schedule.</summary>
+    /// <summary>The time limit for the reduction in the reports that sweeps and tests write.</summary>
     public static readonly TimeSpan AutomaticReductionTime = TimeSpan.FromMinutes(1);
 
     /// <summary>Writes the page, and the schedule beside it as JSON.</summary>
@@ -51,7 +51,7 @@ internal static class FailureReport
                     file.Incidents is [] ? "The run fails without any fault."
                         : minimizer.WasStopped
                         ? "The run fails with these faults and operations, but it may not need all of them: the time "
-                            + "for the reduction ran out. The first command under 'Go on' finishes it."
+                            + "for the reduction ran out. The first command under 'Go on' continues it."
                         : "The run fails with these faults and operations alone. Without any one of them, it passes.",
                     [.. file.Incidents!.Select(line => string.Create(
                         CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))]),
@@ -106,7 +106,7 @@ internal static class FailureReport
         const string Program = "dotnet run -c Release --project src/RaftKv.Sim --";
         var original = minimizer.Original;
         if (minimizer.WasStopped)
-            yield return $"{Program} report {path}    # finish the reduction, and write a new report";
+            yield return $"{Program} minimize {path} -o {path}    # continue the reduction";
         yield return $"{Program} replay {path} --trace    # this run";
         yield return $"{Program} debug {path} --at 1    # stop in it and look around";
         if (original == Schedule.Of(original.Seed))

@@ -82,9 +82,9 @@ public sealed class MinimizerTests
             .First(found => found is not null)!;
         var before = minimizer.Smallest.Plan!.Count;
 
-        minimizer.Run(mustStop: () => minimizer.Smallest.Plan!.Count < before);
+        minimizer.Run(mustStop: () => minimizer.Runs >= 30);
 
-        Assert.True(minimizer.WasStopped);
+        Assert.Equal((true, 30), (minimizer.WasStopped, minimizer.Runs));
         Assert.InRange(minimizer.Smallest.Plan!.Count, 0, before - 1);
         Assert.Equal(minimizer.Failure.Violation, Simulation.Run(minimizer.Smallest).Violation);
     }

@@ -139,7 +139,7 @@ public sealed class TimelineTests
             Assert.True(FailureReport.Write(failing, page, reductionTime: TimeSpan.Zero));
 
             Assert.Contains("may not need all of them", File.ReadAllText(page), StringComparison.Ordinal);
-            Assert.Contains("finish the reduction", File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains("continue the reduction", File.ReadAllText(page), StringComparison.Ordinal);
         }
         finally
         {
