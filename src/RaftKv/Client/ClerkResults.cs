@@ -5,7 +5,7 @@ namespace RaftKv.Client;
 /// <summary>The members of the cluster.</summary>
 /// <param name="Configuration">The members.</param>
 /// <param name="Leader">
-/// The leader; <see cref="NodeId.None"/> if the leader is about to leave and is no longer a member.
+/// The leader; <see cref="NodeId.None"/> if it has just stepped down, or is about to leave and is no longer a member.
 /// </param>
 public readonly record struct ClusterMembers(Configuration Configuration, NodeId Leader);
 

@@ -30,12 +30,22 @@ public static class RepairSnapshot
                     $"{self.Id.Name} at {self.Address} is not a member of this cluster: {now}");
             // The member is there already. But this is an entry that a cluster accepts whatever it replicates.
             await clerk.ChangeMembersAsync([new MemberChange(MemberChangeKind.Move, self.Id, self.Address)]);
-            var (members, id) = await clerk.GetMembersAsync();
-            leader = members.Find(id)!.Value.Address;
+            leader = await FindLeaderAsync(clerk);
         }
 
         await using var reader = new Clerk(platform, options with { Endpoints = [leader] });
         await foreach (var piece in reader.ReadPiecesAsync(leader, isBackup: false, CancellationToken.None))
             yield return piece;
+    }
+
+    private static async Task<string> FindLeaderAsync(Clerk clerk)
+    {
+        // A leader that is leaving, or has just stepped down, names no leader. The next call waits for its successor.
+        while (true)
+        {
+            var (members, leader) = await clerk.GetMembersAsync();
+            if (members.Find(leader) is { } member)
+                return member.Address;
+        }
     }
 }
