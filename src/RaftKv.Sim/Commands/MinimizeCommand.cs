@@ -58,7 +58,9 @@ internal static class MinimizeCommand
     private static void RunUntilInterrupted(Minimizer minimizer)
     {
         var signals = 0;
-        void Interrupt(PosixSignalContext signal) => signal.Cancel = Interlocked.Increment(ref signals) == 1;
+        // The program 'timeout' sends SIGTERM twice.
+        void Interrupt(PosixSignalContext signal) =>
+            signal.Cancel = Interlocked.Increment(ref signals) == 1 || signal.Signal == PosixSignal.SIGTERM;
         using (PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt))
         using (PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt))
             minimizer.Run(Console.IsOutputRedirected ? null : Progress, () => Volatile.Read(ref signals) > 0);

@@ -14,6 +14,7 @@ internal sealed class Minimizer
 {
     private const int Noises = 12;
     private const int NoisesPerRemovedIncident = 4;
+    private const int ShortPlan = 8;
 
     private readonly EscapeDetector? _escapes;
     private readonly Func<SeedResult, bool> _isFailure;
@@ -68,13 +69,18 @@ internal sealed class Minimizer
     public void Run(Action<Minimizer>? progress = null, Func<bool>? mustStop = null)
     {
         (_progress, _mustStop, WasStopped) = (progress, mustStop, false);
-        // The first round removes most incidents. Other noise would only make it slower.
-        Round(triesOtherNoise: false);
         int before;
         do
         {
             before = Plan.Count;
-            Round(triesOtherNoise: true);
+            Simplify();
+            // Most kinds of incidents do not matter at all, and neither do most clients and links.
+            LeaveOutBy(incident => incident.Concern, TryPlan);
+            LeaveOutBy(incident => (incident.Concern, incident.Lane), TryPlan);
+            LeaveOutPieces(Plan.Count / 2, TryPlan);
+            // Do not wait with a long plan: what the next rounds leave of it fails with this one timing only.
+            if (Plan.Count == before || Plan.Count > ShortPlan)
+                LeaveOutUnderOtherNoise();
         }
         while (Plan.Count < before);
 
@@ -93,20 +99,12 @@ internal sealed class Minimizer
     /// <summary>Whether most other timings remove the failure, so that any change may remove it by chance.</summary>
     public bool NeedsExactTiming() => FailingNoises(Smallest.Configuration).Count() <= Noises / 3;
 
-    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) => NoisesToTry(Noises)
+    private static IEnumerable<ulong> FirstNoises(int count) =>
+        Enumerable.Range(1, count).Select(noise => (ulong)noise);
+
+    private IEnumerable<ulong> FailingNoises(SeedConfiguration configuration) =>
+        FirstNoises(Noises).Prepend(Smallest.Noise).Distinct()
         .Where(noise => _isFailure(Run(Smallest with { Configuration = configuration, Noise = noise }, _escapes)));
-
-    private IEnumerable<ulong> NoisesToTry(int others) =>
-        Enumerable.Range(1, others).Select(noise => (ulong)noise).Prepend(Smallest.Noise).Distinct();
-
-    private void Round(bool triesOtherNoise)
-    {
-        Simplify();
-        // Most kinds of incidents do not matter at all, and neither do most clients and links.
-        LeaveOutBy(incident => incident.Concern, triesOtherNoise);
-        LeaveOutBy(incident => (incident.Concern, incident.Lane), triesOtherNoise: false);
-        LeaveOutPieces(triesOtherNoise);
-    }
 
     private void Simplify()
     {
@@ -118,33 +116,44 @@ internal sealed class Minimizer
         }
     }
 
-    private void LeaveOutBy<TKey>(Func<Incident, TKey> keyOf, bool triesOtherNoise)
+    private void LeaveOutBy<TKey>(Func<Incident, TKey> keyOf, Func<PlannedIncident[], bool> tryPlan)
         where TKey : notnull
     {
         foreach (var key in Plan.Select(planned => keyOf(planned.Incident)).Distinct().ToArray())
-            TryReduceTo([.. Plan.Where(planned => !key.Equals(keyOf(planned.Incident)))], triesOtherNoise);
+        {
+            PlannedIncident[] rest = [.. Plan.Where(planned => !key.Equals(keyOf(planned.Incident)))];
+            if (rest.Length < Plan.Count)
+                tryPlan(rest);
+        }
     }
 
     /// <summary>Removes long pieces first and single incidents last (Zeller and Hildebrandt 2002).</summary>
-    private void LeaveOutPieces(bool triesOtherNoise)
+    private void LeaveOutPieces(int longest, Func<PlannedIncident[], bool> tryPlan)
     {
-        for (var piece = Math.Max(1, Plan.Count / 2); piece >= 1; piece /= 2)
+        for (var piece = Math.Max(1, longest); piece >= 1; piece /= 2)
         {
             for (var from = 0; from < Plan.Count;)
             {
-                if (!TryReduceTo([.. Plan.Take(from), .. Plan.Skip(from + piece)], triesOtherNoise))
+                if (!tryPlan([.. Plan.Take(from), .. Plan.Skip(from + piece)]))
                     from += piece;
             }
         }
     }
 
-    /// <summary>Tries a shorter plan. The more incidents it removes, the more runs it is worth.</summary>
-    private bool TryReduceTo(PlannedIncident[] plan, bool triesOtherNoise)
+    /// <summary>This takes many runs. So it tries more than single incidents only if the plan is still long.</summary>
+    private void LeaveOutUnderOtherNoise()
     {
-        var removed = Plan.Count - plan.Length;
-        var others = triesOtherNoise ? Math.Max(Noises, NoisesPerRemovedIncident * removed) : 0;
-        return removed > 0 && NoisesToTry(others).Any(noise => TryAdopt(Smallest with { Plan = plan, Noise = noise }));
+        if (Plan.Count > ShortPlan)
+            LeaveOutBy(incident => incident.Concern, TryPlanUnderOtherNoise);
+        LeaveOutPieces(Plan.Count > ShortPlan ? Plan.Count / 2 : 1, TryPlanUnderOtherNoise);
     }
+
+    private bool TryPlan(PlannedIncident[] plan) => TryAdopt(Smallest with { Plan = plan });
+
+    /// <summary>The more incidents a plan leaves out, the more runs it is worth.</summary>
+    private bool TryPlanUnderOtherNoise(PlannedIncident[] plan) =>
+        FirstNoises(Math.Max(Noises, NoisesPerRemovedIncident * (Plan.Count - plan.Length)))
+            .Any(noise => TryAdopt(Smallest with { Plan = plan, Noise = noise }));
 
     /// <summary>Makes a schedule the smallest one if it still fails.</summary>
     private bool TryAdopt(Schedule candidate)
