@@ -42,7 +42,8 @@ internal static class MinimizeCommand
         Progress(minimizer);
         Console.WriteLine();
         if (minimizer.WasStopped)
-            Console.WriteLine($"Interrupted, so some incidents may be needless. To continue, run 'minimize {path}'.");
+            Console.WriteLine(
+                $"Interrupted, so some incidents may be needless. To continue, run 'minimize {path} -o {path}'.");
 
         var result = Simulation.Run(minimizer.Smallest, TextWriter.Null, escapes);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Node;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
