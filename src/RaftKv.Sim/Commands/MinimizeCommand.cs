@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.World;
 
@@ -38,7 +37,8 @@ internal static class MinimizeCommand
 
         Console.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
         Console.WriteLine($"{minimizer.Smallest.Plan!.Count} incidents at first");
-        RunUntilInterrupted(minimizer);
+        using (var interruption = new Interruption())
+            minimizer.Run(Console.IsOutputRedirected ? null : Progress, () => interruption.HasOccurred);
         Progress(minimizer);
         Console.WriteLine();
         if (minimizer.WasStopped)
@@ -53,18 +53,6 @@ internal static class MinimizeCommand
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{incident.At,10:F4} s  {incident.What}"));
         Console.WriteLine($"Run it again: dotnet run -c Release --project src/RaftKv.Sim -- replay {path}");
         return ExitCode.Violation;
-    }
-
-    /// <summary>The first Ctrl+C keeps the smallest schedule so far. The second one ends the process.</summary>
-    private static void RunUntilInterrupted(Minimizer minimizer)
-    {
-        var signals = 0;
-        // The program 'timeout' sends SIGTERM twice.
-        void Interrupt(PosixSignalContext signal) =>
-            signal.Cancel = Interlocked.Increment(ref signals) == 1 || signal.Signal == PosixSignal.SIGTERM;
-        using (PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt))
-        using (PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt))
-            minimizer.Run(Console.IsOutputRedirected ? null : Progress, () => Volatile.Read(ref signals) > 0);
     }
 
     private static void Progress(Minimizer minimizer) => Console.Write(

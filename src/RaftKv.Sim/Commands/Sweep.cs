@@ -92,15 +92,10 @@ internal sealed class Sweep(
     }
 
     /// <summary>Ends the sweep when the running seeds have finished.</summary>
-    /// <returns>False if it was called before.</returns>
-    public bool Stop()
+    public void Stop()
     {
         lock (_lock)
-        {
-            var isFirst = !IsInterrupted;
             IsInterrupted = true;
-            return isFirst;
-        }
     }
 
     private void Work()

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 
@@ -113,10 +112,7 @@ internal static class SweepCommand
     public static int Run(
         Sweep sweep, int reports, bool json, TextWriter output, Func<ulong, Schedule>? scheduleOf = null)
     {
-        // The first Ctrl+C waits for the running seeds, which takes a moment. The second one does not.
-        void Interrupt(PosixSignalContext signal) => signal.Cancel = sweep.Stop();
-        using (PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt))
-        using (PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt))
+        using (new Interruption(sweep.Stop))
             sweep.Run(Console.IsOutputRedirected ? ReportProgress(output) : ShowProgress);
         if (!Console.IsOutputRedirected)
             Console.Write("\r\u001b[K");

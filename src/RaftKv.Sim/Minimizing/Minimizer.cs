@@ -78,7 +78,7 @@ internal sealed class Minimizer
             LeaveOutBy(incident => incident.Concern, TryPlan);
             LeaveOutBy(incident => (incident.Concern, incident.Lane), TryPlan);
             LeaveOutPieces(Plan.Count / 2, TryPlan);
-            // Do not wait with a long plan: what the next rounds leave of it fails with this one timing only.
+            // Try other noise early for a long plan. After more rounds, it may fail with this one timing only.
             if (Plan.Count == before || Plan.Count > ShortPlan)
                 LeaveOutUnderOtherNoise();
         }

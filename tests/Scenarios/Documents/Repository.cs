@@ -21,6 +21,11 @@ internal static partial class Repository
 
     public static string Read(string page) => File.ReadAllText(Path.Combine(Root, page));
 
+    /// <summary>The program that a project of src/ builds. The tests' own copy has more packages beside it.</summary>
+    public static string ProgramOf(string project) => Path.Combine(
+        AppContext.BaseDirectory.Replace("tests/Scenarios", $"src/{project}", StringComparison.Ordinal),
+        $"{project}.dll");
+
     private static string[] FindFiles(string pattern) =>
     [
         .. Directory.EnumerateFiles(Root, pattern, SearchOption.AllDirectories)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftKv.Scenarios.Documents;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
@@ -6,18 +7,13 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>A terminal sends Ctrl+C to the simulator and to all its workers.</summary>
 public sealed class InterruptTests
 {
-    // Not the copy in this folder, whose server has more packages beside it.
-    private static readonly string _simulator = Path.Combine(
-        AppContext.BaseDirectory.Replace("tests/Scenarios", "src/RaftKv.Sim", StringComparison.Ordinal),
-        "RaftKv.Sim.dll");
-
     [Fact]
     public async Task Ctrl_C_does_not_fail_the_seed_that_a_worker_runs()
     {
         // The sweep gets its own process group, and does not inherit that a background job ignores SIGINT.
         using var sweep = Process.Start(new ProcessStartInfo("env",
         [
-            "--default-signal=INT", "setsid", "dotnet", _simulator,
+            "--default-signal=INT", "setsid", "dotnet", Repository.ProgramOf("RaftKv.Sim"),
             "sweep", "--program", "--seeds", "1..1000", "--jobs", "1", "--reports", "0",
         ])
         {

@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
@@ -9,10 +10,7 @@ namespace RaftKv.Scenarios.Programs;
 /// </summary>
 public sealed class RealNodeTests
 {
-    // Not the copy in this folder, which has more packages beside it.
-    private static readonly string _server = Path.Combine(
-        AppContext.BaseDirectory.Replace("tests/Scenarios", "src/RaftKv.Node", StringComparison.Ordinal),
-        "RaftKv.Node.dll");
+    private static readonly string _server = Repository.ProgramOf("RaftKv.Node");
 
     [Fact]
     public void Three_real_nodes_serve_a_client()

@@ -63,7 +63,7 @@ public sealed class CommandLineTests
     {
         var sweep = new Sweep(new SeedRange(1, 1_000_000), 1, TimeSpan.MaxValue);
         sweep.Run(progress => progress.Stop());
-        Assert.False(sweep.Stop());
+        Assert.True(sweep.Result.IsInterrupted);
         Assert.Equal(SeedVerdict.Undecided, sweep.Result.Verdict);
         Assert.StartsWith(
             "UNDECIDED: interrupted; ", SweepReport.Paragraph(sweep.Result), StringComparison.Ordinal);
