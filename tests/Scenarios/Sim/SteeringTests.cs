@@ -92,8 +92,9 @@ public sealed class SteeringTests
         var unreached = File.ReadAllLines(file).Select(place => place.Replace('\\', '/')).ToArray();
         // Every run has an election, and none rebuilds its cluster from one node.
         Assert.DoesNotContain(FirstStatement("Consensus/Raft.Election.cs", "void BecomeLeader("), unreached);
-        Assert.Contains(unreached, place => place.StartsWith("Server/ClusterRecovery.cs:", StringComparison.Ordinal));
-        Assert.All(unreached, place => Assert.Matches(@"^\w+/[\w.]+\.cs:\d+$", place));
+        Assert.Contains(
+            unreached, place => place.StartsWith("Server/Offline/ClusterRecovery.cs:", StringComparison.Ordinal));
+        Assert.All(unreached, place => Assert.Matches(@"^(\w+/)+[\w.]+\.cs:\d+$", place));
     }
 
     private static string FirstStatement(string file, string method) => $"{file}:" + Repository
