@@ -67,7 +67,9 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
             Certificates.Create(CertsCommand.LocalHosts, [CertificateDirectory.DefaultClient]);
         var here = Enumerable.Range(1, MaxNodes).Where(id => Directory.Exists(NodeDirectory(id))).ToArray();
         var before = here.ToDictionary(id => id, Read);
-        if (Array.Exists(here, id => Directory.Exists(DataDirectory(id))))
+        // A node that waits to join may have its directory here already. That does not make a cluster.
+        var candidates = here.Where(id => nodes is null || id <= nodes || File.Exists(ConfigFile(id)));
+        if (candidates.Any(id => Directory.Exists(DataDirectory(id))))
         {
             var present = before[here[0]].Shards;
             if (shards is not null && shards != present)

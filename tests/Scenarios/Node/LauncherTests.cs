@@ -68,11 +68,9 @@ public sealed class LauncherTests : IDisposable
         Assert.Equal((0, "hello\n", ""), await TypedAsync([.. here, "get", "greeting"]));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task Nodes_collect_garbage_in_small_steps_and_a_measured_client_does_not()
     {
-        if (!OperatingSystem.IsLinux())
-            return;
         var settings = Path.ChangeExtension(typeof(NodeProcess).Assembly.Location, ".runtimeconfig.json");
         Assert.Contains("\"System.GC.Gen0MaxBudget\": 4194304", await File.ReadAllTextAsync(settings));
         using var launcher = Launch("--nodes", "1");
@@ -207,6 +205,18 @@ public sealed class LauncherTests : IDisposable
         await one.PrintsAsync("ready after");
         Assert.Equal([5], one.Nodes.Keys);
         Assert.Equal((0, "hello\n", ""), await ClientAsync("get", "greeting"));
+    }
+
+    [Fact]
+    public async Task A_node_that_waits_to_join_does_not_keep_the_launcher_from_founding()
+    {
+        var data = _directory.File("node5/data");
+        using var joining = new ProgramProcess(
+            "serve", "--join", "--id", "5", "--member", $"5=127.0.0.1:{_port + 1}", "--data-directory", data);
+        await Eventually.HoldsAsync("the node has its directory", () => File.Exists(Path.Combine(data, "lock")));
+        using var founder = Launch("--nodes", "1");
+        await founder.PrintsAsync("ready after");
+        Assert.Equal([1], founder.Nodes.Keys);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
+using Xunit;
 
 namespace RaftKv.Scenarios.Node;
 
@@ -43,8 +44,16 @@ internal sealed partial class ProgramProcess : IDisposable
         .GroupBy(match => int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)).ToDictionary(
             node => node.Key, node => int.Parse(node.Last().Groups[2].ValueSpan, CultureInfo.InvariantCulture));
 
-    public Task PrintsAsync(string text) =>
-        Eventually.HoldsAsync($"the program prints '{text}'", () => Output.Contains(text, StringComparison.Ordinal));
+    /// <summary>Waits for a text. Fails at once, with the output, if the program ends without it.</summary>
+    public async Task PrintsAsync(string text)
+    {
+        bool HasPrinted() => Output.Contains(text, StringComparison.Ordinal);
+        await Eventually.HoldsAsync($"the program prints '{text}'", () => HasPrinted() || _process.HasExited);
+        if (HasPrinted())
+            return;
+        await _process.WaitForExitAsync();
+        Assert.True(HasPrinted(), $"The program ended with {_process.ExitCode} before it printed '{text}':\n{Output}");
+    }
 
     public void Kill() => _process.Kill();
 
