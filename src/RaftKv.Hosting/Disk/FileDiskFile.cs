@@ -19,7 +19,8 @@ internal sealed class FileDiskFile : IDiskFile
     public FileDiskFile(DiskThread thread, string path)
     {
         _thread = thread;
-        _file = PrivateFiles.Open(path, FileShare.Read);
+        // Windows renames or deletes an open file only if its handle allows that.
+        _file = PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete);
         _handle = _file.SafeFileHandle;
         Length = RandomAccess.GetLength(_handle);
     }

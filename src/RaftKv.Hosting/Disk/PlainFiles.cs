@@ -29,7 +29,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
         var path = Path.Combine(directory, name);
         return new(new PlainFile(path, isReadOnly
             ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
-            : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read)));
+            : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete)));
     }
 
     /// <inheritdoc/>

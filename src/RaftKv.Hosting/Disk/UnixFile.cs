@@ -5,7 +5,7 @@ namespace RaftKv.Hosting.Disk;
 
 /// <summary>
 /// Flushes and locks that throw when they fail. The runtime (.NET 10.0.12) ignores every error of <c>fsync</c> and
-/// <c>flock</c> on Linux and cannot flush a directory.
+/// <c>flock</c> on Unix and cannot flush a directory.
 /// </summary>
 internal static partial class UnixFile
 {
@@ -13,6 +13,8 @@ internal static partial class UnixFile
     private const int Interrupted = 4;
     private const int WouldBlockOnLinux = 11;
     private const int WouldBlockOnMac = 35;
+    private const int NotSupportedOnMac = 45;
+    private const int FullSyncOnMac = 51;
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
     private const int ExclusiveWithoutWaiting = 2 | 4;
 
@@ -22,15 +24,15 @@ internal static partial class UnixFile
     /// </exception>
     public static void Flush(SafeFileHandle file, string path)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsWindows())
         {
-            // On macOS the runtime uses F_FULLFSYNC; fsync would leave the data in the drive's cache.
             RandomAccess.FlushToDisk(file);
             return;
         }
 
-        // Do not use fsync: it often writes the file's time stamp too, which costs a second write.
-        while (DataSync(file) != 0)
+        // Do not use fsync. On macOS it leaves the data in the drive's cache. On Linux it often writes the file's time
+        // stamp too, which costs a second write.
+        while ((OperatingSystem.IsMacOS() ? FullSync(file) : DataSync(file)) != 0)
             ThrowUnlessInterrupted("flush", path);
     }
 
@@ -74,6 +76,13 @@ internal static partial class UnixFile
     public static bool IsInUse(Exception failure) =>
         failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolationOnWindows;
 
+    /// <summary>Some file systems of macOS, such as network shares, offer only <c>fsync</c>.</summary>
+    private static int FullSync(SafeFileHandle file)
+    {
+        var result = Control(file, FullSyncOnMac);
+        return result != 0 && Marshal.GetLastPInvokeError() == NotSupportedOnMac ? Sync(file) : result;
+    }
+
     private static void ThrowUnlessInterrupted(string what, string path)
     {
         if (Marshal.GetLastPInvokeError() != Interrupted)
@@ -84,11 +93,17 @@ internal static partial class UnixFile
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int DataSync(SafeFileHandle file);
 
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeFileHandle file, int command);
+
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Sync(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static partial int Sync(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
     private static partial int Close(int descriptor);
