@@ -123,7 +123,7 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
         {
             return;
         }
-        catch (ClerkException exception)
+        catch (Exception exception) when (exception is ClerkException or UsageException)
         {
             output.WriteLine(exception.Message);
             return;
@@ -137,9 +137,19 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
 
     private static string CommandLine(params string[] arguments)
     {
-        var program = NodeProcess.Program.Select(part =>
-            Path.IsPathRooted(part) ? Path.GetRelativePath(Environment.CurrentDirectory, part) : part);
+        var program = NodeProcess.Program.Select(part => Path.IsPathRooted(part) ? AsTyped(part) : part);
         return string.Join(' ', program.Concat(arguments).Select(Quote));
+    }
+
+    /// <summary>The name of an installed program, or else a path that a shell does not look up in PATH.</summary>
+    private static string AsTyped(string file)
+    {
+        var searched = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
+        if (file == Environment.ProcessPath
+            && searched.Select(Path.TrimEndingDirectorySeparator).Contains(Path.GetDirectoryName(file)))
+            return Path.GetFileName(file);
+        var relative = Path.GetRelativePath(Environment.CurrentDirectory, file);
+        return relative == Path.GetFileName(file) ? Path.Combine(".", relative) : relative;
     }
 
     /// <summary>Quotes a word for a shell.</summary>
