@@ -29,6 +29,9 @@ public sealed class EtcdServer : IDisposable
     private EtcdServer(WebApplication host, Clerk clerk, CancellationTokenSource stopping, Action disconnect) =>
         (_host, _clerk, _stopping, _disconnect) = (host, clerk, stopping, disconnect);
 
+    /// <summary>Every path that is served, after the kind of its calls.</summary>
+    internal IEnumerable<string> Routes { get; private init; } = [];
+
     private IServer Http => _host.Services.GetRequiredService<IServer>();
 
     /// <summary>Begins to serve. Call it on the node's loop.</summary>
@@ -62,7 +65,10 @@ public sealed class EtcdServer : IDisposable
         var application = new EtcdApplication(
             Methods(store, members, users, log), Pages(store, options.Metrics), users.Find, log, stopping.Token);
         var etcd = new EtcdServer(
-            CreateHost(options), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null));
+            CreateHost(options), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null))
+        {
+            Routes = application.Routes,
+        };
         try
         {
             await etcd.Http.StartAsync(application, CancellationToken.None);

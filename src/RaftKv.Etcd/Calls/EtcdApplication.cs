@@ -28,6 +28,14 @@ internal sealed class EtcdApplication(
         .SelectMany(method => method.JsonPaths.Select(path => (path, method)))
         .ToDictionary(pair => $"/v3/{pair.path}", pair => pair.method);
 
+    /// <summary>Every path that is served, after the kind of its calls.</summary>
+    public IEnumerable<string> Routes =>
+    [
+        .. pages.Keys.Select(path => $"GET {path}"),
+        .. _json.Keys.Select(path => $"POST {path}"),
+        .. _grpc.Keys.Select(path => $"gRPC {path}"),
+    ];
+
     public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
 
     public void DisposeContext(IFeatureCollection context, Exception? exception)

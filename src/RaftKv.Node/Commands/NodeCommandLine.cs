@@ -16,19 +16,7 @@ internal static class NodeCommandLine
     public static async Task<int> RunAsync(
         string[] arguments, TextWriter output, TextWriter error, CancellationToken cancellationToken = default)
     {
-        var options = new ClientOptions();
-        var root = new RootCommand("RaftKv: a replicated key-value store. Run its nodes, use it, or measure it.")
-        {
-            ServeCommand.Create(),
-            ServeCommand.CreateInit(),
-            RecoverCommand.Create(),
-            ClusterCommand.Create(options),
-            CertsCommand.Create(),
-            ClientCommand.Create(options),
-            SnapshotCommand.Create(options),
-            InspectCommand.Create(),
-            BenchCommand.Create(options),
-        };
+        var root = CreateRoot();
         CommandHelp.Replace(root);
         // A value may begin with @. Do not treat it as a file with more arguments.
         var parsed = root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
@@ -74,6 +62,24 @@ internal static class NodeCommandLine
             await error.WriteLineAsync(exception.ToString());
             return ExitCode.Failed;
         }
+    }
+
+    /// <summary>All commands, with their options.</summary>
+    public static RootCommand CreateRoot()
+    {
+        var options = new ClientOptions();
+        return new RootCommand("RaftKv: a replicated key-value store. Run its nodes, use it, or measure it.")
+        {
+            ServeCommand.Create(),
+            ServeCommand.CreateInit(),
+            RecoverCommand.Create(),
+            ClusterCommand.Create(options),
+            CertsCommand.Create(),
+            ClientCommand.Create(options),
+            SnapshotCommand.Create(options),
+            InspectCommand.Create(),
+            BenchCommand.Create(options),
+        };
     }
 
     private static async Task<int> RefuseAsync(ParseResult parsed, IEnumerable<string> problems, TextWriter error)

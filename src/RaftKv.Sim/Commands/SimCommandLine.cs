@@ -10,7 +10,21 @@ internal static class SimCommandLine
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
-        var root = new RootCommand(
+        var root = CreateRoot();
+        var configuration = new ParserConfiguration { ResponseFileTokenReplacer = null };
+        var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : arguments, configuration);
+        if (parsed.Action is not ParseErrorAction)
+            return Invoke(parsed, output, error);
+        foreach (var problem in parsed.Errors)
+            error.WriteLine(problem.Message);
+        error.WriteLine("Use --help to list the commands and their options.");
+        return ExitCode.WrongUsage;
+    }
+
+    /// <summary>All commands, with their options.</summary>
+    public static RootCommand CreateRoot()
+    {
+        return new RootCommand(
             "Simulates RaftKv clusters under random faults, and checks that they stay correct.")
         {
             SweepCommand.Create(),
@@ -26,14 +40,6 @@ internal static class SimCommandLine
             BenchCommand.Create(),
             RunCommand.Create(),
         };
-        var configuration = new ParserConfiguration { ResponseFileTokenReplacer = null };
-        var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : arguments, configuration);
-        if (parsed.Action is not ParseErrorAction)
-            return Invoke(parsed, output, error);
-        foreach (var problem in parsed.Errors)
-            error.WriteLine(problem.Message);
-        error.WriteLine("Use --help to list the commands and their options.");
-        return ExitCode.WrongUsage;
     }
 
     private static int Invoke(ParseResult parsed, TextWriter output, TextWriter error)

@@ -20,6 +20,9 @@ public class LocalNode : IAsyncLifetime
     /// <summary>The endpoint of the etcd API.</summary>
     internal string Endpoint => $"127.0.0.1:{_port + 1}";
 
+    /// <summary>The port of the HTTP pages; 0: none.</summary>
+    internal int HttpPort { get; init; }
+
     internal Clerk Clerk { get; private set; } = null!;
 
     private NodeOptions Options => new()
@@ -28,6 +31,7 @@ public class LocalNode : IAsyncLifetime
         Members = { ["1"] = Address },
         DataDirectory = _directory.File("data"),
         EtcdPort = _port + 1,
+        HttpPort = HttpPort,
     };
 
     public virtual async Task InitializeAsync()

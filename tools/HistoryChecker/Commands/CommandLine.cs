@@ -10,14 +10,7 @@ internal static class CommandLine
 
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
-        var root = new RootCommand("Checks recorded histories for linearizability.")
-        {
-            CheckCommand.Create(),
-            ExplainCommand.Create(),
-            ScoreCommand.Create(),
-            ConvertCommand.Create(),
-            GenerateCommand.Create(),
-        };
+        var root = CreateRoot();
         var command = root.Parse(arguments);
         if (arguments.Length > 0 && Mistake(command) is { } mistake)
         {
@@ -28,6 +21,19 @@ internal static class CommandLine
 
         var exitCode = command.Invoke(new InvocationConfiguration { Output = output, Error = error });
         return command.Errors.Count > 0 ? ExitCode.BadInput : exitCode;
+    }
+
+    /// <summary>All commands, with their options.</summary>
+    public static RootCommand CreateRoot()
+    {
+        return new RootCommand("Checks recorded histories for linearizability.")
+        {
+            CheckCommand.Create(),
+            ExplainCommand.Create(),
+            ScoreCommand.Create(),
+            ConvertCommand.Create(),
+            GenerateCommand.Create(),
+        };
     }
 
     /// <summary>The first mistake in the arguments, or null.</summary>
