@@ -7,7 +7,6 @@ using static RaftKv.Scenarios.Client.ClerkWorld;
 
 namespace RaftKv.Scenarios.Client;
 
-[Properties(Replay = "20261122,7")]
 public sealed class ExactlyOnceTests
 {
     /// <summary>The fate of one attempt on its way to a real state machine and back.</summary>

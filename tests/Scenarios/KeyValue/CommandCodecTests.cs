@@ -6,7 +6,7 @@ using static RaftKv.Scenarios.KeyValue.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 
-[Properties(Arbitrary = [typeof(KvCommands)], Replay = "20261122,7")]
+[Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class CommandCodecTests
 {
     private const string Head = "04000000000000000000";

@@ -11,7 +11,7 @@ public sealed class HistoryTests
 {
     private static readonly KvLimits _limits = new() { MaxScanItems = 3, MaxScanBytes = 900 };
 
-    [Property(MaxTest = 500, Replay = "20261224,7")]
+    [Property(MaxTest = 500)]
     public void Reads_and_watches_at_any_revision_equal_the_states_that_were((byte Kind, byte Key, byte Size)[] steps)
     {
         var store = new Store(KvStoreKind.HashMap);
@@ -28,7 +28,7 @@ public sealed class HistoryTests
         }
     }
 
-    [Property(MaxTest = 500, Replay = "20261224,9")]
+    [Property(MaxTest = 500)]
     public void A_state_and_its_later_changes_restore_the_same_state(
         (byte Kind, byte Key, byte Size)[] steps, byte pace)
     {

@@ -5,7 +5,7 @@ using static RaftKv.Scenarios.KeyValue.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 
-[Properties(Arbitrary = [typeof(KvCommands)], Replay = "20261124,7")]
+[Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class LimitsTests
 {
     private static readonly KvLimits _small =

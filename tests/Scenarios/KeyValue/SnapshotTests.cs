@@ -8,7 +8,7 @@ using static RaftKv.Scenarios.KeyValue.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 
-[Properties(Arbitrary = [typeof(KvCommands)], Replay = "20261122,7")]
+[Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class SnapshotTests
 {
     private static readonly KvLimits _fewSessions = new()

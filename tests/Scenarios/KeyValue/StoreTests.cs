@@ -5,7 +5,6 @@ using Xunit;
 
 namespace RaftKv.Scenarios.KeyValue;
 
-[Properties(Replay = "20261122,7")]
 public sealed class StoreTests
 {
     public static TheoryData<KvStoreKind> Kinds => [.. Enum.GetValues<KvStoreKind>()];

@@ -170,18 +170,6 @@ public abstract class NetworkContract(TwoHosts hosts) : IDisposable
     }
 
     [Fact]
-    public async Task A_half_open_connection_ends_only_when_it_is_used()
-    {
-        if (await hosts.ConnectToVanishedAsync() is not { } client)
-            return;
-        await hosts.SettleAsync();
-        Assert.Empty(client.Closings);
-        await hosts.OnClientAsync(() => Assert.True(client.Connection.Send([1])));
-        await hosts.UntilAsync("the client knows", () => client.Closings.Count > 0);
-        await hosts.OnClientAsync(() => Assert.False(client.Connection.Send([1])));
-    }
-
-    [Fact]
     public async Task Stopping_a_listener_keeps_its_connections_open()
     {
         IDisposable? listener = null;
@@ -205,5 +193,16 @@ public abstract class NetworkContract(TwoHosts hosts) : IDisposable
         for (var i = 0; i < length; i++)
             bytes[i] = (byte)(i * 31 >> 3);
         return bytes;
+    }
+
+    /// <summary>Not every network can have a vanished peer, so each one that can declares this test.</summary>
+    protected async Task HalfOpenConnectionEndsOnlyWhenItIsUsedAsync()
+    {
+        var client = await hosts.ConnectToVanishedAsync();
+        await hosts.SettleAsync();
+        Assert.Empty(client.Closings);
+        await hosts.OnClientAsync(() => Assert.True(client.Connection.Send([1])));
+        await hosts.UntilAsync("the client knows", () => client.Closings.Count > 0);
+        await hosts.OnClientAsync(() => Assert.False(client.Connection.Send([1])));
     }
 }

@@ -4,9 +4,17 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Network;
 
-public sealed class SimulatedNetworkTests() : NetworkContract(new SimulatedHosts());
+public sealed class SimulatedNetworkTests() : NetworkContract(new SimulatedHosts())
+{
+    [Fact]
+    public Task A_half_open_connection_ends_only_when_it_is_used() => HalfOpenConnectionEndsOnlyWhenItIsUsedAsync();
+}
 
-public sealed class SimulatedByteStreamTests() : NetworkContract(new SimulatedHosts(DeliveryMode.ByteStream));
+public sealed class SimulatedByteStreamTests() : NetworkContract(new SimulatedHosts(DeliveryMode.ByteStream))
+{
+    [Fact]
+    public Task A_half_open_connection_ends_only_when_it_is_used() => HalfOpenConnectionEndsOnlyWhenItIsUsedAsync();
+}
 
 internal sealed class SimulatedHosts : TwoHosts
 {
@@ -51,7 +59,7 @@ internal sealed class SimulatedHosts : TwoHosts
 
     public override string SilentAddress() => "nowhere:1";
 
-    internal override async Task<Endpoint?> ConnectToVanishedAsync()
+    internal override async Task<Endpoint> ConnectToVanishedAsync()
     {
         var (client, _) = await ConnectAsync();
         _server.Crash(isPowerLoss: true);

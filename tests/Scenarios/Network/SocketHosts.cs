@@ -10,10 +10,18 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Network;
 
-public sealed class RealNetworkTests() : NetworkContract(new SocketHosts());
+public sealed class RealNetworkTests() : NetworkContract(new SocketHosts())
+{
+    [TcpRepairFact]
+    public Task A_half_open_connection_ends_only_when_it_is_used() => HalfOpenConnectionEndsOnlyWhenItIsUsedAsync();
+}
 
 /// <summary>The sockets that other systems than Linux use.</summary>
-public sealed class PortableNetworkTests() : NetworkContract(new SocketHosts(isPortable: true));
+public sealed class PortableNetworkTests() : NetworkContract(new SocketHosts(isPortable: true))
+{
+    [TcpRepairFact]
+    public Task A_half_open_connection_ends_only_when_it_is_used() => HalfOpenConnectionEndsOnlyWhenItIsUsedAsync();
+}
 
 public sealed class TlsNetworkTests() : NetworkContract(new SocketHosts(hasTls: true));
 
@@ -71,25 +79,14 @@ internal sealed class SocketHosts : TwoHosts
     }
 
     /// <summary>Closes a socket without telling the peer, with Linux's repair mode. This needs a privilege.</summary>
-    internal override async Task<Endpoint?> ConnectToVanishedAsync()
+    internal override async Task<Endpoint> ConnectToVanishedAsync()
     {
-        if (_certificates is not null)
-            return null;
-        const int tcpRepair = 19;
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         listener.Listen();
         var (connection, _) = await DialAsync(listener.LocalEndPoint!.ToString()!);
         using var peer = await listener.AcceptAsync();
-        try
-        {
-            peer.SetRawSocketOption((int)SocketOptionLevel.Tcp, tcpRepair, BitConverter.GetBytes(1));
-        }
-        catch (SocketException)
-        {
-            return null;
-        }
-
+        TcpRepairFactAttribute.Repair(peer);
         peer.Dispose();
         var client = new Endpoint(connection!);
         await OnClientAsync(client.Start);

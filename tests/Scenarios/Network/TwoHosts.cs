@@ -25,11 +25,8 @@ public abstract class TwoHosts : IDisposable
     /// <summary>An address that never answers.</summary>
     public abstract string SilentAddress();
 
-    /// <summary>
-    /// Connects the client to a process that then disappears without closing the connection. Returns null if this
-    /// machine cannot simulate that.
-    /// </summary>
-    internal abstract Task<Endpoint?> ConnectToVanishedAsync();
+    /// <summary>Connects the client to a process that then disappears without closing the connection.</summary>
+    internal abstract Task<Endpoint> ConnectToVanishedAsync();
 
     public abstract void Dispose();
 

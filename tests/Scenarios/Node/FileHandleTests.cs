@@ -16,11 +16,9 @@ public sealed partial class FileHandleTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_without_free_file_handles_stops_with_an_explanation()
     {
-        if (!OperatingSystem.IsLinux())
-            return;
         var address = $"127.0.0.1:{LoopbackPorts.First(1)}";
         string[] options = ["--id", "1", "--member", $"1={address}", "--data-directory", _directory.File("data")];
         Assert.Equal(0, await NodeCommandLine.RunAsync(["init", .. options], TextWriter.Null, TextWriter.Null));

@@ -12,11 +12,9 @@ public sealed class PrivacyTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task Other_users_cannot_read_what_nodes_and_clients_write()
     {
-        if (OperatingSystem.IsWindows())
-            return;
         var data = _directory.File("data");
         await RunAsync(data);
         Assert.Empty(ReadableByOthers(data));

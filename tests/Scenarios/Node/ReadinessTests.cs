@@ -42,12 +42,10 @@ public sealed class ReadinessTests : IDisposable
         await AnswersAsync(nodes, 1, 200, "[+]linearizable_read ok\n");
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_without_a_port_loads_no_HTTP_server()
     {
         const string Libraries = "/proc/{0}/maps";
-        if (!File.Exists(string.Format(null, Libraries, Environment.ProcessId)))
-            return;
         using var nodes = new NodeProcesses();
         nodes.StartAll();
         await nodes.LeaderAsync();

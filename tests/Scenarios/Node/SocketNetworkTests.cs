@@ -59,11 +59,9 @@ public sealed class SocketNetworkTests : IDisposable
         await _server.Loop.RunAsync(listener.Dispose);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_closes_incoming_connections_when_file_handles_run_out()
     {
-        if (!OperatingSystem.IsLinux())
-            return;
         using var server = new SocketHost(highestHandle: 1);
         var address = await server.ListenAsync(_ => Assert.Fail("It was accepted."));
         using var client = new TcpClient();
@@ -73,11 +71,9 @@ public sealed class SocketNetworkTests : IDisposable
         Assert.InRange(FileHandles.HighestForConnections, 100, int.MaxValue);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_opens_no_connections_when_file_handles_run_out()
     {
-        if (!OperatingSystem.IsLinux())
-            return;
         using var client = new SocketHost(highestHandle: 1);
         var address = await _server.ListenAsync(_ => Assert.Fail("It was dialled."));
         Assert.Equal(FileHandles.NearlyAllInUse, (await client.DialAsync(address)).Problem);

@@ -9,7 +9,6 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Storage;
 
-[Properties(Replay = "20261122,11")]
 public sealed class FormatTests
 {
     [Fact]
