@@ -46,8 +46,8 @@ public sealed class KvServerMeter : IDisposable
     /// <summary>Removes the metrics.</summary>
     public void Dispose()
     {
-        _server.Replica.FlushSeconds = null;
-        _server.Replica.ProposalSeconds = null;
+        _server.Replica.Storage.FlushSeconds = null;
+        _server.Replica.Proposals.Seconds = null;
         Meter.Dispose();
     }
 
@@ -83,11 +83,11 @@ public sealed class KvServerMeter : IDisposable
             () => replica.Applied.Value);
         Gauge(
             "etcd_server_proposals_pending", "Proposals of this node that are not applied yet.",
-            () => replica.PendingProposals);
+            () => replica.Proposals.Count);
         Counter(
             "etcd_server_proposals_failed_total", "Proposals of this node that had no result.",
-            () => replica.FailedProposals);
-        replica.ProposalSeconds = Meter.CreateHistogram(
+            () => replica.Proposals.Failed);
+        replica.Proposals.Seconds = Meter.CreateHistogram(
             "raftkv_proposal_duration_seconds", "s", "Time from a proposal to its result on the leader.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
         Gauge(
@@ -96,23 +96,23 @@ public sealed class KvServerMeter : IDisposable
         Gauge("raftkv_log_bytes", "Payload bytes of these entries.", () => raft.Log.PayloadBytes, "By");
         Counter(
             "raftkv_append_entries_sent_total", "AppendEntries messages sent to followers, heartbeats included.",
-            () => replica.AppendEntriesSent);
-        replica.FlushSeconds = Meter.CreateHistogram(
+            () => replica.Outbox.AppendEntriesSent);
+        replica.Storage.FlushSeconds = Meter.CreateHistogram(
             "etcd_disk_wal_fsync_duration_seconds", "s", "Time to write and fsync a batch of the log.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
         Gauge(
             "raftkv_disk_delay_seconds", "How long the current flush of the log has taken.",
-            () => replica.FlushAge.TotalSeconds, "s");
+            () => replica.Storage.FlushAge.TotalSeconds, "s");
         Counter(
             "etcd_disk_wal_write_bytes_total", "Bytes written to the log.", () => _server.Node.BytesWritten.Log, "By");
         Counter(
             "raftkv_snapshot_write_bytes_total", "Bytes written to snapshots.",
             () => _server.Node.BytesWritten.Snapshots, "By");
-        Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.SnapshotBytes, "By");
+        Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.Snapshots.NewestBytes, "By");
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
             "The time of the last backup from this node, in seconds since 1970; 0: never.",
-            () => replica.LastBackupSeconds, "s");
+            () => replica.Snapshots.LastBackupSeconds, "s");
     }
 
     private void AddClients()

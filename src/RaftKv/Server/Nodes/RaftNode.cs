@@ -145,7 +145,7 @@ public sealed class RaftNode : IDisposable
         replica = await Replica.StartAsync(
             name, options, recovered, _platform, machine, _turnMemory,
             (in Message message) => Links.Send(group, message, replica!.Raft.Configuration), observer);
-        replica.WhyUnreachable = Links.WhyUnreachable;
+        replica.Notices.WhyUnreachable = Links.WhyUnreachable;
         replica.MaxCommandBytes = _options.Rpc.MaxPayloadBytes;
         if (_disposed)
         {

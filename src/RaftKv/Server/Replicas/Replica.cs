@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
-using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -14,67 +12,54 @@ public delegate void SendToPeer(in Message message);
 /// <summary>
 /// One member of the cluster. It runs the consensus core, the storage and the state machine in a single-threaded loop.
 /// Each turn passes all inputs to the core, gives the writes to the storage, sends messages, applies committed entries
-/// and sets one timer. Only one flush runs at a time. Inputs that arrive during a flush share the next one (group
-/// commit).
+/// and sets one timer.
 /// </summary>
 /// <remarks>
 /// Use it on the loop of its platform only. Elsewhere, it throws <see cref="InvalidOperationException"/>.
 /// </remarks>
-public sealed partial class Replica<TResult> : IReplica
+public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 {
+    private static readonly ProposalOutcome<TResult> _logTooLong = new(
+        ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
+
     private readonly ReplicaOptions _options;
     private readonly NodePlatform _platform;
     private readonly IStateMachine<TResult> _machine;
     private readonly Persister _persister;
-    private readonly SendToPeer _send;
     private readonly ReplicaObserver? _observer;
-    private readonly ILogger _logger;
-    private readonly string _name;
     private readonly Raft _raft;
     private readonly TurnMemory _memory;
     private readonly Effects _effects;
-    private readonly Queue<OutboundMessage> _heldMessages = [];
     private readonly PendingProposals<TResult> _pending;
     private readonly PendingReads _pendingReads = new();
-    private readonly SortedDictionary<long, TaskCompletionSource<TransferStatus>> _transfers = [];
-    private long _lastTransfer;
-    private readonly CompactionPolicy _compaction;
+    private readonly PendingTransfers _transfers = new();
+    private readonly StateHashes _hashes = new();
     private readonly TurnWatch _watch;
     private readonly ITimer _timer;
+    private EntryTraces? _traces;
     private List<Input>? _inbox;
+    private LogIndex _applied;
     private long _armedFor = long.MaxValue;
-    private long _appendedToken;
-    private long _flushedToken;
-
-    /// <summary>The durable token that the core knows; up to a turn behind <see cref="_flushedToken"/>.</summary>
-    private long _durableToken;
-    private (Role Role, Term Term, NodeId Leader) _loggedRole;
-    private Configuration? _loggedConfiguration;
     private bool _turnScheduled;
-    private bool _flushing;
-    private bool _maintaining;
     private bool _stopped;
 
     internal Replica(
         string name, ReplicaOptions options, NodePlatform platform, IStateMachine<TResult> machine, Persister persister,
         RecoveredState recovered, TurnMemory memory, SendToPeer send, ReplicaObserver? observer)
     {
-        (_name, _options) = (name, options);
-        (_compaction, _pending) = (new CompactionPolicy(options), new PendingProposals<TResult>(Now));
-        _platform = platform;
-        _machine = machine;
-        _persister = persister;
-        (_memory, _effects) = (memory, memory.Effects);
-        _send = send;
-        _observer = observer;
-        _logger = platform.Logging.CreateLogger("RaftKv.Replica");
-        _watch = new TurnWatch(platform, options.Raft, _logger);
-        _refusals = new ThrottledWarnings(_logger, platform.Time, "Refused a message from");
+        (_options, _platform, _machine, _persister, _observer) = (options, platform, machine, persister, observer);
+        (_memory, _effects, _applied) = (memory, memory.Effects, recovered.Snapshot.Index);
+        _pending = new PendingProposals<TResult>(Now);
+        var logger = platform.Logging.CreateLogger("RaftKv.Replica");
+        _watch = new TurnWatch(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
-        (_applied, _lastCut) = (recovered.Snapshot.Index, recovered.Snapshot);
+        Notices = new(name, _raft, options, logger, platform.Time, _watch, observer);
+        Snapshots = new(this, _raft, machine, persister, options, platform.Time, Notices, recovered.Snapshot);
+        Storage = new(this, _raft, persister, Snapshots, Now);
+        Outbox = new(send, observer);
         _timer = platform.Time.CreateTimer(static replica => ((Replica<TResult>)replica!).OnTimer(), this,
             Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _persister.MoveWanted = PlanMoveOfLog;
+        _persister.MoveWanted = Storage.PlanMove;
         ArmTimer();
     }
 
@@ -87,6 +72,19 @@ public sealed partial class Replica<TResult> : IReplica
     /// <summary>The last entry that the state machine has applied.</summary>
     public LogIndex Applied => _applied;
 
+    /// <summary>How long the oldest write that is not durable yet has been waiting for the disk.</summary>
+    public TimeSpan DiskDelay => TimeSpan.FromTicks(_raft.DiskDelay(Now()));
+
+    internal ReplicaNotices Notices { get; }
+
+    internal ReplicaSnapshots<TResult> Snapshots { get; }
+
+    internal ReplicaStorage<TResult> Storage { get; }
+
+    internal ReplicaOutbox Outbox { get; }
+
+    internal PendingProposals<TResult> Proposals => _pending;
+
     /// <summary>The largest command that fits into a message.</summary>
     internal int MaxCommandBytes { get; set; } = int.MaxValue;
 
@@ -96,6 +94,10 @@ public sealed partial class Replica<TResult> : IReplica
     /// <inheritdoc/>
     TimeSpan IReplica.ElectionTimeout => _options.Raft.ElectionTimeout;
 
+    /// <inheritdoc/>
+    IReadOnlyList<StateHash> IReplica.StateHashes => _machine.StateHash == 0 || Snapshots.IsRestoring
+        ? [] : [.. _hashes.Latest, new StateHash(_applied, _machine.StateHash)];
+
     /// <summary>Adds what only the state machine's owner knows to a status.</summary>
     internal Func<ServerStatus, ServerStatus> CompleteStatus { get; set; } = static status => status;
 
@@ -104,6 +106,11 @@ public sealed partial class Replica<TResult> : IReplica
 
     /// <summary>Whether the replica has stopped.</summary>
     public bool IsStopped => _stopped;
+
+    /// <summary>
+    /// Whether the log could use up the memory before the snapshot is saved that lets this replica shorten it.
+    /// </summary>
+    private bool IsLogTooLong => Snapshots.IsSaving && _raft.Log.PayloadBytes >= _options.MaxLogBytes;
 
     /// <summary>
     /// Handles a message from a peer. Drops it if it has a command that the state machine cannot read, as if it were
@@ -117,7 +124,7 @@ public sealed partial class Replica<TResult> : IReplica
                 return;
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
-                _refusals.Add(message.From.ToString(), problem);
+                Notices.Refused(message.From, problem);
                 return;
             }
         }
@@ -184,7 +191,7 @@ public sealed partial class Replica<TResult> : IReplica
     /// </summary>
     public Task<ReadOutcome> ReadStaleAsync() =>
         HasStopped() ? Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, NodeId.None))
-        : _restoring ? _pendingReads.Wait()
+        : Snapshots.IsRestoring ? _pendingReads.Wait()
         : Task.FromResult(new ReadOutcome(ReadStatus.Ready, NodeId.None));
 
     /// <summary>Transfers leadership if this replica leads. Takes little more than an election time-out.</summary>
@@ -193,10 +200,8 @@ public sealed partial class Replica<TResult> : IReplica
     {
         if (HasStopped())
             return Task.FromResult(TransferStatus.NotLeader);
-        var completion = new TaskCompletionSource<TransferStatus>();
-        _transfers.Add(++_lastTransfer, completion);
-        Enqueue(Input.Transfer(_lastTransfer, target));
-        return completion.Task;
+        Enqueue(Input.Transfer(_transfers.Register(out var outcome), target));
+        return outcome;
     }
 
     /// <summary>
@@ -218,6 +223,9 @@ public sealed partial class Replica<TResult> : IReplica
         return new ProposalOutcome<Configuration>(outcome.Status, configuration, outcome.Leader, outcome.Reason);
     }
 
+    /// <inheritdoc/>
+    Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Snapshots.ReadForClientAsync(request);
+
     /// <summary>Stops the replica. Waiting callers get <see cref="ProposalStatus.Unknown"/>.</summary>
     public void Dispose()
     {
@@ -228,8 +236,17 @@ public sealed partial class Replica<TResult> : IReplica
         _persister.Dispose();
         _pending.Stop();
         _pendingReads.Stop();
-        foreach (var transfer in _transfers.Values.ToArray())
-            transfer.TrySetResult(TransferStatus.NotLeader);
+        _transfers.Stop();
+    }
+
+    /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
+    internal void Fail(Exception fault)
+    {
+        if (_stopped)
+            return;
+        Notices.Failed(fault);
+        Dispose();
+        Failed?.Invoke(fault);
     }
 
     /// <summary>Whether the replica has stopped. Throws if the caller is not on the loop.</summary>
@@ -241,160 +258,19 @@ public sealed partial class Replica<TResult> : IReplica
     /// <summary>Monotonic time. It is the same for all replicas of a node.</summary>
     private long Now() => _platform.Time.GetElapsedTime(0).Ticks;
 
-    private void Enqueue(in Input input)
+    /// <summary>
+    /// Describes the first command that the state machine cannot read, or that is too long to be sent to other servers.
+    /// </summary>
+    private string? FindUnreadable(ReadOnlySpan<LogEntry> entries)
     {
-        if (_stopped)
-            return;
-        (_inbox ??= _memory.Take()).Add(input);
-        ScheduleTurn();
-    }
-
-    private void ScheduleTurn()
-    {
-        if (_turnScheduled)
-            return;
-        _turnScheduled = true;
-        _platform.Loop.Post(static replica => ((Replica<TResult>)replica!).RunTurn(), this);
-    }
-
-    private void OnTimer()
-    {
-        _armedFor = long.MaxValue;
-        Enqueue(Input.TimePassed);
-    }
-
-    private void RunTurn()
-    {
-        _turnScheduled = false;
-        if (_stopped)
-            return;
-        try
+        foreach (ref readonly var entry in entries)
         {
-            var now = Now();
-            _watch.Begin();
-            // Another replica may have stopped in the middle of its turn.
-            _effects.Clear();
-            TakeInputs(now);
-            ReleaseHeldMessages();
-            _raft.Step(now, Input.BatchEnd, _effects);
-            CarryOut(now);
-            if (_raft.Role != Role.Leader)
-                _pending.Deposed();
-            if (_mustMoveLog && !_stopped)
-                MoveLog();
-            if (!_stopped)
-            {
-                ArmTimer();
-                LogRoleChange();
-                LogRemoval();
-            }
-
-            // Call this even after the last turn: the next start may find what it has written.
-            _observer?.TurnEnded();
-            _watch.End();
-        }
-        catch (Exception fault)
-        {
-            Fail(fault);
-        }
-    }
-
-    private void TakeInputs(long now)
-    {
-        if (_inbox is not { } inputs)
-            return;
-        _inbox = null;
-        foreach (ref readonly var input in CollectionsMarshal.AsSpan(inputs))
-        {
-            if (input.Kind == InputKind.Persisted)
-                _durableToken = input.Token;
-            _raft.Step(now, input, _effects);
+            if (entry.Data.Length > MaxCommandBytes)
+                return $"entry {entry.Index} has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}";
+            if (entry.Kind == EntryKind.Command && _machine.WhyUnreadable(entry.Data) is { } problem)
+                return $"entry {entry.Index}: {problem}";
         }
 
-        _watch.Measure(TurnWork.Inputs, inputs.Count);
-        _memory.Return(inputs);
-    }
-
-    private void CarryOut(long now)
-    {
-        do
-        {
-            HandWritesToStorage();
-            if (_stopped)
-                return;
-            foreach (var notice in _effects.Notices)
-                Log(notice);
-            foreach (var result in _effects.Proposals)
-                Decide(result);
-            foreach (var result in _effects.Transfers)
-            {
-                // A callback may dispose this replica, which completes the remaining callers.
-                if (_transfers.Remove(result.ProposalNumber, out var transfer))
-                    transfer.TrySetResult(result.Status);
-            }
-
-            foreach (var result in _effects.Reads)
-                DecideRead(result);
-            // A callback may have disposed this replica.
-            if (_stopped)
-                return;
-            foreach (ref readonly var message in CollectionsMarshal.AsSpan(_effects.Messages))
-                SendOrHold(message);
-            StartSnapshotWork();
-            _effects.Clear();
-            _watch.Measure(TurnWork.Effects);
-            _traces?.Observe(_raft);
-            if (ApplyCommitted())
-                _raft.Step(now, Input.Applied(_applied), _effects);
-            if (!_restoring)
-                _pendingReads.Applied(_applied);
-            _watch.Measure(TurnWork.Reads);
-        }
-        while (!_effects.IsEmpty);
-    }
-
-    private void SendOrHold(in OutboundMessage outbound)
-    {
-        if (outbound.After <= _durableToken)
-            Send(outbound.Message);
-        else
-            _heldMessages.Enqueue(outbound);
-    }
-
-    private void ReleaseHeldMessages()
-    {
-        while (_heldMessages.TryPeek(out var outbound) && outbound.After <= _durableToken)
-            Send(_heldMessages.Dequeue().Message);
-    }
-
-    private void Send(in Message message)
-    {
-        if (message.Kind == MessageKind.AppendEntries)
-            AppendEntriesSent++;
-        _observer?.Sending(message);
-        _send(message);
-    }
-
-    private void ArmTimer()
-    {
-        var deadline = _raft.NextDeadline;
-        if (deadline == _armedFor)
-            return;
-        _armedFor = deadline;
-        var due = deadline == long.MaxValue
-            ? Timeout.InfiniteTimeSpan
-            : TimeSpan.FromTicks(Math.Max(0, deadline - Now()));
-        _timer.Change(due, Timeout.InfiniteTimeSpan);
-    }
-
-    /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
-    internal void Fail(Exception fault)
-    {
-        if (_stopped)
-            return;
-        // The message of a failed disk is enough. For a violated invariant, log the stack as well.
-        ReplicaLog.Failed(_logger, _name, fault.Message, fault is IOException ? null : fault);
-        Dispose();
-        Failed?.Invoke(fault);
+        return null;
     }
 }

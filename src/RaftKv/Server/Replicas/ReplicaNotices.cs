@@ -5,52 +5,73 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
-// Says why leadership changes and why a follower receives nothing.
-public sealed partial class Replica<TResult>
+/// <summary>Tells the operator what a replica does: why leadership changes, why a follower receives nothing.</summary>
+internal sealed class ReplicaNotices(
+    string name, Raft raft, ReplicaOptions options, ILogger logger, TimeProvider time, TurnWatch watch,
+    ReplicaObserver? observer)
 {
-    private readonly ThrottledWarnings _refusals;
+    private readonly ThrottledWarnings _refusals = new(logger, time, "Refused a message from");
+    private (Role Role, Term Term, NodeId Leader) _loggedRole;
+    private Configuration? _loggedConfiguration;
 
     /// <summary>Why no message reaches a peer, or <see langword="null"/> if the connection works.</summary>
-    internal Func<NodeId, string?> WhyUnreachable { get; set; } = _ => null;
+    public Func<NodeId, string?> WhyUnreachable { get; set; } = _ => null;
 
-    /// <summary>How long the oldest write that is not durable yet has been waiting for the disk.</summary>
-    public TimeSpan DiskDelay => TimeSpan.FromTicks(_raft.DiskDelay(Now()));
-
-    private void Log(in Notice notice)
+    /// <summary>Logs what the core has noticed.</summary>
+    public void Log(in Notice notice)
     {
         if (notice.IsRefusal)
         {
-            _observer?.Refused(notice);
+            observer?.Refused(notice);
             _refusals.Add(notice.Peer.ToString(), Objection(notice));
             return;
         }
 
-        if (notice.Kind == NoticeKind.LoopLate && _watch.IsWarmingUp)
+        if (notice.Kind == NoticeKind.LoopLate && watch.IsWarmingUp)
             return;
         var level = notice.Kind is NoticeKind.QuorumLost or NoticeKind.DiskHangs or NoticeKind.LoopLate
             or NoticeKind.FollowerSilent or NoticeKind.FollowerLostData ? LogLevel.Warning : LogLevel.Information;
-        if (!_logger.IsEnabled(level))
+        if (!logger.IsEnabled(level))
             return;
         var text = Describe(notice);
-        ReplicaLog.Noticed(_logger, level, _name, text);
+        ReplicaLog.Noticed(logger, level, name, text);
     }
+
+    /// <summary>Logs a message that was dropped before it reached the core.</summary>
+    public void Refused(NodeId sender, string problem) => _refusals.Add(sender.ToString(), problem);
+
+    /// <summary>Logs what a turn has changed: the role, the term, the leader or the membership.</summary>
+    public void TurnEnded()
+    {
+        LogRoleChange();
+        LogRemoval();
+    }
+
+    public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
+        ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);
+
+    public void SnapshotRestored(SnapshotId snapshot) => ReplicaLog.SnapshotRestored(logger, name, snapshot);
+
+    /// <summary>Logs a fault. The message of a failed disk is enough; all other faults get their stack, too.</summary>
+    public void Failed(Exception fault) =>
+        ReplicaLog.Failed(logger, name, fault.Message, fault is IOException ? null : fault);
 
     private void LogRoleChange()
     {
-        var role = (_raft.Role, _raft.Term, _raft.Leader);
+        var role = (raft.Role, raft.Term, raft.Leader);
         if (role == _loggedRole)
             return;
         _loggedRole = role;
-        ReplicaLog.RoleChanged(_logger, _name, role.Role, role.Term, role.Leader);
+        ReplicaLog.RoleChanged(logger, name, role.Role, role.Term, role.Leader);
     }
 
     private void LogRemoval()
     {
-        if (ReferenceEquals(_raft.Configuration, _loggedConfiguration))
+        if (ReferenceEquals(raft.Configuration, _loggedConfiguration))
             return;
-        _loggedConfiguration = _raft.Configuration;
-        if (_raft.IsRemoved)
-            ReplicaLog.Removed(_logger, _name, _raft.ConfigurationIndex);
+        _loggedConfiguration = raft.Configuration;
+        if (raft.IsRemoved)
+            ReplicaLog.Removed(logger, name, raft.ConfigurationIndex);
     }
 
     private string Describe(in Notice notice)
@@ -81,18 +102,18 @@ public sealed partial class Replica<TResult>
         };
     }
 
-    private string Rate() => _options.Raft.SnapshotBytesPerSecond is > 0 and var rate
+    private string Rate() => options.Raft.SnapshotBytesPerSecond is > 0 and var rate
         ? string.Create(CultureInfo.InvariantCulture, $", at no more than {rate} bytes/s") : "";
 
     private string Objection(in Notice refusal) => refusal.Kind switch
     {
-        NoticeKind.TermTooFar => $"its term {refusal.Value} is too far above term {_raft.Term} to be real",
-        NoticeKind.SecondLeader => $"it claims to lead term {refusal.Value}, which {_raft.Leader} leads",
+        NoticeKind.TermTooFar => $"its term {refusal.Value} is too far above term {raft.Term} to be real",
+        NoticeKind.SecondLeader => $"it claims to lead term {refusal.Value}, which {raft.Leader} leads",
         NoticeKind.ContradictsCommitted => $"it contradicts entry {refusal.Value}, which is committed here",
         NoticeKind.ContradictsMembers =>
             $"the members in its snapshot differ from those in the log at entry {refusal.Value}",
         NoticeKind.AcknowledgesUnknown =>
-            $"it acknowledges entry {refusal.Value}, but the log ends at {_raft.LastIndex}",
+            $"it acknowledges entry {refusal.Value}, but the log ends at {raft.LastIndex}",
         _ => $"impossible term or index {refusal.Value}",
     };
 

@@ -1,0 +1,187 @@
+using System.Runtime.InteropServices;
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+
+namespace RaftKv.Server;
+
+// One turn of the loop: inputs go into the core, and its effects are carried out.
+public sealed partial class Replica<TResult>
+{
+    void IReplicaLoop.Enqueue(in Input input) => Enqueue(input);
+
+    void IReplicaLoop.ScheduleTurn() => ScheduleTurn();
+
+    void IReplicaLoop.Fail(Exception fault) => Fail(fault);
+
+    void IReplicaLoop.Restored(SnapshotId snapshot)
+    {
+        _applied = snapshot.Index;
+        _observer?.Restored(snapshot);
+        Notices.SnapshotRestored(snapshot);
+        _pending.Skipped(snapshot.Index);
+        _pendingReads.Applied(_applied);
+        ScheduleTurn();
+    }
+
+    private void Enqueue(in Input input)
+    {
+        if (_stopped)
+            return;
+        (_inbox ??= _memory.Take()).Add(input);
+        ScheduleTurn();
+    }
+
+    private void ScheduleTurn()
+    {
+        if (_turnScheduled)
+            return;
+        _turnScheduled = true;
+        _platform.Loop.Post(static replica => ((Replica<TResult>)replica!).RunTurn(), this);
+    }
+
+    private void OnTimer()
+    {
+        _armedFor = long.MaxValue;
+        Enqueue(Input.TimePassed);
+    }
+
+    private void RunTurn()
+    {
+        _turnScheduled = false;
+        if (_stopped)
+            return;
+        try
+        {
+            var now = Now();
+            _watch.Begin();
+            // Another replica may have stopped in the middle of its turn.
+            _effects.Clear();
+            TakeInputs(now);
+            Outbox.ReleaseHeldMessages();
+            _raft.Step(now, Input.BatchEnd, _effects);
+            CarryOut(now);
+            if (_raft.Role != Role.Leader)
+                _pending.Deposed();
+            if (Storage.MustMoveLog && !_stopped)
+                Storage.MoveLog();
+            if (!_stopped)
+            {
+                ArmTimer();
+                Notices.TurnEnded();
+            }
+
+            // Call this even after the last turn: the next start may find what it has written.
+            _observer?.TurnEnded();
+            _watch.End();
+        }
+        catch (Exception fault)
+        {
+            Fail(fault);
+        }
+    }
+
+    private void TakeInputs(long now)
+    {
+        if (_inbox is not { } inputs)
+            return;
+        _inbox = null;
+        foreach (ref readonly var input in CollectionsMarshal.AsSpan(inputs))
+        {
+            if (input.Kind == InputKind.Persisted)
+                Outbox.DurableToken = input.Token;
+            _raft.Step(now, input, _effects);
+        }
+
+        _watch.Measure(TurnWork.Inputs, inputs.Count);
+        _memory.Return(inputs);
+    }
+
+    private void CarryOut(long now)
+    {
+        do
+        {
+            Storage.Write(_effects);
+            if (_stopped)
+                return;
+            foreach (var notice in _effects.Notices)
+                Notices.Log(notice);
+            foreach (var result in _effects.Proposals)
+                Decide(result);
+            foreach (var result in _effects.Transfers)
+                _transfers.Decide(result.ProposalNumber, result.Status);
+            foreach (var result in _effects.Reads)
+                DecideRead(result);
+            // A callback may have disposed this replica.
+            if (_stopped)
+                return;
+            foreach (ref readonly var message in CollectionsMarshal.AsSpan(_effects.Messages))
+                Outbox.SendOrHold(message);
+            Snapshots.Start(_effects);
+            _effects.Clear();
+            _watch.Measure(TurnWork.Effects);
+            _traces?.Observe(_raft);
+            if (ApplyCommitted())
+                _raft.Step(now, Input.Applied(_applied), _effects);
+            if (!Snapshots.IsRestoring)
+                _pendingReads.Applied(_applied);
+            _watch.Measure(TurnWork.Reads);
+        }
+        while (!_effects.IsEmpty);
+    }
+
+    /// <returns>Whether something was applied and the replica continues.</returns>
+    private bool ApplyCommitted()
+    {
+        if (Snapshots.IsRestoring || _applied >= _raft.CommitIndex)
+            return false;
+        while (_applied < _raft.CommitIndex && !_stopped)
+        {
+            var entry = _raft.Log[_applied.Next];
+            if (entry.Index != _applied.Next)
+                throw new InvariantViolationException(
+                    "applied in order", $"entry {entry.Index} follows applied index {_applied}");
+            var result = entry.Kind == EntryKind.Command ? _machine.Apply(entry.Index, entry.Data) : default;
+            _applied = entry.Index;
+            _hashes.Applied(_applied, _machine);
+            _observer?.Applied(entry);
+            _traces?.Applied(entry.Index);
+            _pending.Applied(entry.Index, entry.Term, result);
+            _watch.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
+            if (Snapshots.TakeIfDue(entry))
+                _watch.Measure(TurnWork.Cut, entry.Index.Value);
+
+            // Apply a long log in several turns, for example after a restart or when a follower catches up.
+            if (_watch.IsLong && _applied < _raft.CommitIndex)
+            {
+                ScheduleTurn();
+                break;
+            }
+        }
+
+        return !_stopped;
+    }
+
+    private void Decide(in ProposalResult result)
+    {
+        _traces?.Decide(result, _raft);
+        _pending.Decide(result, _raft.Leader);
+    }
+
+    private void DecideRead(in ReadResult result)
+    {
+        _observer?.ReadDecided(result);
+        _pendingReads.Decide(result, _raft.Leader);
+    }
+
+    private void ArmTimer()
+    {
+        var deadline = _raft.NextDeadline;
+        if (deadline == _armedFor)
+            return;
+        _armedFor = deadline;
+        var due = deadline == long.MaxValue
+            ? Timeout.InfiniteTimeSpan
+            : TimeSpan.FromTicks(Math.Max(0, deadline - Now()));
+        _timer.Change(due, Timeout.InfiniteTimeSpan);
+    }
+}

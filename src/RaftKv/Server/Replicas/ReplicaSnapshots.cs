@@ -1,0 +1,184 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The snapshot work of a replica: it takes snapshots, reads them for followers and for backups, and stores and
+/// restores those of the leader. The work runs on the loop between turns, and its results become inputs of the core.
+/// </summary>
+internal sealed class ReplicaSnapshots<TResult>(
+    IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
+    TimeProvider time, ReplicaNotices notices, SnapshotId recovered)
+{
+    private readonly CompactionPolicy _compaction = new(options);
+
+    /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
+    private SnapshotId _lastCut = recovered;
+    private bool _storing;
+
+    /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
+    public bool IsRestoring { get; private set; }
+
+    /// <summary>Whether a snapshot of this replica's state is on its way to the disk.</summary>
+    public bool IsSaving { get; private set; }
+
+    /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
+    public long NewestBytes => persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
+
+    /// <summary>The time of the last backup, in seconds since 1970; 0: never.</summary>
+    public long LastBackupSeconds { get; private set; }
+
+    /// <summary>Starts the snapshot work that the core has asked for.</summary>
+    public void Start(Effects effects)
+    {
+        if (effects.Restore is { } snapshot)
+            _ = RestoreAsync(snapshot);
+        foreach (var read in effects.SnapshotReads)
+            _ = ReadForFollowerAsync(read);
+        foreach (var chunk in effects.SnapshotChunks)
+        {
+            // Store one piece at a time, and none during a restore, because a newer snapshot would delete the file that
+            // the restore reads. The leader sends the piece again.
+            if (!IsRestoring && !_storing)
+                _ = StoreSnapshotAsync(chunk);
+        }
+    }
+
+    /// <summary>Counts an entry that was just applied, and begins a snapshot if one is due.</summary>
+    /// <returns>Whether it has begun one.</returns>
+    public bool TakeIfDue(in LogEntry entry)
+    {
+        if (!_compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges) || IsSaving)
+            return false;
+        _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
+        return true;
+    }
+
+    /// <summary>Begins a snapshot of all applied entries. No other snapshot may be in progress.</summary>
+    public void TakeNow(bool mustBeWhole = false) =>
+        _ = TakeSnapshotAsync(new SnapshotId(replica.Applied, raft.Log.TermAt(replica.Applied)), mustBeWhole);
+
+    /// <inheritdoc cref="IReplica.ReadSnapshotAsync"/>
+    public async Task<InstallSnapshot?> ReadForClientAsync(SnapshotRequest request)
+    {
+        var (snapshot, offset, isBackup) = request;
+        if (replica.IsStopped || IsRestoring)
+            return null;
+        if ((persister.NewestWholeSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
+        {
+            // The snapshot goes to the disk first. Otherwise a slow client would keep the state frozen.
+            if (!IsSaving && replica.Applied >= snapshot.Index)
+                TakeNow(mustBeWhole: true);
+            return null;
+        }
+
+        try
+        {
+            var chunk = await persister.ReadSnapshotAsync(snapshot, offset);
+            if (isBackup && chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
+                LastBackupSeconds = time.GetUtcNow().ToUnixTimeSeconds();
+            return new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+            return null;
+        }
+    }
+
+    /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
+    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeWhole = false)
+    {
+        IsSaving = true;
+        try
+        {
+            var isChanges = !mustBeWhole && machine.CanCutChanges && persister.CanExtend(_lastCut);
+            _lastCut = snapshot;
+            using var cut = new ReplicaCut(
+                raft.ConfigurationAt(snapshot.Index), isChanges ? machine.CutChanges() : machine.Cut());
+            var bytes = await persister.SaveSnapshotAsync(
+                snapshot, cut, static async () => await Task.Yield(), isChanges);
+            if (bytes is null || replica.IsStopped)
+                return;
+            notices.SnapshotSaved(snapshot, bytes.Value);
+            if (snapshot.Index > raft.Snapshot.Index)
+            {
+                var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
+                replica.Enqueue(Input.SnapshotTaken(snapshot, through));
+            }
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+        finally
+        {
+            IsSaving = false;
+        }
+    }
+
+    private async Task RestoreAsync(SnapshotId snapshot)
+    {
+        IsRestoring = true;
+        try
+        {
+            var restore = new ReplicaRestore(machine.BeginRestore());
+            await persister.RestoreSnapshotAsync(snapshot, restore);
+            if (replica.IsStopped)
+                return;
+            var configuration = raft.ConfigurationAt(snapshot.Index);
+            if (!configuration.Equals(restore.Configuration))
+                throw new InvariantViolationException(
+                    "configuration is a function of snapshot and log",
+                    $"snapshot {snapshot} holds configuration {restore.Configuration}, but {raft.Id} has "
+                    + $"{configuration} in force at index {snapshot.Index}");
+
+            IsRestoring = false;
+            _lastCut = snapshot;
+            _compaction.Restart();
+            replica.Restored(snapshot);
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+    }
+
+    private async Task ReadForFollowerAsync(SnapshotRead read)
+    {
+        try
+        {
+            var chunk = await persister.ReadSnapshotAsync(read.Snapshot, read.Offset, read.To);
+            if (!replica.IsStopped)
+                replica.Enqueue(Input.SnapshotRead(
+                    read, new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data)));
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+    }
+
+    private async Task StoreSnapshotAsync(Message message)
+    {
+        _storing = true;
+        try
+        {
+            var chunk = message.InstallSnapshot;
+            var (nextOffset, complete) = await persister.StoreChunkAsync(
+                chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
+            if (!replica.IsStopped && !IsRestoring)
+                replica.Enqueue(Input.SnapshotStored(message, nextOffset, complete));
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+        finally
+        {
+            _storing = false;
+        }
+    }
+}

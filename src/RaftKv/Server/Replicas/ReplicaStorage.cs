@@ -1,0 +1,127 @@
+using System.Diagnostics.Metrics;
+using System.Runtime.InteropServices;
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Gives the core's writes to the node's log, which the group shares with others. Only one flush runs at a time. Writes
+/// that arrive during a flush share the next one (group commit).
+/// </summary>
+internal sealed class ReplicaStorage<TResult>(
+    IReplicaLoop replica, Raft raft, Persister persister, ReplicaSnapshots<TResult> snapshots, Func<long> now)
+{
+    /// <summary>A flush of this size delays the other groups by some milliseconds.</summary>
+    private const int MaxMovedBytes = 1 << 20;
+
+    private long _appendedToken;
+    private long _flushedToken;
+    private bool _flushing;
+    private bool _maintaining;
+
+    /// <summary>When the current flush began; 0: there is none.</summary>
+    private long _flushBegan;
+
+    /// <summary>Whether the turn must end with <see cref="MoveLog"/>.</summary>
+    public bool MustMoveLog { get; private set; }
+
+    /// <summary>How long the current flush of the log has taken. Any thread may read it.</summary>
+    public TimeSpan FlushAge => _flushBegan is > 0 and var began ? TimeSpan.FromTicks(now() - began) : TimeSpan.Zero;
+
+    /// <summary>Records the duration of each flush of the log, as seen from the loop.</summary>
+    public Histogram<double>? FlushSeconds { get; set; }
+
+    /// <summary>Appends the writes of a turn, and starts a flush unless one is running.</summary>
+    public void Write(Effects effects)
+    {
+        foreach (ref readonly var write in CollectionsMarshal.AsSpan(effects.Writes))
+        {
+            persister.Append(write);
+            _appendedToken = write.Token;
+        }
+
+        if (_appendedToken > _flushedToken && !_flushing)
+            _ = FlushAsync();
+    }
+
+    /// <summary>Notes that the node's log wants to delete old segments. The next turn moves the entries.</summary>
+    public void PlanMove()
+    {
+        MustMoveLog = true;
+        replica.ScheduleTurn();
+    }
+
+    /// <summary>
+    /// Writes this group's entries again at the end of the node's log, so that old segments can be deleted. If there
+    /// are many, it takes a snapshot instead, and the log asks again.
+    /// </summary>
+    public async void MoveLog()
+    {
+        MustMoveLog = false;
+        if (snapshots.IsSaving || snapshots.IsRestoring)
+            return;
+        var log = raft.Log;
+        var entries = log.Slice(raft.Snapshot.Index.Next, MaxMovedBytes, out _);
+        if (raft.Snapshot.Index + entries.Length < log.LastIndex)
+        {
+            if (replica.Applied > raft.Snapshot.Index)
+                snapshots.TakeNow();
+            return;
+        }
+
+        try
+        {
+            await persister.MoveAsync(entries);
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+    }
+
+    private async Task FlushAsync()
+    {
+        _flushing = true;
+        try
+        {
+            while (_appendedToken > _flushedToken)
+            {
+                var began = _flushBegan = now();
+                _flushedToken = await persister.FlushAsync();
+                _flushBegan = 0;
+                if (replica.IsStopped)
+                    return;
+                FlushSeconds?.Record(TimeSpan.FromTicks(now() - began).TotalSeconds);
+                replica.Enqueue(Input.Persisted(_flushedToken));
+                if (!_maintaining)
+                    _ = MaintainAsync();
+            }
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+        finally
+        {
+            _flushing = false;
+        }
+    }
+
+    private async Task MaintainAsync()
+    {
+        _maintaining = true;
+        try
+        {
+            await persister.MaintainAsync();
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+        finally
+        {
+            _maintaining = false;
+        }
+    }
+}
