@@ -1,6 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
-using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
@@ -15,17 +13,18 @@ public sealed partial class Clerk
     public async ValueTask TransferLeadershipAsync(int? node = null, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(node ?? 1, 1, nameof(node));
-        await AdministerAsync(new TransferRequest(new NodeId(node ?? 0)), cancellationToken);
+        await _administration.AdministerAsync(new TransferRequest(new NodeId(node ?? 0)), cancellationToken);
     }
 
     /// <summary>Reads the members and the current leader from the leader.</summary>
     /// <exception cref="ClerkUnavailableException">No leader responded in time.</exception>
     public ValueTask<ClusterMembers> GetMembersAsync(CancellationToken cancellationToken = default) =>
-        AskMembersAsync(new MembershipRequest([], WhenSettled: false), cancellationToken);
+        _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: false), cancellationToken);
 
     /// <summary>Reads the members when no change of them is in progress.</summary>
     internal async ValueTask<Configuration> GetSettledMembersAsync(CancellationToken cancellationToken) =>
-        (await AskMembersAsync(new MembershipRequest([], WhenSettled: true), cancellationToken)).Configuration;
+        (await _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: true), cancellationToken))
+        .Configuration;
 
     /// <summary>
     /// Changes the members and waits until the change is complete. That includes waiting for a learner to catch up, for
@@ -48,7 +47,7 @@ public sealed partial class Clerk
     public async ValueTask<Configuration> ChangeMembersAsync(
         IReadOnlyList<MemberChange> changes, bool force = false, CancellationToken cancellationToken = default)
     {
-        await AskMembersAsync(
+        await _administration.AskMembersAsync(
             new MembershipRequest([.. changes], WhenSettled: false) { Force = force }, cancellationToken);
         return await GetSettledMembersAsync(cancellationToken);
     }
@@ -63,61 +62,38 @@ public sealed partial class Clerk
     /// <exception cref="ClerkRefusedException">
     /// The server belongs to another cluster, or its version does not support this.
     /// </exception>
-    public async ValueTask<ServerStatus> GetStatusAsync(string server, CancellationToken cancellationToken = default)
-    {
-        RequireEndpoint(server);
-        var result = await OnLoopAsync(async () =>
-        {
-            ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
-            return await _channels.To(server)
-                .CallAsync(new StatusRequest(), _options.AttemptTimeout, cancellationToken);
-        });
-        cancellationToken.ThrowIfCancellationRequested();
-        return result switch
-        {
-            { Reply.Server: { } status } => status,
-            { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected } or { Reply: not null } =>
-                throw new ClerkRefusedException(
-                    result.Reason ?? result.Reply!.Detail ?? $"it answered {result.Reply.Status}"),
-            _ => throw new ClerkUnavailableException(result.Reason!),
-        };
-    }
+    public ValueTask<ServerStatus> GetStatusAsync(string server, CancellationToken cancellationToken = default) =>
+        _administration.GetStatusAsync(server, cancellationToken);
 
-    private void RequireEndpoint(string server)
-    {
-        if (!_options.Endpoints.Contains(server))
-            throw new ArgumentException($"{server} is not an endpoint of this Clerk.", nameof(server));
-    }
+    /// <summary>
+    /// Asks a server for the map of a sharded store; <see langword="null"/> if the store has no shards. There may be a
+    /// newer map that this server does not know yet.
+    /// </summary>
+    /// <exception cref="ClerkException">No server answers.</exception>
+    public Task<ShardMap?> GetShardMapAsync() => _shards.GetMapAsync();
 
-    private async ValueTask<ClusterMembers> AskMembersAsync(
-        MembershipRequest request, CancellationToken cancellationToken)
-    {
-        var reply = await AdministerAsync(request, cancellationToken);
-        return reply.Value is { } bytes && ConfigurationCodec.TryDecode(bytes.Span, out var configuration)
-            ? new ClusterMembers(configuration, Leader(configuration, reply.LeaderAddress))
-            : throw new ClerkUnavailableException("The server's list of members cannot be decoded.");
-    }
+    /// <summary>
+    /// Reads a snapshot of a running server, which may be a follower. It contains every write that was acknowledged
+    /// before the call. <see cref="Server.ClusterBackup"/> makes a file of it.
+    /// </summary>
+    /// <param name="server">Its address, one of <see cref="ClerkOptions.Endpoints"/>.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>
+    /// The pieces in order. If the server has replaced the snapshot meanwhile, the next piece has offset 0 and another
+    /// <see cref="SnapshotId"/>: the pieces before it are void.
+    /// </returns>
+    /// <exception cref="ArgumentException">The address is not an endpoint of this Clerk.</exception>
+    /// <exception cref="ClerkUnavailableException">
+    /// The server gave no answer within <see cref="ClerkOptions.OperationTimeout"/>, or knows no leader.
+    /// </exception>
+    /// <exception cref="ClerkRefusedException">
+    /// The server belongs to another cluster, or its version does not support this.
+    /// </exception>
+    public IAsyncEnumerable<InstallSnapshot> ReadSnapshotAsync(
+        string server, CancellationToken cancellationToken = default) =>
+        ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
-    private static NodeId Leader(Configuration configuration, string? address) =>
-        configuration.Members.FirstOrDefault(member => member.Address == address).Id;
-
-    private Task<KvReply> AdministerAsync(AdministrationRequest request, CancellationToken callers) =>
-        OnLoopAsync(async () =>
-        {
-            ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, _closing.Token);
-            var budget = new OperationBudget(
-                _platform, _options, _servers, null, _options.OperationTimeout, either.Token);
-            var (reply, inDoubt) = await SettleAsync(
-                (channel, timeout) => channel.CallAsync(request, timeout, budget.Stop), budget);
-            return reply?.Status switch
-            {
-                KvStatus.Ok => reply,
-                null => throw GivenUp(request, budget, inDoubt && !request.IsRepeatable, callers),
-                // The rejection may be due to an earlier attempt that succeeded, so the outcome is unknown.
-                _ when inDoubt && !request.IsRepeatable =>
-                    throw OutcomeUnknown(request, reply.Detail),
-                _ => throw Rejected(request, reply.Result),
-            };
-        });
+    internal IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
+        string server, bool isBackup, CancellationToken cancellationToken) =>
+        _administration.ReadPiecesAsync(server, isBackup, cancellationToken);
 }

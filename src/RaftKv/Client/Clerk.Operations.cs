@@ -1,10 +1,11 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Client;
 
-// Operations for callers. The caller must not change the bytes that it passes until the task has completed.
+// Keys, leases, watches and locks. The caller must not change the bytes that it passes until the task has completed.
 public sealed partial class Clerk
 {
     /// <summary>Reads a key.</summary>
@@ -27,7 +28,7 @@ public sealed partial class Clerk
     /// <summary>Sets a key's value to text, as UTF-8.</summary>
     /// <returns>The store's revision after the put.</returns>
     public ValueTask<long> PutAsync(KvKey key, string value, CancellationToken cancellationToken = default) =>
-        PutAsync(key, Bytes(value), cancellationToken);
+        PutAsync(key, ClerkArguments.Bytes(value), cancellationToken);
 
     /// <summary>Appends to a key's value. An absent key counts as empty.</summary>
     /// <returns>The store's revision after the append.</returns>
@@ -38,7 +39,7 @@ public sealed partial class Clerk
     /// <summary>Appends text, as UTF-8, to a key's value. An absent key counts as empty.</summary>
     /// <returns>The store's revision after the append.</returns>
     public ValueTask<long> AppendAsync(KvKey key, string value, CancellationToken cancellationToken = default) =>
-        AppendAsync(key, Bytes(value), cancellationToken);
+        AppendAsync(key, ClerkArguments.Bytes(value), cancellationToken);
 
     /// <summary>Deletes a key. Succeeds even if the key is absent.</summary>
     public ValueTask<DeleteResult> DeleteAsync(KvKey key, CancellationToken cancellationToken = default) =>
@@ -72,7 +73,7 @@ public sealed partial class Clerk
         CompareAndSwapAsync(
             key,
             expected is null ? default(ReadOnlyMemory<byte>?) : StrictUtf8.Encoding.GetBytes(expected),
-            Bytes(value),
+            ClerkArguments.Bytes(value),
             cancellationToken);
 
     /// <summary>Reads a range of keys in order, from one snapshot. Returns as many as fit into one response.</summary>
@@ -101,7 +102,7 @@ public sealed partial class Clerk
     /// <summary>Executes any request of a client, with retries where necessary.</summary>
     /// <exception cref="ArgumentException">The request is one of a session, or a server's own.</exception>
     public ValueTask<KvResult> ExecuteAsync(KvRequest request, CancellationToken cancellationToken = default) =>
-        new(RunAsync(request, cancellationToken));
+        new(_operations.RunAsync(request, cancellationToken));
 
     /// <summary>
     /// Reads with the given consistency from the given servers: a Get, a Scan, or a read-only transaction. All other
@@ -114,59 +115,128 @@ public sealed partial class Clerk
         if (!request.IsReadOnly)
             throw new ArgumentException($"{request} is not a read.", nameof(request));
         reads.Validate();
-        return new ValueTask<KvResult>(RunAsync(request, cancellationToken, reads));
+        return new ValueTask<KvResult>(_operations.RunAsync(request, cancellationToken, reads));
     }
+
+    /// <summary>
+    /// Creates a lease. When it ends, the store deletes the keys that were put with it (<see cref="KvRequest.Lease"/>).
+    /// </summary>
+    /// <param name="time">How long the lease lives without renewal. It is rounded up to whole milliseconds.</param>
+    /// <param name="id">The id; 0: the store chooses one.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="KvRejectedException">A lease with this id exists.</exception>
+    public ValueTask<KvLease> GrantLeaseAsync(
+        TimeSpan time, long id = 0, CancellationToken cancellationToken = default) =>
+        AskAsync(
+            KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id),
+            static result => result.Leases![0],
+            cancellationToken);
+
+    /// <summary>Gives a lease its full time again. Do so at least every third of it.</summary>
+    /// <returns>The time that it has; <see langword="null"/> if the lease has ended.</returns>
+    public ValueTask<TimeSpan?> KeepLeaseAsync(long id, CancellationToken cancellationToken = default) =>
+        AskAsync(
+            KvRequest.RenewLease(id),
+            static result => result.Succeeded ? result.Leases![0].Ttl : default(TimeSpan?),
+            cancellationToken);
+
+    /// <summary>Ends a lease and deletes its keys.</summary>
+    /// <returns>Whether the lease existed.</returns>
+    public ValueTask<bool> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) =>
+        AskAsync(KvRequest.RevokeLease(id), static result => result.Succeeded, cancellationToken);
+
+    /// <summary>Reads a lease with its remaining time and its keys.</summary>
+    /// <returns>The lease; <see langword="null"/> if it does not exist.</returns>
+    public ValueTask<KvLease?> GetLeaseAsync(long id, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(id, 1);
+        return AskAsync(
+            KvRequest.ReadLeases(id),
+            static result => result.Leases is { Count: > 0 } leases ? leases[0] : null,
+            cancellationToken);
+    }
+
+    /// <summary>Lists all leases, without their keys, in order of their ids.</summary>
+    public ValueTask<IReadOnlyList<KvLease>> GetLeasesAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(KvRequest.ReadLeases(), static result => result.Leases!, cancellationToken);
+
+    /// <summary>
+    /// Reports each change in a range once and in order, whatever happens to servers and connections meanwhile.
+    /// </summary>
+    /// <param name="range">The range. Its limit and revision have no effect.</param>
+    /// <param name="fromRevision">
+    /// The first revision whose changes are wanted; 0: the next one. The changes that led to a <see cref="ScanPage"/>
+    /// end with its revision, so a watch from the following one misses nothing.
+    /// </param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <exception cref="KvRejectedException">
+    /// The history of the revision was compacted: read the range again. This also happens to a reader who is slower
+    /// than the writers for long.
+    /// </exception>
+    public async IAsyncEnumerable<KvEvent> WatchAsync(
+        KvScan range, long fromRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        if (fromRevision == 0)
+        {
+            var now = await ScanAsync(range with { CountOnly = true, Revision = 0, Limit = 0 }, cancellationToken);
+            fromRevision = now.Revision + 1;
+        }
+
+        while (true)
+        {
+            var events = await ReadEventsAsync(range, fromRevision, WatchTurn, cancellationToken);
+            foreach (var change in events.Changes)
+                yield return change;
+            fromRevision = events.Revision + 1;
+        }
+    }
+
+    /// <summary>
+    /// Reads the next changes in a range, and waits if there are none. This is one step of a watch, for callers who
+    /// want to know how far it has come.
+    /// </summary>
+    /// <param name="range">The range. Its limit and revision have no effect.</param>
+    /// <param name="fromRevision">The first revision whose changes are wanted. It may lie in the future.</param>
+    /// <param name="wait">
+    /// How long to wait for a change. After that, the result has no changes, and tells the revision up to which there
+    /// are none. <see cref="TimeSpan.Zero"/> answers at once.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="KvRejectedException">The history of the revision was compacted.</exception>
+    public ValueTask<KvEvents> ReadEventsAsync(
+        KvScan range, long fromRevision, TimeSpan wait, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(fromRevision, 1);
+        return AskAsync(
+            KvRequest.Watch(range, fromRevision, wait), static result => result.Events!, cancellationToken);
+    }
+
+    /// <summary>Takes a lock, and waits while others have it.</summary>
+    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
+    /// <param name="time">
+    /// After this time without an answer from a server, others get the lock. Default 10 s. Choose several election
+    /// time-outs, so that the lock survives a change of leader.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async ValueTask<ClerkLock> LockAsync(
+        KvKey name, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
+        (await TryLockAsync(name, Timeout.InfiniteTimeSpan, time, cancellationToken))!;
+
+    /// <summary>Takes a lock if it becomes free in time.</summary>
+    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
+    /// <param name="wait">How long to wait while others have it.</param>
+    /// <param name="time">See <see cref="LockAsync"/>.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The lock; <see langword="null"/> if others have it.</returns>
+    public ValueTask<ClerkLock?> TryLockAsync(
+        KvKey name, TimeSpan wait = default, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
+        new LockQueue(this).TryLockAsync(name, wait, time, cancellationToken);
 
     /// <summary>Invalid arguments throw at once. All other errors come from the task.</summary>
     private ValueTask<T> AskAsync<T>(KvRequest request, Func<KvResult, T> answer, CancellationToken cancellationToken)
     {
-        return Answer(RunAsync(request, cancellationToken));
+        return Answer(_operations.RunAsync(request, cancellationToken));
 
         async ValueTask<T> Answer(Task<KvResult> execution) => answer(await execution);
-    }
-
-    /// <summary>Checks the arguments before anything starts.</summary>
-    private static void RequireSendable(KvRequest request)
-    {
-        switch (request)
-        {
-            case { Range: { } range }:
-                ArgumentOutOfRangeException.ThrowIfNegative(range.Limit, nameof(range));
-                break;
-            case { Transaction: { } transaction }:
-                foreach (var compare in transaction.Compares)
-                    if (compare.Range is null)
-                        RequireSendable(compare.Key);
-                foreach (var operation in transaction.Then.Concat(transaction.Else))
-                {
-                    if (!operation.CanBePart)
-                        throw new ArgumentException($"A {operation.Operation} is part of a transaction.");
-                    RequireSendable(operation);
-                }
-
-                break;
-            case { Operation: >= KvOperation.Compact and <= KvOperation.ReadLeases }:
-                ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
-                break;
-            case { Operation: KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession }
-                or { Operation: > KvOperation.Watch }:
-                throw new ArgumentException($"{request} is no operation of a client.");
-            default:
-                RequireSendable(request.Key);
-                break;
-        }
-    }
-
-    private static byte[] Bytes(string value)
-    {
-        ArgumentNullException.ThrowIfNull(value);
-        return StrictUtf8.Encoding.GetBytes(value);
-    }
-
-    private static void RequireSendable(KvKey key)
-    {
-        ArgumentNullException.ThrowIfNull(key);
-        if (key.Length == 0)
-            throw new ArgumentException("The key is empty.", nameof(key));
     }
 }

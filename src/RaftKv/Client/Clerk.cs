@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -22,15 +20,12 @@ public sealed partial class Clerk : IAsyncDisposable
 {
     private readonly NodePlatform _platform;
     private readonly ClerkOptions _options;
-    private readonly KnownServers _servers;
-    private readonly ChannelPool _channels;
-    private readonly LeaderCache _leader;
-    private readonly ClerkSessions _sessions = new();
-    private readonly CancellationTokenSource _closing = new();
-    private readonly CancellationTokenSource _ended = new();
+    private readonly ClerkLoop _loop;
+    private readonly GroupClient _store;
+    private readonly ShardRouter _shards;
+    private readonly OperationRunner _operations;
+    private readonly AdministrationCalls _administration;
     private readonly IAsyncDisposable? _owned;
-    private long _lastOperation;
-    private long _operationsOutsideTraces;
 
     /// <summary>Creates a Clerk. It connects on its first operation.</summary>
     /// <param name="platform">The platform to run on.</param>
@@ -46,9 +41,11 @@ public sealed partial class Clerk : IAsyncDisposable
         options.Validate();
         _platform = options.Time is { } time ? platform with { Time = time } : platform;
         _options = options;
-        _servers = new KnownServers(options.Endpoints);
-        _channels = new ChannelPool(_servers, address => open(_platform, address, options));
-        _leader = new LeaderCache(_servers);
+        _loop = new ClerkLoop(_platform);
+        _store = new GroupClient(_platform, options, address => open(_platform, address, options));
+        _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));
+        _operations = new OperationRunner(_platform, options, _loop, _store, _shards);
+        _administration = new AdministrationCalls(options, _loop, _store);
     }
 
     /// <summary>
@@ -64,11 +61,20 @@ public sealed partial class Clerk : IAsyncDisposable
         new(platform, options, (on, to, with) =>
             to == address ? new LocalChannel(on, server, Open(on, to, with)) : Open(on, to, with));
 
+    /// <summary>How many requests this Clerk has retried, at the same or another server. For metrics.</summary>
+    public long Retries => _store.Attempts.Retries;
+
+    /// <summary>How long a server may keep a request of a watch without an answer.</summary>
+    internal static TimeSpan WatchTurn => TimeSpan.FromSeconds(10);
+
+    /// <summary>The group of the store.</summary>
+    internal GroupId Group => _options.Group;
+
     /// <summary>The clock for time-outs and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 
     /// <summary>Canceled when the Clerk is being disposed.</summary>
-    internal CancellationToken Closing => _closing.Token;
+    internal CancellationToken Closing => _store.Closing;
 
     /// <summary>
     /// Ends all operations, then closes the sessions and the connections. This takes one more request and at most a
@@ -82,12 +88,9 @@ public sealed partial class Clerk : IAsyncDisposable
                 return;
             await OnLoopAsync<object?>(async () =>
             {
-                _closing.Cancel();
-                foreach (var kept in _kept.ToArray())
-                    await kept;
-                foreach (var shard in _shards?.Clerks.ToArray() ?? [])
-                    await shard.DisposeAsync();
-                _channels.Dispose();
+                await _store.StopAsync();
+                await _shards.CloseAsync();
+                _store.Dispose();
                 return null;
             });
             if (_owned is not null)
@@ -99,79 +102,27 @@ public sealed partial class Clerk : IAsyncDisposable
         }
         finally
         {
-            // Calls that were posted when the loop stopped never ran. End them here.
             if (_platform.Loop.IsStopped)
-                _ended.Cancel();
+                _loop.EndPostedCalls();
         }
     }
 
+    /// <inheritdoc cref="ClerkLoop.RunAsync"/>
+    internal Task<T> OnLoopAsync<T>(Func<Task<T>> run) => _loop.RunAsync(run);
+
+    /// <summary>Waits a little before a question is repeated.</summary>
+    internal Task PauseAsync(CancellationToken cancellationToken) =>
+        Task.Delay(_options.AttemptTimeout / 10, _platform.Time, cancellationToken);
+
+    /// <summary>Replaces the endpoints.</summary>
+    internal void TryServers(IReadOnlyList<string> servers) => _store.Attempts.Servers.Replace(servers);
+
+    /// <summary>Creates a Clerk for another group of the same cluster.</summary>
+    internal Clerk For(GroupId group, IReadOnlyList<string>? servers = null) => new(
+        _platform,
+        _options with { Group = group, Endpoints = servers ?? _store.Attempts.Servers.Addresses, Observer = null },
+        Open);
+
     private static RpcChannel Open(NodePlatform platform, string address, ClerkOptions options) => new(
         platform, new RpcIdentity(options.ClusterId, NodeId.None), address, NodeId.None, options.Rpc, options.Group);
-
-    private Task<KvResult> RunAsync(
-        KvRequest request, CancellationToken cancellationToken, ReadOptions? reads = null)
-    {
-        RequireSendable(request);
-        // Only a command of the log has the time that tells how long a lease lives.
-        var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? _options.Reads : null;
-        var trace = Tracing.IsWanted ? StartSpan(request.Operation) : null;
-        return _platform.Loop.IsCurrent
-            ? RunOnLoopAsync(request, chosen, trace, cancellationToken)
-            : FromElsewhereAsync(request, chosen, trace, cancellationToken);
-    }
-
-    private Activity? StartSpan(KvOperation operation) =>
-        Activity.Current is not null || Interlocked.Increment(ref _operationsOutsideTraces) % _options.TraceEvery == 0
-            ? Tracing.Start(operation.ToString(), ActivityKind.Client)
-            : null;
-
-    private Task<KvResult> FromElsewhereAsync(
-        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
-        OnLoopAsync(() => RunOnLoopAsync(request, reads, trace, cancellationToken));
-
-    private Task<KvResult> RunOnLoopAsync(
-        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
-        RunAsync(
-            new ClerkOperation(++_lastOperation, request)
-            {
-                Consistency = reads?.Consistency ?? ReadConsistency.Log,
-                Servers = reads?.Servers,
-                Trace = trace,
-            },
-            cancellationToken);
-
-    /// <summary>
-    /// Runs an action on the loop, at once if the caller is there. The caller resumes in its own context.
-    /// </summary>
-    internal Task<T> OnLoopAsync<T>(Func<Task<T>> run)
-    {
-        ObjectDisposedException.ThrowIf(_platform.Loop.IsStopped, this);
-        if (_platform.Loop.IsCurrent)
-            return run();
-        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var ended = _ended.Token.UnsafeRegister(
-            _ => completion.TrySetException(new ObjectDisposedException(nameof(Clerk))), null);
-        _platform.Loop.Post(
-            async void (_) =>
-            {
-                try
-                {
-                    completion.TrySetResult(await run());
-                }
-                catch (OperationCanceledException exception)
-                {
-                    completion.TrySetCanceled(exception.CancellationToken);
-                }
-                catch (Exception exception)
-                {
-                    completion.TrySetException(exception);
-                }
-                finally
-                {
-                    ended.Dispose();
-                }
-            },
-            null);
-        return completion.Task;
-    }
 }

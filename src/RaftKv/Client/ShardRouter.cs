@@ -1,94 +1,157 @@
 using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
 /// <summary>
-/// Sends the operations of a Clerk to the shards of a store. Each shard has a Clerk of its own, with its own leader and
-/// session.
+/// Sends the operations of a Clerk to the shards of a store. The nodes of a sharded store answer the first operation
+/// with the map. From then on, each shard has a client of its own, with its own leader and session.
 /// </summary>
-/// <param name="map">The map. Only the nodes in it can change.</param>
-/// <param name="open">Opens the Clerk of a shard. It tries the given servers.</param>
-internal sealed class ShardRouter(ShardMap map, Func<int, IReadOnlyList<string>, Clerk> open)
+/// <param name="platform">The Clerk's platform.</param>
+/// <param name="options">The Clerk's options.</param>
+/// <param name="loop">The Clerk's loop.</param>
+/// <param name="store">The client of the store's group, which is asked for the map.</param>
+/// <param name="connect">Opens a connection to an address. All shards share it.</param>
+internal sealed class ShardRouter(
+    NodePlatform platform, ClerkOptions options, ClerkLoop loop, GroupClient store, Func<string, RpcChannel> connect)
 {
-    private readonly Clerk?[] _clerks = new Clerk?[map.Shards.Count];
+    private readonly ShardConnections _connections = new(connect);
+    private GroupClient?[] _clients = [];
+    private ShardKeys? _keys;
 
-    /// <summary>The newest known map.</summary>
-    public ShardMap Map => map;
+    /// <summary>The newest known map. Only the nodes in it can change.</summary>
+    private ShardMap? _map;
+    private bool _isAskingForMap;
 
-    /// <summary>The Clerks that are open.</summary>
-    public IEnumerable<Clerk> Clerks => _clerks.OfType<Clerk>();
+    /// <summary>Whether the store is known to have shards.</summary>
+    public bool IsSharded => _map is not null;
 
-    /// <summary>Takes a newer map, so that the Clerks find shards that have moved.</summary>
-    public void Learn(ShardMap newer)
+    /// <summary>Asks the next server for the map; <see langword="null"/> if the store has no shards.</summary>
+    public Task<ShardMap?> GetMapAsync() => loop.RunAsync(async () =>
     {
-        if (newer.Version <= map.Version)
-            return;
-        map = newer;
-        for (var shard = 1; shard <= _clerks.Length; shard++)
-            _clerks[shard - 1]?.TryServers(ServersOf(shard));
+        store.Attempts.MoveOn();
+        var operation = new ClerkOperation(0, KvRequest.Get(ShardMap.Key)) { Consistency = ReadConsistency.Stale };
+        var failure = (await store.RunAsync(operation, CancellationToken.None)).Failure;
+        return TryLearnMap(failure) ? _map : failure is null ? null : throw failure;
+    });
+
+    /// <summary>Takes the map from the answer of a server, so that the clients find shards that have moved.</summary>
+    /// <returns>Whether the answer has a map.</returns>
+    public bool TryLearnMap(Exception? failure)
+    {
+        if (failure is not KvRejectedException { Refusal.Reason: KvReason.Sharded, Found: { } found }
+            || ShardMap.Decode(found) is not { } map)
+            return false;
+        store.Attempts.Servers.Learn(
+            new KvMembers(map.Version, [.. map.Nodes.Select(node => node.Address)]), hasLeader: true);
+        if (_map is null)
+            (_clients, _keys) = (new GroupClient?[map.Shards.Count], new ShardKeys(map.Shards.Count));
+        else if (map.Version <= _map.Version)
+            return true;
+        _map = map;
+        for (var shard = 1; shard <= _clients.Length; shard++)
+            _clients[shard - 1]?.Attempts.Servers.Replace(ServersOf(shard));
+        return true;
     }
 
-    /// <summary>The Clerk of the only shard that an operation needs.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="problem">Why there is no such shard.</param>
-    public Clerk? Find(KvRequest request, out string? problem)
+    /// <summary>Runs an operation in its shard, or a scan in all shards. The map must be known.</summary>
+    public async Task<Ending> RunAsync(ClerkOperation operation, CancellationToken callers)
     {
-        int? shard = null;
-        problem = Place(request, ref shard);
-        return problem is null ? ClerkOf(shard ?? 1) : null;
+        var request = operation.Request;
+        if (request is { Operation: KvOperation.Scan, Range: { Single: null, Revision: 0 } range })
+        {
+            Task<Ending>[] scans =
+                [.. Enumerable.Range(1, _clients.Length).Select(each => ClientOf(each).RunAsync(operation, callers))];
+            var pages = new List<KvPage>();
+            foreach (var scan in scans)
+            {
+                if ((await scan).Failure is { } failure)
+                    return failure;
+                pages.Add((await scan).Result.Page!);
+            }
+
+            return new KvResult(KvStatus.Ok) { Page = ShardPages.Merge(pages, range.Limit) };
+        }
+
+        return _keys!.Find(request, out var problem) is { } shard
+            ? await ClientOf(shard).RunAsync(operation, callers)
+            : ClerkFailures.Rejected(request, KvResult.Rejected(problem!));
     }
 
-    /// <summary>The Clerks of all shards.</summary>
-    public IEnumerable<Clerk> All() => Enumerable.Range(1, _clerks.Length).Select(ClerkOf);
+    /// <summary>Ends the operations in all shards, and closes their sessions and connections.</summary>
+    public async Task CloseAsync()
+    {
+        foreach (var client in _clients.OfType<GroupClient>().ToArray())
+        {
+            await client.StopAsync();
+            client.Dispose();
+        }
+    }
 
-    private Clerk ClerkOf(int shard) => _clerks[shard - 1] ??= open(shard, ServersOf(shard));
+    private GroupClient ClientOf(int shard) => _clients[shard - 1] ??= Open(shard);
+
+    private GroupClient Open(int shard)
+    {
+        var own = options with
+        {
+            Group = ShardMap.GroupOf(options.Group, shard),
+            Endpoints = ServersOf(shard),
+            Observer = new ShardObserver(this, options.Observer),
+        };
+        own.Validate();
+        return new GroupClient(platform, own, address => _connections.To(address, own.Group));
+    }
 
     /// <summary>
     /// First the nodes that should have the shard, then the others, because it may still be on its way.
     /// </summary>
     private IReadOnlyList<string> ServersOf(int shard) =>
     [
-        .. map.Nodes.OrderBy(node => map.Shards[shard - 1].Contains(node.Id) ? 0 : 1).Select(node => node.Address),
+        .. _map!.Nodes.OrderBy(node => _map.Shards[shard - 1].Contains(node.Id) ? 0 : 1).Select(node => node.Address),
     ];
 
-    private string? Place(KvRequest request, ref int? shard)
+    /// <summary>Looks for a newer map, because a shard may have moved to nodes that its client does not know.</summary>
+    private async void AskForMap()
     {
-        switch (request)
+        if (_isAskingForMap || store.Closing.IsCancellationRequested)
+            return;
+        _isAskingForMap = true;
+        try
         {
-            case { Lease: not 0 } or { Operation: KvOperation.GrantLease or KvOperation.ReadLeases }:
-                return "a sharded store has no leases";
-            case { Operation: KvOperation.Compact }:
-                return "a sharded store has no common revision";
-            case { Transaction: { } transaction }:
-                foreach (var compare in transaction.Compares)
-                {
-                    if ((compare.Range is { } compared ? Place(compared, ref shard) : Place(compare.Key, ref shard))
-                        is { } problem)
-                        return problem;
-                }
-
-                foreach (var operation in transaction.Then.Concat(transaction.Else))
-                {
-                    if (Place(operation, ref shard) is { } problem)
-                        return problem;
-                }
-
-                return null;
-            default:
-                return request.Range is { } range ? Place(range, ref shard) : Place(request.Key, ref shard);
+            await GetMapAsync();
         }
+        catch (Exception failure) when (failure is ClerkException or ObjectDisposedException)
+        {
+            // The next retry asks again.
+        }
+
+        _isAskingForMap = false;
     }
 
-    private string? Place(KvScan range, ref int? shard) => range.Single is { } key
-        ? Place(key, ref shard)
-        : "a range of keys is in several shards; only a scan of the present can read it";
-
-    private string? Place(KvKey key, ref int? shard)
+    /// <summary>Observes the client of a shard. The Clerk reports beginnings and ends itself.</summary>
+    private sealed class ShardObserver(ShardRouter router, IClerkObserver? observer) : IClerkObserver
     {
-        var own = ShardMap.ShardOf(key, map.Shards.Count);
-        shard ??= own;
-        return own == shard ? null
-            : $"the keys are in several shards, such as {shard} and {own}. Keys with the same text in braces are in "
-                + "one shard, such as {anna}mail and {anna}name";
+        public void Retrying(ClerkOperation operation, string problems)
+        {
+            observer?.Retrying(operation, problems);
+            router.AskForMap();
+        }
+
+        public void Invoked(ClerkOperation operation)
+        {
+        }
+
+        public void Completed(ClerkOperation operation, in KvResult result)
+        {
+        }
+
+        public void Failed(ClerkOperation operation, string reason)
+        {
+        }
+
+        public void Unknown(ClerkOperation operation, string reason)
+        {
+        }
     }
 }

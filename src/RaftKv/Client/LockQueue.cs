@@ -4,33 +4,19 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
-// Locks. Everybody who wants a lock puts a key below its name, on a lease. The key that was created first has the lock.
-// Clients of etcd use the same keys.
-public sealed partial class Clerk
+/// <summary>
+/// Takes locks. Everybody who wants a lock puts a key below its name, on a lease. The key that was created first has
+/// the lock. Clients of etcd use the same keys.
+/// </summary>
+internal sealed class LockQueue(Clerk clerk)
 {
     private static readonly TimeSpan _lockTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Takes a lock, and waits while others have it.</summary>
-    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
-    /// <param name="time">
-    /// After this time without an answer from a server, others get the lock. Default 10 s. Choose several election
-    /// time-outs, so that the lock survives a change of leader.
-    /// </param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    public async ValueTask<ClerkLock> LockAsync(
-        KvKey name, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
-        (await TryLockAsync(name, Timeout.InfiniteTimeSpan, time, cancellationToken))!;
-
-    /// <summary>Takes a lock if it becomes free in time.</summary>
-    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
-    /// <param name="wait">How long to wait while others have it.</param>
-    /// <param name="time">See <see cref="LockAsync"/>.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <returns>The lock; <see langword="null"/> if others have it.</returns>
+    /// <inheritdoc cref="Clerk.TryLockAsync"/>
     public ValueTask<ClerkLock?> TryLockAsync(
-        KvKey name, TimeSpan wait = default, TimeSpan? time = null, CancellationToken cancellationToken = default)
+        KvKey name, TimeSpan wait, TimeSpan? time, CancellationToken cancellationToken)
     {
-        RequireSendable(name);
+        ClerkArguments.RequireSendable(name);
         if (wait != Timeout.InfiniteTimeSpan)
             ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
         return TakeAsync();
@@ -39,7 +25,8 @@ public sealed partial class Clerk
         {
             try
             {
-                var taken = await OnLoopAsync(() => TakeLockAsync(name, wait, time ?? _lockTime, cancellationToken));
+                var taken = await clerk.OnLoopAsync(
+                    () => TakeLockAsync(name, wait, time ?? _lockTime, cancellationToken));
                 return taken is var (lease, token) ? new ClerkLock(lease, token) : null;
             }
             catch (ClerkOutcomeUnknownException unknown)
@@ -53,15 +40,15 @@ public sealed partial class Clerk
     private async Task<(KeptLease Lease, long Token)?> TakeLockAsync(
         KvKey name, TimeSpan wait, TimeSpan time, CancellationToken cancellationToken)
     {
-        var end = wait == Timeout.InfiniteTimeSpan ? long.MaxValue : Deadline.After(_platform.Time, wait);
+        var end = wait == Timeout.InfiniteTimeSpan ? long.MaxValue : Deadline.After(clerk.Time, wait);
         while (true)
         {
-            var lease = await KeptLease.GrantAsync(this, time, cancellationToken);
+            var lease = await KeptLease.GrantAsync(clerk, time, cancellationToken);
             var isTaken = false;
             try
             {
                 var put = KvRequest.Put(KeyInLine(name, lease.Id), default) with { Lease = lease.Id };
-                var token = (await ExecuteAsync(put, cancellationToken)).Revision;
+                var token = (await clerk.ExecuteAsync(put, cancellationToken)).Revision;
                 while (true)
                 {
                     var (line, revision) = await ReadLineAsync(name, token, cancellationToken);
@@ -70,11 +57,11 @@ public sealed partial class Clerk
                     isTaken = line.Count == 1;
                     if (isTaken)
                         return (lease, token);
-                    var left = Deadline.Until(_platform.Time, end);
+                    var left = Deadline.Until(clerk.Time, end);
                     if (left == TimeSpan.Zero)
                         return null;
-                    var turn = left < _watchTurn ? left : _watchTurn;
-                    await ReadEventsAsync(KvScan.Of(line[^2].Key), revision + 1, turn, cancellationToken);
+                    var turn = left < Clerk.WatchTurn ? left : Clerk.WatchTurn;
+                    await clerk.ReadEventsAsync(KvScan.Of(line[^2].Key), revision + 1, turn, cancellationToken);
                 }
             }
             catch (KvRejectedException refused) when (
@@ -102,7 +89,7 @@ public sealed partial class Clerk
         var range = new KvScan { Prefix = new KvKey([.. name.Span, (byte)'/']) };
         while (true)
         {
-            var page = await ScanAsync(range, cancellationToken);
+            var page = await clerk.ScanAsync(range, cancellationToken);
             // The name of another lock, or an ordinary key, can begin like the keys of this one.
             line.AddRange(page.Items.Where(
                 item => item.CreateRevision <= last && item.Key == KeyInLine(name, item.Lease)));

@@ -1,14 +1,17 @@
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 
 namespace RaftKv.Client;
 
-// Sessions: opened when a write needs one, kept alive while the Clerk exists, closed with it.
-public sealed partial class Clerk
+/// <summary>Opens a session when a write needs one, keeps it alive, and closes it with the Clerk.</summary>
+internal sealed class SessionKeeper(
+    NodePlatform platform, ClerkOptions options, RetryLoop retries, CancellationToken closing)
 {
+    private readonly ClerkSessions _sessions = new();
     private readonly List<Task> _kept = [];
 
     /// <returns>A session for a write; <see langword="null"/> if the budget is used up.</returns>
-    private async Task<ClerkSession?> SessionAsync(OperationBudget budget)
+    public async Task<ClerkSession?> SessionAsync(OperationBudget budget)
     {
         while (!budget.IsOver)
         {
@@ -23,6 +26,16 @@ public sealed partial class Clerk
         return null;
     }
 
+    /// <summary>Drops a session that has expired.</summary>
+    public void Retire(ClerkSession session) => _sessions.Retire(session);
+
+    /// <summary>Waits until all sessions are closed. They begin to close when the Clerk does.</summary>
+    public async Task ClosedAsync()
+    {
+        foreach (var kept in _kept.ToArray())
+            await kept;
+    }
+
     private async Task OpenSessionAsync(OperationBudget budget)
     {
         _sessions.BeginOpening();
@@ -30,19 +43,20 @@ public sealed partial class Clerk
         try
         {
             // A retry may open two sessions. The cluster drops the unused one when it expires.
-            var nonce = new ClientId(_platform.Entropy.NextUInt64());
-            var (reply, _) = await SettleAsync(new KvCommand(KvRequest.OpenSession, nonce, _one, _one), budget);
+            var nonce = new ClientId(platform.Entropy.NextUInt64());
+            var command = new KvCommand(KvRequest.OpenSession, nonce, new RequestId(1), new RequestId(1));
+            var (reply, _) = await retries.SettleAsync(command, budget);
             if (reply?.Result.Session is { } session)
-                opened = new ClerkSession(session, _options.MaxPendingPerSession);
+                opened = new ClerkSession(session, options.MaxPendingPerSession);
             else if (reply is { } refused)
-                throw Rejected("A session", refused.Result);
+                throw ClerkFailures.Rejected("A session", refused.Result);
         }
         finally
         {
             _sessions.EndOpening(opened);
         }
 
-        if (opened is null || _closing.IsCancellationRequested)
+        if (opened is null || closing.IsCancellationRequested)
             return;
         _kept.RemoveAll(session => session.IsCompleted);
         _kept.Add(KeepAsync(opened));
@@ -71,13 +85,13 @@ public sealed partial class Clerk
         var interval = TimeSpan.FromTicks(Math.Max(session.Timeout.Ticks / 3, TimeSpan.TicksPerMillisecond));
         while (true)
         {
-            await Task.Delay(interval, _platform.Time, _closing.Token);
+            await Task.Delay(interval, platform.Time, closing);
             if (session.IsGone || !_sessions.Needs(session))
                 return;
             if (session.WasUsed())
                 continue;
-            var budget = new OperationBudget(_platform, _options, _servers, null, interval, _closing.Token);
-            var (reply, _) = await SettleAsync(session.KeepAlive(), budget);
+            var budget = retries.NewBudget(interval, closing);
+            var (reply, _) = await retries.SettleAsync(session.KeepAlive(), budget);
             if (reply?.Status == KvStatus.Expired)
                 _sessions.Retire(session);
         }
@@ -87,7 +101,6 @@ public sealed partial class Clerk
     /// Closes a session to make room for other clients. This gives up soon because the program may be about to exit. If
     /// it fails, the session expires later.
     /// </summary>
-    private async Task CloseAsync(ClerkSession session) => await SettleAsync(
-        session.Close(),
-        new OperationBudget(_platform, _options, _servers, null, _options.AttemptTimeout / 4, CancellationToken.None));
+    private async Task CloseAsync(ClerkSession session) => await retries.SettleAsync(
+        session.Close(), retries.NewBudget(options.AttemptTimeout / 4, CancellationToken.None));
 }

@@ -1,0 +1,52 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Client;
+
+/// <summary>Checks the arguments of a Clerk's operations before anything starts.</summary>
+internal static class ClerkArguments
+{
+    public static void RequireSendable(KvRequest request)
+    {
+        switch (request)
+        {
+            case { Range: { } range }:
+                ArgumentOutOfRangeException.ThrowIfNegative(range.Limit, nameof(range));
+                break;
+            case { Transaction: { } transaction }:
+                foreach (var compare in transaction.Compares)
+                    if (compare.Range is null)
+                        RequireSendable(compare.Key);
+                foreach (var operation in transaction.Then.Concat(transaction.Else))
+                {
+                    if (!operation.CanBePart)
+                        throw new ArgumentException($"A {operation.Operation} is part of a transaction.");
+                    RequireSendable(operation);
+                }
+
+                break;
+            case { Operation: >= KvOperation.Compact and <= KvOperation.ReadLeases }:
+                ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
+                break;
+            case { Operation: KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession }
+                or { Operation: > KvOperation.Watch }:
+                throw new ArgumentException($"{request} is no operation of a client.");
+            default:
+                RequireSendable(request.Key);
+                break;
+        }
+    }
+
+    public static byte[] Bytes(string value)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return StrictUtf8.Encoding.GetBytes(value);
+    }
+
+    public static void RequireSendable(KvKey key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (key.Length == 0)
+            throw new ArgumentException("The key is empty.", nameof(key));
+    }
+}

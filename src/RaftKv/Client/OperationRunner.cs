@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+
+namespace RaftKv.Client;
+
+/// <summary>
+/// Takes an operation of a Clerk to the loop, runs it in the store's group or in its shards, and reports its beginning
+/// and its end to the observer and to the trace.
+/// </summary>
+internal sealed class OperationRunner(
+    NodePlatform platform, ClerkOptions options, ClerkLoop loop, GroupClient store, ShardRouter shards)
+{
+    private long _lastOperation;
+    private long _operationsOutsideTraces;
+
+    /// <summary>Runs a request from any thread. Invalid arguments throw at once.</summary>
+    public Task<KvResult> RunAsync(
+        KvRequest request, CancellationToken cancellationToken, ReadOptions? reads = null)
+    {
+        ClerkArguments.RequireSendable(request);
+        // Only a command of the log has the time that tells how long a lease lives.
+        var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? options.Reads : null;
+        var trace = Tracing.IsWanted ? StartSpan(request.Operation) : null;
+        return platform.Loop.IsCurrent
+            ? RunOnLoopAsync(request, chosen, trace, cancellationToken)
+            : FromElsewhereAsync(request, chosen, trace, cancellationToken);
+    }
+
+    private Activity? StartSpan(KvOperation operation) =>
+        Activity.Current is not null || Interlocked.Increment(ref _operationsOutsideTraces) % options.TraceEvery == 0
+            ? Tracing.Start(operation.ToString(), ActivityKind.Client)
+            : null;
+
+    private Task<KvResult> FromElsewhereAsync(
+        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
+        loop.RunAsync(() => RunOnLoopAsync(request, reads, trace, cancellationToken));
+
+    private Task<KvResult> RunOnLoopAsync(
+        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
+        RunAsync(
+            new ClerkOperation(++_lastOperation, request)
+            {
+                Consistency = reads?.Consistency ?? ReadConsistency.Log,
+                Servers = reads?.Servers,
+                Trace = trace,
+            },
+            cancellationToken);
+
+    private async Task<KvResult> RunAsync(ClerkOperation operation, CancellationToken cancellationToken)
+    {
+        store.RequireOpen();
+        options.Observer?.Invoked(operation);
+        Ending ending;
+        try
+        {
+            ending = shards.IsSharded ? default : await store.RunAsync(operation, cancellationToken);
+            if (shards.IsSharded || shards.TryLearnMap(ending.Failure))
+                ending = await shards.RunAsync(operation, cancellationToken);
+        }
+        catch (Exception unforeseen)
+        {
+            options.Observer?.Unknown(operation, unforeseen.Message);
+            throw;
+        }
+
+        operation.Trace?.SetStatus(
+            ending.Failure is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error, ending.Failure?.Message).Stop();
+        switch (ending.Failure)
+        {
+            case null:
+                options.Observer?.Completed(operation, ending.Result);
+                return ending.Result;
+            case ClerkOutcomeUnknownException unknown:
+                options.Observer?.Unknown(operation, unknown.Message);
+                throw unknown;
+            case var failure:
+                options.Observer?.Failed(operation, failure.Message);
+                throw failure;
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Rpc;
+
+namespace RaftKv.Client;
+
+/// <summary>Sends a request to the servers of one group until one of them settles it. Use it on the loop.</summary>
+internal sealed class RetryLoop : IDisposable
+{
+    private readonly NodePlatform _platform;
+    private readonly ClerkOptions _options;
+    private readonly KnownServers _servers;
+    private readonly ChannelPool _channels;
+    private readonly LeaderCache _leader;
+
+    public RetryLoop(NodePlatform platform, ClerkOptions options, Func<string, IKvChannel> open)
+    {
+        (_platform, _options) = (platform, options);
+        _servers = new KnownServers(options.Endpoints);
+        _channels = new ChannelPool(_servers, open);
+        _leader = new LeaderCache(_servers);
+    }
+
+    /// <summary>The servers to try.</summary>
+    public KnownServers Servers => _servers;
+
+    /// <summary>How many requests were retried, at the same or another server.</summary>
+    public long Retries { get; private set; }
+
+    /// <summary>The channel to one server, for a request that no other server can answer.</summary>
+    public IKvChannel ChannelTo(string address) => _channels.To(address);
+
+    /// <summary>Lets the next request begin with the next server in turn.</summary>
+    public void MoveOn() => _leader.MoveOn(_leader.Current, null);
+
+    /// <summary>Begins the budget of a request that the Clerk makes for itself or for an administrator.</summary>
+    public OperationBudget NewBudget(TimeSpan timeout, CancellationToken stop) =>
+        new(_platform, _options, _servers, null, timeout, stop);
+
+    /// <summary>Begins the budget of an operation.</summary>
+    public OperationBudget NewBudget(ClerkOperation operation, CancellationToken stop)
+    {
+        // A server may keep a watch waiting, which says nothing about the server.
+        var wait = operation.Kind == KvOperation.Watch ? operation.Request.Time : TimeSpan.Zero;
+        var timeout = _options.OperationTimeout;
+        if (timeout != Timeout.InfiniteTimeSpan)
+            timeout += wait;
+        return new OperationBudget(_platform, _options, _servers, operation, timeout, stop) { Wait = wait };
+    }
+
+    /// <summary>Closes the connections.</summary>
+    public void Dispose() => _channels.Dispose();
+
+    public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(KvCommand command, OperationBudget budget) =>
+        SettleAsync((channel, timeout) => channel.CallAsync(command, timeout, budget.Stop), budget);
+
+    /// <summary>Tries one server after another until a response settles the request.</summary>
+    /// <returns>
+    /// The response, with status Ok, Rejected or Expired; <see langword="null"/> if the budget is used up. InDoubt: an
+    /// attempt without a response may have been applied, or may still be.
+    /// </returns>
+    public async Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
+        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget)
+    {
+        var inDoubt = false;
+        while (!budget.IsOver)
+        {
+            var left = budget.TimeLeft;
+            var address = budget.Servers?.Current ?? _leader.Current;
+            var channel = _channels.To(address);
+            // A server that has not welcomed us yet may hang. Move on soon, while this connection continues to open.
+            var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.Wait;
+            var timeout = left < patience ? left : patience;
+            var result = await attempt(channel, timeout);
+            if (result.Outcome == RpcOutcome.TooLarge)
+                return (new KvReply(KvStatus.Rejected, result.Reason), inDoubt);
+            var status = result.Reply?.Status;
+            if (status == KvStatus.Expired)
+            {
+                budget.Problems.SomeWereSent = true;
+                budget.Problems.Add(address, result);
+            }
+
+            if (status is KvStatus.Ok or KvStatus.Rejected or KvStatus.Expired)
+                return (result.Reply, inDoubt);
+
+            inDoubt |= LeavesDoubt(result);
+            budget.Problems.SomeWereSent |= result.Outcome != RpcOutcome.NotSent;
+            _servers.Learn(result.Reply?.Members, hasLeader: result.Reply?.LeaderAddress is not null);
+            if (budget.Servers is { } servers && status != KvStatus.Busy)
+                servers.MoveOn();
+            else if (status != KvStatus.Busy && result.Outcome != RpcOutcome.Cancelled)
+                _leader.MoveOn(address, result.Reply?.LeaderAddress);
+            // An attempt that was cut short by the end of the operation says nothing about the server.
+            if (timeout == patience || budget.TimeLeft > TimeSpan.Zero || budget.Problems.IsEmpty)
+                budget.Problems.Add(address, result);
+            await budget.FailedAsync(pause: status == KvStatus.Busy);
+            if (!budget.IsOver)
+                Retries++;
+        }
+
+        return (null, inDoubt);
+    }
+
+    private static bool LeavesDoubt(in RpcResult result) => result.Outcome switch
+    {
+        RpcOutcome.Replied => result.Reply!.Status == KvStatus.Unknown,
+        RpcOutcome.NotSent or RpcOutcome.Refused or RpcOutcome.Rejected => false,
+        _ => true,
+    };
+}
