@@ -24,20 +24,10 @@ internal sealed class DiskThread : IDisposable
     private readonly object _gate = new();
     private readonly LoopThread _loop;
     private readonly ManualResetEventSlim _ended = new();
-    private List<Operation> _queue = [];
-    private List<Operation> _running = [];
-
-    // Whether the queue is for the disk's thread, or for the loop at the end of its turn.
-    private bool _isAwaited;
-    private bool _isForLoop;
-
-    // Whether the queue has an operation that can take long, and whether the running operations have one.
-    private bool _isSlow;
-    private bool _isRunningSlow;
-
-    // Whether one of the two threads runs operations, and whether it is the loop's.
-    private bool _isBusy;
-    private bool _isLoopBusy;
+    private Batch _queue = new();
+    private Batch _running = new();
+    private QueueState _queueState;
+    private Runner _runner;
 
     // How often the loop has run operations, and whether the other thread watches it.
     private long _visits;
@@ -53,6 +43,31 @@ internal sealed class DiskThread : IDisposable
         _loop.BetweenTurns = RunBetweenTurns;
         new Thread(Run) { Name = name, IsBackground = true }.Start();
     }
+
+    /// <summary>What happens to the queued operations next.</summary>
+    private enum QueueState
+    {
+        /// <summary>No caller waits for them, so they stay queued.</summary>
+        Collecting,
+
+        /// <summary>A caller waits, and the loop's thread runs them at the end of its turn.</summary>
+        ForLoop,
+
+        /// <summary>A caller waits, and the disk's thread has been woken to run them.</summary>
+        ForDiskThread,
+    }
+
+    /// <summary>The thread that is running operations. There is never more than one.</summary>
+    private enum Runner
+    {
+        None,
+
+        /// <summary>The loop's thread. If it takes too long, it becomes the disk's thread while it runs.</summary>
+        Loop,
+        DiskThread,
+    }
+
+    private bool IsDiskThreadWanted => _queueState == QueueState.ForDiskThread || _isStopping;
 
     /// <summary>Queues an operation that no caller waits for. It must not throw.</summary>
     /// <param name="effect">The operation.</param>
@@ -89,12 +104,13 @@ internal sealed class DiskThread : IDisposable
         {
             if (_isStopping)
                 return false;
-            _queue.Add(operation);
-            _isSlow |= !isQuick;
-            if (operation.Completion is null || _isAwaited)
+            _queue.Operations.Add(operation);
+            _queue.IsSlow |= !isQuick;
+            if (operation.Completion is null || _queueState == QueueState.ForDiskThread)
                 return true;
-            _isForLoop = !_isSlow && !_isBusy && _flushTime < _fast && _loop.IsCurrent;
-            if (!_isForLoop)
+            if (!_queue.IsSlow && _runner == Runner.None && _flushTime < _fast && _loop.IsCurrent)
+                _queueState = QueueState.ForLoop;
+            else
                 WakeOther();
             return true;
         }
@@ -102,7 +118,7 @@ internal sealed class DiskThread : IDisposable
 
     private void WakeOther()
     {
-        (_isAwaited, _isForLoop) = (true, false);
+        _queueState = QueueState.ForDiskThread;
         Monitor.Pulse(_gate);
     }
 
@@ -111,31 +127,30 @@ internal sealed class DiskThread : IDisposable
     {
         lock (_gate)
         {
-            if (!_isForLoop)
+            if (_queueState != QueueState.ForLoop)
                 return;
             // A slow operation may have been queued after the flush.
-            if (_isSlow || _loop.HasPosted)
+            if (_queue.IsSlow || _loop.HasPosted)
             {
                 WakeOther();
                 return;
             }
 
-            _isLoopBusy = true;
             _visits++;
             if (!_isWatched)
                 Monitor.Pulse(_gate);
             _isWatched = true;
-            Take();
+            Take(Runner.Loop);
         }
 
         RunTaken();
         lock (_gate)
         {
-            _isBusy = false;
-            if (_isLoopBusy)
+            var isStillLoop = _runner == Runner.Loop;
+            _runner = Runner.None;
+            if (isStillLoop)
             {
-                _isLoopBusy = false;
-                if (_isStopping || _isAwaited)
+                if (IsDiskThreadWanted)
                     Monitor.Pulse(_gate);
                 return;
             }
@@ -159,7 +174,7 @@ internal sealed class DiskThread : IDisposable
         {
             lock (_gate)
             {
-                while (_isBusy || !(_isAwaited || _isStopping))
+                while (_runner != Runner.None || !IsDiskThreadWanted)
                 {
                     var visits = _visits;
                     if (Monitor.Wait(_gate, _isWatched ? PatienceMs : Timeout.Infinite))
@@ -167,43 +182,42 @@ internal sealed class DiskThread : IDisposable
                     if (visits != _visits)
                         continue;
                     _isWatched = false;
-                    if (!_isLoopBusy)
+                    if (_runner != Runner.Loop)
                         continue;
-                    _isLoopBusy = false;
+                    _runner = Runner.DiskThread;
                     _loop.TakeOver();
                     return true;
                 }
 
-                if (_queue.Count == 0)
+                if (_queue.Operations.Count == 0)
                 {
                     _ended.Set();
                     return false;
                 }
 
-                Take();
+                Take(Runner.DiskThread);
             }
 
             RunTaken();
             lock (_gate)
-                _isBusy = false;
+                _runner = Runner.None;
         }
     }
 
-    private void Take()
+    private void Take(Runner runner)
     {
         (_queue, _running) = (_running, _queue);
-        _isRunningSlow = _isSlow;
-        (_isAwaited, _isForLoop, _isSlow, _isBusy) = (false, false, false, true);
+        (_queue.IsSlow, _queueState, _runner) = (false, QueueState.Collecting, runner);
     }
 
     private void RunTaken()
     {
         var began = Stopwatch.GetTimestamp();
-        foreach (var operation in _running)
+        foreach (var operation in _running.Operations)
             Run(operation);
-        _running.Clear();
+        _running.Operations.Clear();
         // A read or a rename can be fast on any disk, so it says nothing about flushes.
-        if (_isRunningSlow)
+        if (_running.IsSlow)
             return;
         var time = Stopwatch.GetElapsedTime(began);
         var limit = (_flushTime * 1.1) + TimeSpan.FromMicroseconds(1);
@@ -236,4 +250,13 @@ internal sealed class DiskThread : IDisposable
     }
 
     private readonly record struct Operation(Action Effect, TaskCompletionSource? Completion);
+
+    /// <summary>Operations that one thread runs in one go.</summary>
+    private sealed class Batch
+    {
+        public List<Operation> Operations { get; } = [];
+
+        /// <summary>Whether one of them can take long.</summary>
+        public bool IsSlow { get; set; }
+    }
 }
