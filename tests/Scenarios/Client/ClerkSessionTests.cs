@@ -116,7 +116,7 @@ public sealed class ClerkSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_write_is_unknown_if_its_session_expires_after_an_unanswered_attempt_C18()
+    public void A_write_is_unknown_if_its_session_expires_after_an_unanswered_attempt()
     {
         var clerk = _world.Clerk();
         _world.Answer = attempt => attempt.Number switch
@@ -280,7 +280,7 @@ public sealed class ClerkSessionTests : IDisposable
     }
 
     [Fact]
-    public void Two_clerks_have_different_client_ids_C03()
+    public void Two_clerks_have_different_client_ids()
     {
         _world.Answer = _ => Reply(KvStatus.Ok);
         _world.Within(0, _world.Clerk().PutAsync("k", "v"));

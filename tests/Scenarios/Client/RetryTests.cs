@@ -33,7 +33,7 @@ public sealed class RetryTests : IDisposable
     }
 
     [Fact]
-    public void Every_retry_is_the_same_command_C02()
+    public void Every_retry_is_the_same_command()
     {
         _world.Answer = attempt => attempt.Number switch
         {
@@ -97,7 +97,7 @@ public sealed class RetryTests : IDisposable
     }
 
     [Fact]
-    public void A_clerk_skips_dead_servers_C17()
+    public void A_clerk_skips_dead_servers()
     {
         var clerk = _world.Clerk();
         _world.Answer = attempt => attempt.Address == "c" ? Reply(KvStatus.Ok) : Failed(RpcOutcome.NotSent);

@@ -9,7 +9,7 @@ public sealed class CheckQuorumScenarios
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>etcd: checkquorum, TestLeaderStepdownWhenQuorumLost; catalogue V09.</summary>
+    /// <summary>etcd: checkquorum, TestLeaderStepdownWhenQuorumLost.</summary>
     [Theory]
     [InlineData(3, 1)]
     [InlineData(5, 2)]

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 using static RaftKv.Scenarios.Consensus.TestServer;
 
@@ -11,8 +10,8 @@ public sealed class ElectionScenarios
     private const string Timeouts = "Test{Follower,Candidate}ElectionTimeoutRandomized, "
         + "Test{Followers,Candidates}ElectionTimeoutNonconflict";
 
+    /// <summary>etcd: Test{Follower,Candidate,Leader}UpdateTermFromMessage.</summary>
     [Theory]
-    [Scenario("Test{Follower,Candidate,Leader}UpdateTermFromMessage")]
     [InlineData(Role.Follower)]
     [InlineData(Role.Candidate)]
     [InlineData(Role.Leader)]
@@ -36,8 +35,8 @@ public sealed class ElectionScenarios
         Assert.Equal((Role.Follower, new Term(9)), (server.Raft.Role, server.Disk.HardState.Term));
     }
 
+    /// <summary>etcd: TestRejectStaleTermMessage.</summary>
     [Fact]
-    [Scenario("TestRejectStaleTermMessage")]
     public void A_request_with_a_stale_term_is_refused_with_the_current_term()
     {
         var server = new TestServer(1, 3, Recovered(5));
@@ -53,8 +52,8 @@ public sealed class ElectionScenarios
         Assert.Equal((deadline, NodeId.None), (server.Raft.NextDeadline, server.Raft.Leader));
     }
 
+    /// <summary>etcd: TestStartAsFollower.</summary>
     [Fact]
-    [Scenario("TestStartAsFollower")]
     public void A_server_starts_as_a_follower()
     {
         var server = new TestServer(1, 3);
@@ -62,8 +61,8 @@ public sealed class ElectionScenarios
         Assert.Equal((Role.Follower, Term.Zero), (server.Raft.Role, server.Raft.Term));
     }
 
+    /// <summary>etcd: TestLeaderBcastBeat.</summary>
     [Fact]
-    [Scenario("TestLeaderBcastBeat")]
     public void A_leader_sends_a_heartbeat_to_every_server_at_each_interval()
     {
         var server = InRole(Role.Leader);
@@ -79,8 +78,8 @@ public sealed class ElectionScenarios
         }
     }
 
+    /// <summary>etcd: TestFollowerStartElection, TestCandidateStartNewElection.</summary>
     [Theory]
-    [Scenario("TestFollowerStartElection, TestCandidateStartNewElection")]
     [InlineData(Role.Follower)]
     [InlineData(Role.Candidate)]
     public void A_time_out_starts_an_election_in_the_next_term(Role role)
@@ -96,8 +95,8 @@ public sealed class ElectionScenarios
             server.Take().Select(message => (message.To, message.Kind)));
     }
 
+    /// <summary>etcd: TestLeaderElectionInOneRoundRPC.</summary>
     [Theory]
-    [Scenario("TestLeaderElectionInOneRoundRPC")]
     [InlineData(1, "", Role.Leader)]
     [InlineData(3, "yy", Role.Leader)]
     [InlineData(3, "y-", Role.Leader)]
@@ -125,8 +124,8 @@ public sealed class ElectionScenarios
         Assert.Equal((expected, new Term(1)), (server.Raft.Role, server.Raft.Term));
     }
 
+    /// <summary>etcd: TestFollowerVote.</summary>
     [Theory]
-    [Scenario("TestFollowerVote")]
     [InlineData(0, 2, true)]
     [InlineData(0, 3, true)]
     [InlineData(2, 2, true)]
@@ -144,8 +143,8 @@ public sealed class ElectionScenarios
         Assert.Equal((granted, 4L), (reply.VoteReply.Granted, reply.Number));
     }
 
+    /// <summary>etcd: TestVoteRequest, TestVoter.</summary>
     [Theory]
-    [Scenario("TestVoteRequest, TestVoter")]
     [InlineData("1", 1, 1, true)]
     [InlineData("1", 1, 2, true)]
     [InlineData("11", 1, 1, false)]
@@ -166,8 +165,8 @@ public sealed class ElectionScenarios
         Assert.Equal(granted, Assert.Single(server.Take()).VoteReply.Granted);
     }
 
+    /// <summary>etcd: TestVoteRequest, TestVoter.</summary>
     [Fact]
-    [Scenario("TestVoteRequest, TestVoter")]
     public void A_vote_request_names_the_last_entry_or_the_snapshot()
     {
         var server = new TestServer(1, 3, Recovered(3, Entries(1, 3)));
@@ -182,8 +181,8 @@ public sealed class ElectionScenarios
         Assert.All(server.Take(), m => Assert.Equal(new RequestVote(new(7), new(2)), m.RequestVote));
     }
 
+    /// <summary>etcd: TestCandidateFallback.</summary>
     [Theory]
-    [Scenario("TestCandidateFallback")]
     [InlineData(1)]
     [InlineData(2)]
     public void A_candidate_follows_an_append_of_the_same_or_a_higher_term(long term)
@@ -210,7 +209,6 @@ public sealed class ElectionScenarios
     }
 
     [Theory]
-    [Scenario(Timeouts)]
     [InlineData(Role.Follower)]
     [InlineData(Role.Candidate)]
     public void Each_election_time_out_is_random_between_T_and_2T(Role role)
@@ -233,7 +231,6 @@ public sealed class ElectionScenarios
     }
 
     [Theory]
-    [Scenario(Timeouts)]
     [InlineData(Role.Follower)]
     [InlineData(Role.Candidate)]
     public void Time_outs_of_five_servers_rarely_collide(Role role)
@@ -259,7 +256,6 @@ public sealed class ElectionScenarios
         Assert.True(collisions < 150, $"{collisions} of 500 elections had two candidates within 5 ms");
     }
 
-    /// <summary>Catalogue V21.</summary>
     [Fact]
     public void Groups_that_were_delayed_together_spread_out_their_timers_again()
     {

@@ -4,7 +4,7 @@ using static RaftKv.Scenarios.Consensus.TestServer;
 
 namespace RaftKv.Scenarios.Consensus;
 
-/// <summary>Dissertation §6.4.1, after etcd's TestReadOnlyOptionLease; catalogue R05 to R09 and R16.</summary>
+/// <summary>Dissertation §6.4.1, after etcd's TestReadOnlyOptionLease.</summary>
 public sealed class LeaseScenarios
 {
     private const double Drift = 0.1;
@@ -62,7 +62,7 @@ public sealed class LeaseScenarios
     }
 
     /// <summary>
-    /// Catalogue R05 and R06: the lease begins when the round is sent, and is shorter by the clock drift.
+    /// The lease begins when the round is sent, and is shorter by the clock drift.
     /// </summary>
     [Theory]
     [InlineData(-1, true)]
@@ -89,7 +89,7 @@ public sealed class LeaseScenarios
         Assert.Empty(leader.Reads);
     }
 
-    /// <summary>Catalogue R01 for leases: a new leader does not know yet which entries are committed.</summary>
+    /// <summary>A new leader does not know yet which entries are committed.</summary>
     [Fact]
     public void A_lease_needs_a_committed_entry_of_the_current_term()
     {
@@ -102,7 +102,6 @@ public sealed class LeaseScenarios
         Assert.Empty(leader.Reads);
     }
 
-    /// <summary>Catalogue R16.</summary>
     [Fact]
     public void A_leader_that_is_elected_again_does_not_keep_its_old_lease()
     {
@@ -119,7 +118,7 @@ public sealed class LeaseScenarios
         Assert.Empty(leader.Reads);
     }
 
-    /// <summary>Catalogue R08: voters respect a lease even after a restart.</summary>
+    /// <summary>Voters respect a lease even after a restart.</summary>
     [Fact]
     public void A_restarted_voter_ignores_vote_requests_for_one_time_out()
     {

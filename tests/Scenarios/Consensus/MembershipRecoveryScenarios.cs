@@ -73,7 +73,7 @@ public sealed class MembershipRecoveryScenarios
         Assert.Equal(Id(2), cluster[4].Raft.VotedFor);
     }
 
-    /// <summary>A server that was never told of a cluster: hashicorp/raft#483, redisraft#2.</summary>
+    /// <summary>A server that was never told of a cluster.</summary>
     [Fact]
     public void A_blank_server_neither_starts_an_election_nor_votes()
     {
@@ -153,7 +153,7 @@ public sealed class MembershipRecoveryScenarios
     }
 
     /// <summary>
-    /// After openraft#2091: a server that is being removed may be the only one that can win an election.
+    /// A server that is being removed may be the only one that can win an election.
     /// </summary>
     [Fact]
     public void A_server_whose_removal_is_uncommitted_can_still_win_an_election()

@@ -24,7 +24,6 @@ public sealed class PreVoteScenarios
         Assert.Equal(granted && index >= 2, Assert.Single(server.Take()).PreVoteReply.Granted);
     }
 
-    /// <summary>Catalogue E17 and V08.</summary>
     [Theory]
     [InlineData(2)]
     [InlineData(9)]
@@ -81,7 +80,6 @@ public sealed class PreVoteScenarios
         Assert.Equal((Role.PreCandidate, Term.Zero), (server.Raft.Role, server.Raft.Term));
     }
 
-    /// <summary>Catalogue V06: openraft 1796.</summary>
     [Fact]
     public void A_pre_candidate_adopts_the_higher_term_of_a_refusal()
     {
@@ -98,7 +96,7 @@ public sealed class PreVoteScenarios
         Assert.Equal((Role.Leader, new Term(9)), (cluster[1].Raft.Role, cluster[1].Raft.Term));
     }
 
-    /// <summary>Catalogue V17: the purpose of PreVote.</summary>
+    /// <summary>The purpose of PreVote.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -116,7 +114,7 @@ public sealed class PreVoteScenarios
         Assert.Single([1, 2, 3], id => cluster[id].Raft.Role == Role.Leader);
     }
 
-    /// <summary>Catalogue V05 (raft-rs 84, etcd 8501): pre-candidates must not refuse each other.</summary>
+    /// <summary>Pre-candidates must not refuse each other.</summary>
     [Fact]
     public void The_remaining_servers_replace_an_isolated_leader()
     {
@@ -129,7 +127,6 @@ public sealed class PreVoteScenarios
         Assert.Equal((Role.Leader, Id(2)), (cluster[2].Raft.Role, cluster[3].Raft.Leader));
     }
 
-    /// <summary>Catalogue V07: hashicorp/raft 605.</summary>
     [Fact]
     public void A_server_grants_a_pre_vote_to_the_leader_it_last_heard()
     {

@@ -4,12 +4,12 @@ using static RaftKv.Scenarios.Consensus.TestServer;
 
 namespace RaftKv.Scenarios.Consensus;
 
-/// <summary>Dissertation §6.4, after etcd's TestReadOnly tests; catalogue class R.</summary>
+/// <summary>Dissertation §6.4, after etcd's TestReadOnly tests.</summary>
 public sealed class ReadIndexScenarios
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Catalogue R02: a leader must confirm that it still leads.</summary>
+    /// <summary>A leader must confirm that it still leads.</summary>
     [Fact]
     public void A_leader_answers_a_read_after_a_quorum_has_confirmed_it()
     {
@@ -26,7 +26,7 @@ public sealed class ReadIndexScenarios
         Assert.Equal(new(2), leader.Raft.LastIndex);
     }
 
-    /// <summary>Catalogue R03: an answer to an earlier round proves nothing about now.</summary>
+    /// <summary>An answer to an earlier round proves nothing about now.</summary>
     [Fact]
     public void Replies_to_rounds_before_the_read_do_not_count()
     {
@@ -56,7 +56,7 @@ public sealed class ReadIndexScenarios
         Assert.Single(leader.Reads);
     }
 
-    /// <summary>Catalogue R01; etcd: TestReadOnlyForNewLeader.</summary>
+    /// <summary>etcd: TestReadOnlyForNewLeader.</summary>
     [Fact]
     public void A_read_needs_a_committed_entry_of_the_current_term()
     {
@@ -96,7 +96,7 @@ public sealed class ReadIndexScenarios
         Assert.Equal(Enumerable.Range(1, 100).Select(number => (long)number), leader.Reads.Select(r => r.ReadNumber));
     }
 
-    /// <summary>Catalogue R13: a lost answer in the middle.</summary>
+    /// <summary>A lost answer in the middle.</summary>
     [Fact]
     public void A_reply_to_a_later_round_also_confirms_earlier_ones()
     {
@@ -114,7 +114,7 @@ public sealed class ReadIndexScenarios
     }
 
     [Fact]
-    public void A_membership_change_can_complete_the_quorum_of_a_waiting_read_R11()
+    public void A_membership_change_can_complete_the_quorum_of_a_waiting_read()
     {
         var leader = new TestServer(1, 2);
         leader.Elect();
@@ -132,7 +132,7 @@ public sealed class ReadIndexScenarios
     }
 
     [Fact]
-    public void A_single_server_answers_reads_after_a_commit_in_its_term_R15()
+    public void A_single_server_answers_reads_after_a_commit_in_its_term()
     {
         var server = new TestServer(1, 1, Recovered(3, Entries(1, 3))) { AutoPersist = false };
         server.Elapse();
@@ -151,7 +151,6 @@ public sealed class ReadIndexScenarios
         Assert.Equal(new ReadResult(1, ReadStatus.Ready, new(3)), Assert.Single(server.Reads));
     }
 
-    /// <summary>Catalogue R12 and R10.</summary>
     [Fact]
     public void A_server_without_a_leader_refuses_reads_at_once()
     {
@@ -215,7 +214,7 @@ public sealed class ReadIndexScenarios
         Assert.Equal(new LogIndex(1), server.Raft.CommitIndex);
     }
 
-    /// <summary>Catalogue R10: the leader that is asked confirms that it leads.</summary>
+    /// <summary>The leader that is asked confirms that it leads.</summary>
     [Fact]
     public void A_follower_that_is_isolated_with_its_leader_gets_no_reply()
     {

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 using static RaftKv.Scenarios.Consensus.TestServer;
 
@@ -8,8 +7,8 @@ namespace RaftKv.Scenarios.Consensus;
 /// <summary>Paper §5.3 and §5.4.2, after etcd's raft_paper_test.go.</summary>
 public sealed class ReplicationScenarios
 {
+    /// <summary>etcd: TestLeaderStartReplication.</summary>
     [Fact]
-    [Scenario("TestLeaderStartReplication")]
     public void A_leader_starts_replication_with_one_append_for_each_follower()
     {
         var leader = Leader(3);
@@ -40,8 +39,8 @@ public sealed class ReplicationScenarios
         Assert.Equal([2L, 3, 4], leader.Proposals.Select(result => result.Index.Value));
     }
 
+    /// <summary>etcd: TestLeaderCommitEntry.</summary>
     [Fact]
-    [Scenario("TestLeaderCommitEntry")]
     public void A_leader_commits_after_a_majority_and_then_tells_its_followers()
     {
         var cluster = TestCluster.Of(3);
@@ -135,8 +134,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(cluster[1].Raft.LastIndex, cluster[3].Raft.LastIndex);
     }
 
+    /// <summary>etcd: TestLeaderAcknowledgeCommit.</summary>
     [Theory]
-    [Scenario("TestLeaderAcknowledgeCommit")]
     [InlineData(1, "", true)]
     [InlineData(3, "", false)]
     [InlineData(3, "2", true)]
@@ -173,8 +172,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(new LogIndex(1), leader.Raft.CommitIndex);
     }
 
+    /// <summary>etcd: TestLeaderCommitPrecedingEntries.</summary>
     [Theory]
-    [Scenario("TestLeaderCommitPrecedingEntries")]
     [InlineData]
     [InlineData(2L)]
     [InlineData(1L, 2L)]
@@ -189,8 +188,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(new LogIndex(terms.Length + 1), leader.Raft.CommitIndex);
     }
 
+    /// <summary>etcd: TestLeaderOnlyCommitsLogFromCurrentTerm.</summary>
     [Theory]
-    [Scenario("TestLeaderOnlyCommitsLogFromCurrentTerm")]
     [InlineData(1, 0)]
     [InlineData(2, 0)]
     [InlineData(3, 3)]
@@ -205,8 +204,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(new LogIndex(committed), leader.Raft.CommitIndex);
     }
 
+    /// <summary>etcd: TestFollowerCommitEntry.</summary>
     [Theory]
-    [Scenario("TestFollowerCommitEntry")]
     [InlineData(1, 1)]
     [InlineData(2, 2)]
     [InlineData(3, 3)]
@@ -230,8 +229,8 @@ public sealed class ReplicationScenarios
         Assert.Equal((new LogIndex(1), new LogIndex(3)), (follower.Raft.CommitIndex, follower.Raft.LastIndex));
     }
 
+    /// <summary>etcd: TestFollowerCheckMsgApp.</summary>
     [Theory]
-    [Scenario("TestFollowerCheckMsgApp")]
     [InlineData(0, 0, true, 0, 0)]
     [InlineData(1, 1, true, 1, 0)]
     [InlineData(2, 2, true, 2, 0)]
@@ -251,8 +250,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(3, reply.Number);
     }
 
+    /// <summary>etcd: TestFollowerAppendEntries.</summary>
     [Theory]
-    [Scenario("TestFollowerAppendEntries")]
     [InlineData(2, 2, "3", "123", "3")]
     [InlineData(1, 1, "34", "134", "34")]
     [InlineData(0, 0, "1", "12", "")]
@@ -272,8 +271,8 @@ public sealed class ReplicationScenarios
         Assert.Equal(Digits(written), appends.SelectMany(write => write.Entries.ToArray()).Select(e => e.Term.Value));
     }
 
+    /// <summary>etcd: TestLeaderSyncFollowerLog.</summary>
     [Theory]
-    [Scenario("TestLeaderSyncFollowerLog")]
     [InlineData("111445566")]
     [InlineData("1114")]
     [InlineData("11144556666")]

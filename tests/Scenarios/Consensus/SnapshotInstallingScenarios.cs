@@ -115,7 +115,7 @@ public sealed class SnapshotInstallingScenarios
     }
 
     /// <summary>
-    /// Catalogue S18. A snapshot contains the membership. This decides whether a server starts elections, and which
+    /// A snapshot contains the membership. This decides whether a server starts elections, and which
     /// servers it asks for votes.
     /// </summary>
     [Theory]

@@ -4,7 +4,7 @@ using static RaftKv.Scenarios.Consensus.TestServer;
 
 namespace RaftKv.Scenarios.Consensus;
 
-/// <summary>Dissertation §3.10, after etcd's TestLeaderTransfer tests; catalogue V10 and V14.</summary>
+/// <summary>Dissertation §3.10, after etcd's TestLeaderTransfer tests.</summary>
 public sealed class TransferScenarios
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(300);
@@ -46,7 +46,7 @@ public sealed class TransferScenarios
         Assert.Equal(Id(3), leader.Raft.Successor);
     }
 
-    /// <summary>etcd: TestLeaderTransferToSlowFollower; catalogue V10.</summary>
+    /// <summary>etcd: TestLeaderTransferToSlowFollower.</summary>
     [Fact]
     public void A_leader_lets_its_successor_catch_up_before_it_hands_over()
     {
@@ -68,7 +68,7 @@ public sealed class TransferScenarios
         Assert.Equal(TransferStatus.Done, Assert.Single(cluster[1].Transfers).Status);
     }
 
-    /// <summary>etcd: TestLeaderTransferTimeout, TestLeaderTransferIgnoreProposal; catalogue V10.</summary>
+    /// <summary>etcd: TestLeaderTransferTimeout, TestLeaderTransferIgnoreProposal.</summary>
     [Fact]
     public void A_leader_resumes_if_its_successor_does_not_take_over()
     {
@@ -152,7 +152,6 @@ public sealed class TransferScenarios
         Assert.Equal(2, cluster[1].Reads.Count);
     }
 
-    /// <summary>Catalogue V14.</summary>
     [Theory]
     [InlineData(1, 2, 1)]
     [InlineData(2, 3, 1)]

@@ -24,14 +24,9 @@ public sealed partial class CitationTests
 
     [Theory]
     [MemberData(nameof(Pages))]
-    public void Every_source_file_that_a_page_names_exists(string page)
-    {
-        // This page also names files of other projects.
-        if (page == "docs/features.md")
-            return;
+    public void Every_source_file_that_a_page_names_exists(string page) =>
         Assert.All(Code(page).Where(name => SourceName().IsMatch(name)), name => Assert.Contains(
             Repository.Sources, source => $"/{source}".EndsWith($"/{name}", StringComparison.Ordinal)));
-    }
 
     [Theory]
     [MemberData(nameof(Pages))]

@@ -50,6 +50,7 @@ public sealed partial class ProgramTests
 
     [Theory]
     [InlineData("README.md")]
+    [InlineData("docs/client.md")]
     [InlineData("docs/simulation.md")]
     [InlineData("docs/state-machines.md")]
     [InlineData("src/RaftKv/README.md")]
@@ -57,8 +58,8 @@ public sealed partial class ProgramTests
     [InlineData("src/RaftKv.DistributedLock/README.md")]
     [InlineData("src/RaftKv.Etcd/README.md")]
     [InlineData("src/RaftKv.Extensions/README.md")]
+    [InlineData("src/RaftKv.Hosting/README.md")]
     [InlineData("src/RaftKv.Linearizability/README.md")]
-    [InlineData("src/RaftKv.Node/README.md")]
     [InlineData("src/RaftKv.Sim/README.md")]
     public void Every_page_that_should_have_a_program_has_one(string page) =>
         Assert.Matches(Program(), Repository.Read(page));

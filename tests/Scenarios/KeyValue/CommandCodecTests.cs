@@ -36,7 +36,7 @@ public sealed class CommandCodecTests
     }
 
     [Fact]
-    public void Request_ids_use_all_64_bits_C12()
+    public void Request_ids_use_all_64_bits()
     {
         var command = Put("a", "b", client: ulong.MaxValue, request: ulong.MaxValue, first: ulong.MaxValue);
 

@@ -18,7 +18,7 @@ public sealed class ExactlyOnceTests
     private readonly KvRig _rig = new(new KvOptions { Limits = _limits }, clients: 3);
 
     [Fact]
-    public void A_write_that_arrives_twice_is_applied_once_C01_C04_C06()
+    public void A_write_that_arrives_twice_is_applied_once()
     {
         Assert.Equal(KvStatus.Ok, Apply(Append("k", "a")).Status);
         Assert.Equal(KvStatus.Ok, Apply(Append("k", "a")).Status);
@@ -29,7 +29,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void The_same_request_id_of_another_client_is_another_write_C03()
+    public void The_same_request_id_of_another_client_is_another_write()
     {
         Apply(Append("k", "a", client: 1));
         Apply(Append("k", "b", client: 2));
@@ -38,7 +38,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_retry_gets_the_first_reply_even_if_it_was_negative_C09()
+    public void A_retry_gets_the_first_reply_even_if_it_was_negative()
     {
         var rig = new KvRig(new KvOptions { Limits = new KvLimits { MaxValueBytes = 3 } });
         rig.Apply(Put("k", "abc", request: 1));
@@ -51,7 +51,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void Append_extends_the_value_and_creates_an_absent_key_C10()
+    public void Append_extends_the_value_and_creates_an_absent_key()
     {
         Assert.Null(Value("k"));
         Apply(Append("k", "", request: 1));
@@ -64,7 +64,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void Requests_of_one_client_may_arrive_in_any_order_C11()
+    public void Requests_of_one_client_may_arrive_in_any_order()
     {
         Apply(Append("k", "3", request: 3));
         Apply(Append("k", "1", request: 1));
@@ -88,7 +88,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_get_does_not_change_the_state_C05()
+    public void A_get_does_not_change_the_state()
     {
         Apply(Put("k", "v"));
         var hash = _rig.Machine.StateHash;
@@ -99,7 +99,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_new_client_replaces_a_session_idle_for_half_its_time_out_C18()
+    public void A_new_client_replaces_a_session_idle_for_half_its_time_out()
     {
         Apply(At(100, Append("k", "1", client: 1)));
         Apply(At(200, Append("k", "2", client: 2)));

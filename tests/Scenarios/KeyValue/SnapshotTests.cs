@@ -69,7 +69,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_contains_the_sessions_S04()
+    public void A_snapshot_contains_the_sessions()
     {
         var original = Rig(KvStoreKind.HashMap, [Append("k", "a")]);
         var restored = Rig(KvStoreKind.HashMap, []);
@@ -80,7 +80,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Restoring_a_snapshot_replaces_the_whole_state_S08()
+    public void Restoring_a_snapshot_replaces_the_whole_state()
     {
         var restored = Rig(KvStoreKind.SkipList, [Put("old", "x", client: 1)]);
         Restore(restored.Machine, Rig(KvStoreKind.SkipList, [Put("new", "y", client: 2)]).Snapshot);
@@ -92,7 +92,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_does_not_mix_up_keys_and_values_S09()
+    public void A_snapshot_does_not_mix_up_keys_and_values()
     {
         var restored = Rig(KvStoreKind.HashMap, []);
         Restore(restored.Machine, Rig(KvStoreKind.HashMap, [Put("key", "value")]).Snapshot);

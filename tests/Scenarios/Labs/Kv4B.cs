@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -8,23 +7,18 @@ namespace RaftKv.Scenarios.Labs;
 public sealed class Kv4B
 {
     [Fact]
-    [Scenario(nameof(TestBasic4B), IsRandom = true)]
     public void TestBasic4B() => Run(new GenericTest());
 
     [Fact]
-    [Scenario(nameof(TestSpeed4B), IsRandom = true)]
     public void TestSpeed4B() => KvLab.Run(3, SpeedTest.Run);
 
     [Fact]
-    [Scenario(nameof(TestConcurrent4B), IsRandom = true)]
     public void TestConcurrent4B() => Run(new GenericTest { Clients = 5 });
 
     [Fact]
-    [Scenario(nameof(TestUnreliable4B), IsRandom = true)]
     public void TestUnreliable4B() => Run(new GenericTest { Clients = 5, IsUnreliable = true });
 
     [Fact]
-    [Scenario(nameof(TestOnePartition4B), IsRandom = true)]
     public void TestOnePartition4B() => KvLab.Run(5, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -58,38 +52,30 @@ public sealed class Kv4B
     });
 
     [Fact]
-    [Scenario(nameof(TestManyPartitionsOneClient4B), IsRandom = true)]
     public void TestManyPartitionsOneClient4B() => Run(new GenericTest { Partitions = true });
 
     [Fact]
-    [Scenario(nameof(TestManyPartitionsManyClients4B), IsRandom = true)]
     public void TestManyPartitionsManyClients4B() => Run(new GenericTest { Clients = 5, Partitions = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistOneClient4B), IsRandom = true)]
     public void TestPersistOneClient4B() => Run(new GenericTest { Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistConcurrent4B), IsRandom = true)]
     public void TestPersistConcurrent4B() => Run(new GenericTest { Clients = 5, Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistConcurrentUnreliable4B), IsRandom = true)]
     public void TestPersistConcurrentUnreliable4B() =>
         Run(new GenericTest { Clients = 5, IsUnreliable = true, Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistPartition4B), IsRandom = true)]
     public void TestPersistPartition4B() =>
         Run(new GenericTest { Clients = 5, Restarts = true, Partitions = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistPartitionUnreliable4B), IsRandom = true)]
     public void TestPersistPartitionUnreliable4B() =>
         Run(new GenericTest { Clients = 5, IsUnreliable = true, Restarts = true, Partitions = true });
 
     [Fact]
-    [Scenario(nameof(TestPersistPartitionUnreliableLinearizable4B), IsRandom = true)]
     public void TestPersistPartitionUnreliableLinearizable4B() => KvLab.Run(7, new GenericTest
     {
         Clients = 15,

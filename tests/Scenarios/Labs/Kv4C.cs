@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Sim;
 using Xunit;
 
@@ -14,7 +13,6 @@ public sealed class Kv4C
     private const int LongestLog = 100;
 
     [Fact]
-    [Scenario(nameof(TestSnapshotRPC4C), IsRandom = true)]
     public void TestSnapshotRPC4C() => KvLab.Run(3, lab =>
     {
         var all = lab.NewClient();
@@ -44,7 +42,6 @@ public sealed class Kv4C
     }, WithSnapshots);
 
     [Fact]
-    [Scenario(nameof(TestSnapshotSize4C), IsRandom = true)]
     public void TestSnapshotSize4C() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -64,39 +61,31 @@ public sealed class Kv4C
     }, configuration => WithSnapshots(configuration) with { MaxHistoryBytes = 100 });
 
     [Fact]
-    [Scenario(nameof(TestSpeed4C), IsRandom = true)]
     public void TestSpeed4C() => KvLab.Run(3, SpeedTest.Run, WithSnapshots);
 
     [Fact]
-    [Scenario(nameof(TestSnapshotRecover4C), IsRandom = true)]
     public void TestSnapshotRecover4C() => Run(new GenericTest { Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotRecoverManyClients4C), IsRandom = true)]
     public void TestSnapshotRecoverManyClients4C() => Run(new GenericTest { Clients = 20, Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotUnreliable4C), IsRandom = true)]
     public void TestSnapshotUnreliable4C() => Run(new GenericTest { Clients = 5, IsUnreliable = true });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotUnreliableRecover4C), IsRandom = true)]
     public void TestSnapshotUnreliableRecover4C() =>
         Run(new GenericTest { Clients = 5, IsUnreliable = true, Restarts = true });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotUnreliableRecoverConcurrentPartition4C), IsRandom = true)]
     public void TestSnapshotUnreliableRecoverConcurrentPartition4C() =>
         Run(new GenericTest { Clients = 5, IsUnreliable = true, Restarts = true, Partitions = true });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable4C), IsRandom = true)]
     public void TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable4C() => Run(
         new GenericTest { Clients = 15, Keys = 100, IsUnreliable = true, Restarts = true, Partitions = true },
         servers: 7);
 
     [Fact]
-    [Scenario("concurrent append to one key, unreliable", IsRandom = true)]
     public void Concurrent_append_to_one_key_unreliable() => KvLab.Run(5, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -120,7 +109,6 @@ public sealed class Kv4C
     });
 
     [Fact]
-    [Scenario("append check in the generic driver", IsRandom = true)]
     public void Append_check_in_the_generic_driver() => Run(new GenericTest
     {
         Clients = 5,

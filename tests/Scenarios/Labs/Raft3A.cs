@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -8,7 +7,6 @@ namespace RaftKv.Scenarios.Labs;
 public sealed class Raft3A
 {
     [Fact]
-    [Scenario(nameof(TestInitialElection3A), IsRandom = true)]
     public void TestInitialElection3A() => LedgerLab.Run(3, lab =>
     {
         var leader = lab.CheckOneLeader();
@@ -22,7 +20,6 @@ public sealed class Raft3A
     });
 
     [Fact]
-    [Scenario(nameof(TestReElection3A), IsRandom = true)]
     public void TestReElection3A() => LedgerLab.Run(3, lab =>
     {
         var first = lab.CheckOneLeader();
@@ -48,7 +45,6 @@ public sealed class Raft3A
     });
 
     [Fact]
-    [Scenario(nameof(TestManyElections3A), IsRandom = true)]
     public void TestManyElections3A() => LedgerLab.Run(7, lab =>
     {
         lab.CheckOneLeader();

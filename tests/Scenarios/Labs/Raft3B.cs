@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -9,7 +8,6 @@ public sealed class Raft3B
     private const int CommandBytes = 5000;
 
     [Fact]
-    [Scenario(nameof(TestBasicAgree3B), IsRandom = true)]
     public void TestBasicAgree3B() => LedgerLab.Run(3, lab =>
     {
         var before = lab.RaftOf(lab.CheckOneLeader())!.LastIndex;
@@ -21,7 +19,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestRPCBytes3B), IsRandom = true)]
     public void TestRPCBytes3B() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -33,7 +30,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestFollowerFailure3B), IsRandom = true)]
     public void TestFollowerFailure3B() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -52,7 +48,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestLeaderFailure3B), IsRandom = true)]
     public void TestLeaderFailure3B() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -69,7 +64,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestFailAgree3B), IsRandom = true)]
     public void TestFailAgree3B() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -88,7 +82,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestFailNoAgree3B), IsRandom = true)]
     public void TestFailNoAgree3B() => LedgerLab.Run(5, lab =>
     {
         var first = lab.OneOnAll();
@@ -109,7 +102,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestConcurrentStarts3B), IsRandom = true)]
     public void TestConcurrentStarts3B() => LedgerLab.Run(3, lab =>
     {
         for (var attempt = 0; attempt < 5; attempt++)
@@ -132,7 +124,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestRejoin3B), IsRandom = true)]
     public void TestRejoin3B() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -152,7 +143,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestBackup3B), IsRandom = true)]
     public void TestBackup3B() => LedgerLab.Run(5, lab =>
     {
         lab.OneOnAll();
@@ -186,7 +176,6 @@ public sealed class Raft3B
     });
 
     [Fact]
-    [Scenario(nameof(TestCount3B), IsRandom = true)]
     public void TestCount3B() => LedgerLab.Run(3, lab =>
     {
         lab.CheckOneLeader();

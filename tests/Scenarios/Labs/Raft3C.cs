@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -24,7 +23,6 @@ public sealed class Raft3C
     };
 
     [Fact]
-    [Scenario(nameof(TestPersist13C), IsRandom = true)]
     public void TestPersist13C() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -49,7 +47,6 @@ public sealed class Raft3C
     });
 
     [Fact]
-    [Scenario(nameof(TestPersist23C), IsRandom = true)]
     public void TestPersist23C() => LedgerLab.Run(5, lab =>
     {
         for (var round = 0; round < 5; round++)
@@ -77,7 +74,6 @@ public sealed class Raft3C
     });
 
     [Fact]
-    [Scenario(nameof(TestPersist33C), IsRandom = true)]
     public void TestPersist33C() => LedgerLab.Run(3, lab =>
     {
         lab.OneOnAll();
@@ -98,7 +94,6 @@ public sealed class Raft3C
     });
 
     [Fact]
-    [Scenario(nameof(TestFigure83C), IsRandom = true)]
     public void TestFigure83C() => LedgerLab.Run(5, lab =>
     {
         lab.One(lab.Fresh(), 1, retry: true);
@@ -123,7 +118,6 @@ public sealed class Raft3C
     }, _figure8);
 
     [Fact]
-    [Scenario(nameof(TestUnreliableAgree3C), IsRandom = true)]
     public void TestUnreliableAgree3C() => LedgerLab.Run(5, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -134,7 +128,6 @@ public sealed class Raft3C
     });
 
     [Fact]
-    [Scenario(nameof(TestFigure8Unreliable3C), IsRandom = true)]
     public void TestFigure8Unreliable3C() => LedgerLab.Run(5, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -157,11 +150,9 @@ public sealed class Raft3C
     }, _figure8 with { Haste = 1 });
 
     [Fact]
-    [Scenario(nameof(TestReliableChurn3C), IsRandom = true)]
     public void TestReliableChurn3C() => LedgerLab.Run(5, lab => Churn(lab, isUnreliable: false));
 
     [Fact]
-    [Scenario(nameof(TestUnreliableChurn3C), IsRandom = true)]
     public void TestUnreliableChurn3C() => LedgerLab.Run(5, lab => Churn(lab, isUnreliable: true));
 
     private static void Churn(LedgerLab lab, bool isUnreliable)

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -16,16 +15,13 @@ public sealed class Raft3D
     private const int LongestLogBytes = 2000;
 
     [Fact]
-    [Scenario(nameof(TestSnapshotBasic3D), IsRandom = true)]
     public void TestSnapshotBasic3D() => Run(lab => Rounds(lab, null, null));
 
     [Fact]
-    [Scenario(nameof(TestSnapshotInstall3D), IsRandom = true)]
     public void TestSnapshotInstall3D() =>
         Run(lab => Rounds(lab, lab.Network.Disconnect, lab.Network.Connect));
 
     [Fact]
-    [Scenario(nameof(TestSnapshotInstallUnreliable3D), IsRandom = true)]
     public void TestSnapshotInstallUnreliable3D() => Run(lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -33,11 +29,9 @@ public sealed class Raft3D
     });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotInstallCrash3D), IsRandom = true)]
     public void TestSnapshotInstallCrash3D() => Run(lab => Rounds(lab, lab.Crash, lab.Restart));
 
     [Fact]
-    [Scenario(nameof(TestSnapshotInstallUnCrash3D), IsRandom = true)]
     public void TestSnapshotInstallUnCrash3D() => Run(lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -45,7 +39,6 @@ public sealed class Raft3D
     });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotAllCrash3D), IsRandom = true)]
     public void TestSnapshotAllCrash3D() => Run(lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -61,7 +54,6 @@ public sealed class Raft3D
     });
 
     [Fact]
-    [Scenario(nameof(TestSnapshotInit3D), IsRandom = true)]
     public void TestSnapshotInit3D() => Run(lab =>
     {
         lab.Network.IsUnreliable = true;

@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -9,7 +8,6 @@ public sealed class Shards5A
     private static readonly TimeSpan _promptly = TimeSpan.FromSeconds(2);
 
     [Fact]
-    [Scenario(nameof(TestInitQuery5A), IsRandom = true)]
     public void TestInitQuery5A() => ShardLab.Run(1, lab =>
     {
         Assert.Equal(1, lab.Map.Version);
@@ -18,7 +16,6 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestStaticOneShardGroup5A), IsRandom = true)]
     public void TestStaticOneShardGroup5A() => ShardLab.Run(1, lab =>
     {
         lab.PutAll();
@@ -29,7 +26,6 @@ public sealed class Shards5A
 
     /// <summary>The founders stop afterwards. Then only the shards answer that mostly moved away from them.</summary>
     [Fact]
-    [Scenario(nameof(TestJoinBasic5A), IsRandom = true)]
     public void TestJoinBasic5A() => ShardLab.Run(2, lab =>
     {
         lab.PutAll();
@@ -43,7 +39,6 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestDeleteBasic5A), IsRandom = true)]
     public void TestDeleteBasic5A() => ShardLab.Run(2, lab =>
     {
         // Each shard takes a snapshot after 50 commands.
@@ -58,7 +53,6 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestJoinLeaveBasic5A), IsRandom = true)]
     public void TestJoinLeaveBasic5A() => ShardLab.Run(2, lab =>
     {
         lab.PutAll();
@@ -77,11 +71,9 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestManyJoinLeaveReliable5A), IsRandom = true)]
     public void TestManyJoinLeaveReliable5A() => ShardLab.Run(6, ManyJoinLeave);
 
     [Fact]
-    [Scenario(nameof(TestManyJoinLeaveUnreliable5A), IsRandom = true)]
     public void TestManyJoinLeaveUnreliable5A() => ShardLab.Run(6, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -89,7 +81,6 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestShutdown5A), IsRandom = true)]
     public void TestShutdown5A() => ShardLab.Run(3, lab =>
     {
         lab.Join(1, 2);
@@ -104,7 +95,6 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestProgressShutdown5A), IsRandom = true)]
     public void TestProgressShutdown5A() => ShardLab.Run(4, lab =>
     {
         lab.Join(1, 2, 3);
@@ -118,7 +108,6 @@ public sealed class Shards5A
 
     /// <summary>In the lab, only keys of other shards must answer. Here, a shard works while it moves.</summary>
     [Fact]
-    [Scenario(nameof(TestProgressJoin5A), IsRandom = true)]
     public void TestProgressJoin5A() => ShardLab.Run(2, lab =>
     {
         lab.PutAll();
@@ -141,19 +130,15 @@ public sealed class Shards5A
     });
 
     [Fact]
-    [Scenario(nameof(TestOneConcurrentClerkReliable5A), IsRandom = true)]
     public void TestOneConcurrentClerkReliable5A() => ConcurrentClerks(1, isUnreliable: false);
 
     [Fact]
-    [Scenario(nameof(TestManyConcurrentClerkReliable5A), IsRandom = true)]
     public void TestManyConcurrentClerkReliable5A() => ConcurrentClerks(10, isUnreliable: false);
 
     [Fact]
-    [Scenario(nameof(TestOneConcurrentClerkUnreliable5A), IsRandom = true)]
     public void TestOneConcurrentClerkUnreliable5A() => ConcurrentClerks(1, isUnreliable: true);
 
     [Fact]
-    [Scenario(nameof(TestManyConcurrentClerkUnreliable5A), IsRandom = true)]
     public void TestManyConcurrentClerkUnreliable5A() => ConcurrentClerks(10, isUnreliable: true);
 
     private static void ManyJoinLeave(ShardLab lab)

@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -9,7 +8,6 @@ public sealed class Shards5B
     private static readonly TimeSpan _soon = TimeSpan.FromSeconds(5);
 
     [Fact]
-    [Scenario(nameof(TestJoinLeave5B), IsRandom = true)]
     public void TestJoinLeave5B() => ShardLab.Run(2, lab =>
     {
         lab.PutAll();
@@ -28,7 +26,6 @@ public sealed class Shards5B
     });
 
     [Fact]
-    [Scenario(nameof(TestRecoverCtrler5B), IsRandom = true)]
     public void TestRecoverCtrler5B() => ShardLab.Run(2, lab =>
     {
         lab.PutAll();

@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -7,16 +6,13 @@ namespace RaftKv.Scenarios.Labs;
 public sealed class Shards5C
 {
     [Fact]
-    [Scenario(nameof(TestConcurrentReliable5C), IsRandom = true)]
     public void TestConcurrentReliable5C() => ConcurrentAdministrators(isUnreliable: false);
 
     /// <summary>The lab needs a lock for this. Here a change is one atomic write.</summary>
     [Fact]
-    [Scenario(nameof(TestAcquireLockConcurrentUnreliable5C), IsRandom = true)]
     public void TestAcquireLockConcurrentUnreliable5C() => ConcurrentAdministrators(isUnreliable: true);
 
     [Fact]
-    [Scenario(nameof(TestPartitionControllerJoin5C), IsRandom = true)]
     public void TestPartitionControllerJoin5C() => ShardLab.Run(3, lab =>
     {
         lab.PutAll();
@@ -38,19 +34,15 @@ public sealed class Shards5C
     });
 
     [Fact]
-    [Scenario(nameof(TestPartitionRecoveryReliableNoClerk5C), IsRandom = true)]
     public void TestPartitionRecoveryReliableNoClerk5C() => PartitionRecovery(0, isUnreliable: false);
 
     [Fact]
-    [Scenario(nameof(TestPartitionRecoveryUnreliableNoClerk5C), IsRandom = true)]
     public void TestPartitionRecoveryUnreliableNoClerk5C() => PartitionRecovery(0, isUnreliable: true);
 
     [Fact]
-    [Scenario(nameof(TestPartitionRecoveryReliableClerks5C), IsRandom = true)]
     public void TestPartitionRecoveryReliableClerks5C() => PartitionRecovery(5, isUnreliable: false);
 
     [Fact]
-    [Scenario(nameof(TestPartitionRecoveryUnreliableClerks5C), IsRandom = true)]
     public void TestPartitionRecoveryUnreliableClerks5C() => PartitionRecovery(5, isUnreliable: true);
 
     private static void ConcurrentAdministrators(bool isUnreliable) => ShardLab.Run(5, lab =>

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;
@@ -11,7 +10,6 @@ public sealed class StateMachine4A
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
     [Fact]
-    [Scenario(nameof(TestBasic4A), IsRandom = true)]
     public void TestBasic4A() => Run(lab =>
     {
         for (var count = 1; count <= 10; count++)
@@ -22,7 +20,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestConcurrent4A), IsRandom = true)]
     public void TestConcurrent4A() => Run(lab =>
     {
         var leader = lab.CheckOneLeader();
@@ -35,7 +32,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestLeaderFailure4A), IsRandom = true)]
     public void TestLeaderFailure4A() => Run(lab =>
     {
         Increment(lab);
@@ -48,7 +44,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestLeaderPartition4A), IsRandom = true)]
     public void TestLeaderPartition4A() => Run(lab =>
     {
         Increment(lab);
@@ -67,7 +62,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestRestartReplay4A), IsRandom = true)]
     public void TestRestartReplay4A() => Run(lab =>
     {
         Increment(lab, 100);
@@ -77,7 +71,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestShutdown4A), IsRandom = true)]
     public void TestShutdown4A() => Run(lab =>
     {
         Increment(lab);
@@ -90,7 +83,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestRestartSubmit4A), IsRandom = true)]
     public void TestRestartSubmit4A() => Run(lab =>
     {
         Increment(lab, 100);
@@ -105,7 +97,6 @@ public sealed class StateMachine4A
     });
 
     [Fact]
-    [Scenario(nameof(TestSnapshot4C), IsRandom = true)]
     public void TestSnapshot4C() => Run(lab =>
     {
         Increment(lab, 100);

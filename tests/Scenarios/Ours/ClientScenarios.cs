@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Sim;
 using RaftKv.Sim.World;
@@ -15,7 +14,6 @@ public sealed class ClientScenarios
     private static readonly TimeSpan _recovery = 20 * Lab.ElectionTimeout;
 
     [Fact]
-    [Scenario("append exactly once under reply loss", IsRandom = true)]
     public void Append_exactly_once_under_reply_loss() => KvLab.Run(3, lab =>
     {
         lab.Network.Intercept((in Transmission sent) =>
@@ -24,7 +22,6 @@ public sealed class ClientScenarios
     });
 
     [Fact]
-    [Scenario("append exactly once under leader change", IsRandom = true)]
     public void Append_exactly_once_under_leader_change() => KvLab.Run(5, lab =>
     {
         lab.Network.IsUnreliable = true;
@@ -46,7 +43,6 @@ public sealed class ClientScenarios
     });
 
     [Fact]
-    [Scenario("append exactly once over snapshot and restart", IsRandom = true)]
     public void Append_exactly_once_over_snapshot_and_restart() => KvLab.Run(3, lab =>
     {
         var (append, client) = AppendWithoutAnswer(lab);
@@ -58,7 +54,6 @@ public sealed class ClientScenarios
     }, WithSnapshots);
 
     [Fact]
-    [Scenario("append exactly once over an install on a new node", IsRandom = true)]
     public void Append_exactly_once_over_a_snapshot_install() => KvLab.Run(3, lab =>
     {
         var lagging = (lab.CheckOneLeader() + 1) % 3;
@@ -80,7 +75,6 @@ public sealed class ClientScenarios
     }, WithSnapshots);
 
     [Fact]
-    [Scenario("two operations in one session out of order", IsRandom = true)]
     public void Two_operations_in_one_session_out_of_order() => KvLab.Run(3, lab =>
     {
         lab.CheckOneLeader();
@@ -103,7 +97,6 @@ public sealed class ClientScenarios
     });
 
     [Fact]
-    [Scenario("10,000 idle sessions")]
     public void Ten_thousand_idle_sessions() => KvLab.RunFirstSeed(3, lab =>
     {
         const int Sessions = 9_990;
@@ -153,7 +146,6 @@ public sealed class ClientScenarios
     });
 
     [Fact]
-    [Scenario("session expiry", IsRandom = true)]
     public void Session_expiry() => KvLab.Run(3, lab =>
     {
         var (append, client) = AppendWithoutAnswer(lab, isForgotten: true);
@@ -181,7 +173,6 @@ public sealed class ClientScenarios
     }, configuration => configuration with { Limits = new KvLimits { SessionTimeout = TimeSpan.FromSeconds(2) } });
 
     [Fact]
-    [Scenario("members with different limits", IsRandom = true)]
     public void Members_with_different_limits() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -225,7 +216,6 @@ public sealed class ClientScenarios
     }, configuration => WithSnapshots(configuration) with { UnlikeServers = 1 << 2 });
 
     [Fact]
-    [Scenario("unknown outcomes stay unknown in the history", IsRandom = true)]
     public void Unknown_outcomes_stay_unknown_in_the_history() => KvLab.Run(3, lab =>
     {
         lab.Put(lab.NewClient(), "k", "old");

@@ -16,17 +16,12 @@ public sealed class DiskScenarios
     private static readonly TimeSpan _recovery = 20 * Lab.ElectionTimeout;
 
     [Fact]
-    [Scenario("power loss at every fsync boundary", IsRandom = true)]
     public void Power_loss_after_every_disk_operation() => CrashAfterEveryDiskOperation(isPowerLoss: true);
 
     [Fact]
-    [Scenario(
-        "crash at every step of compaction, snapshot save, snapshot install, segment roll, hard-state update",
-        IsRandom = true)]
     public void Crash_after_every_disk_operation() => CrashAfterEveryDiskOperation(isPowerLoss: false);
 
     [Fact]
-    [Scenario("torn last record; bit flips in log, snapshot and hard state", IsRandom = true)]
     public void A_server_with_a_flipped_bit_refuses_to_start() => LedgerLab.Run(3, lab =>
     {
         for (var command = 0; command < 3 * SnapshotEvery; command++)
@@ -49,17 +44,14 @@ public sealed class DiskScenarios
     }, _options);
 
     [Fact]
-    [Scenario("fsync returns an error once", IsRandom = true)]
     public void A_server_stops_after_one_failed_fsync() =>
         FailDisk(faults => faults.NextFlushFails = true, faults => faults.NextFlushFails = false);
 
     [Fact]
-    [Scenario("disk full", IsRandom = true)]
     public void A_server_with_a_full_disk_stops() =>
         FailDisk(faults => faults.CapacityBytes = 0, faults => faults.CapacityBytes = long.MaxValue);
 
     [Fact]
-    [Scenario("disk hangs for 30 s", IsRandom = true)]
     public void A_disk_that_hangs_for_30_s_does_not_delay_other_servers() => KvLab.Run(3, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);

@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using Xunit;
 
@@ -10,7 +9,6 @@ namespace RaftKv.Scenarios.Ours;
 public sealed class HealingScenarios
 {
     [Fact]
-    [Scenario("after every run: everything settles", IsRandom = true)]
     public void The_cluster_recovers_after_all_faults_at_once() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);

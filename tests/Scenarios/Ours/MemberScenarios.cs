@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using Xunit;
 
@@ -14,7 +13,6 @@ public sealed class MemberScenarios
     [InlineData(1)]
     [InlineData(3)]
     [InlineData(5)]
-    [Scenario("add, remove, replace under partitions and crashes", IsRandom = true)]
     public void Add_remove_and_replace_under_partitions_and_crashes(int servers) =>
         KvLab.RunWithSpares(servers, spares: 3, lab =>
         {
@@ -38,7 +36,6 @@ public sealed class MemberScenarios
         });
 
     [Fact]
-    [Scenario("joint replace of all nodes", IsRandom = true)]
     public void Joint_replace_of_all_nodes() => KvLab.RunWithSpares(3, spares: 3, lab =>
     {
         var appends = new Appends(lab, clients: 3, each: 100);
@@ -64,7 +61,6 @@ public sealed class MemberScenarios
     });
 
     [Fact]
-    [Scenario("learner catch-up and promotion", IsRandom = true)]
     public void Learner_catch_up_and_promotion() => KvLab.RunWithSpares(3, spares: 1, lab =>
     {
         var client = lab.NewClient();

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
@@ -22,7 +21,6 @@ public sealed class NetworkScenarios
     private static readonly int[] _bridgedLeaders = [0, 2, 3];
 
     [Fact]
-    [Scenario("duplicates of every message type", IsRandom = true)]
     public void Duplicates_of_every_message_type() => KvLab.Run(3, lab =>
     {
         var twice = new HashSet<MessageKind>();
@@ -49,7 +47,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("one-way links", IsRandom = true)]
     public void One_way_links() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -69,7 +66,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("bridge partitions", IsRandom = true)]
     public void Bridge_partitions() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -92,7 +88,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("flapping links", IsRandom = true)]
     public void Flapping_links() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -109,7 +104,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("one slow link", IsRandom = true)]
     public void One_slow_link() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -134,7 +128,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("reconnect storms on long connections", IsRandom = true)]
     public void Reconnect_storms_on_long_connections() => KvLab.Run(3, lab =>
     {
         var appends = new Appends(lab, clients: 3, each: 50);
@@ -153,7 +146,6 @@ public sealed class NetworkScenarios
     }, network: new NetworkOptions { Mode = DeliveryMode.Ordered });
 
     [Fact]
-    [Scenario("replies after the caller timed out", IsRandom = true)]
     public void Replies_after_the_caller_timed_out() => KvLab.Run(3, lab =>
     {
         var late = 0;
@@ -170,7 +162,6 @@ public sealed class NetworkScenarios
     });
 
     [Fact]
-    [Scenario("frames cut and glued at every byte", IsRandom = true)]
     public void Frames_cut_and_glued() => KvLab.Run(
         5, new GenericTest { Clients = 5, Restarts = true, Partitions = true }.Run,
         network: new NetworkOptions { Mode = DeliveryMode.ByteStream, SilenceMost = TimeSpan.FromSeconds(3) });

@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Sim;
 using Xunit;
@@ -17,7 +16,6 @@ public sealed class ReadScenarios
     private static readonly ReadOptions _lease = new() { Consistency = ReadConsistency.Lease };
 
     [Fact]
-    [Scenario("reads through the log", IsRandom = true)]
     public void Reads_through_the_log() => KvLab.Run(5, lab =>
     {
         Assert.Equal(10, GrowthOfTheLog(lab, _log, count: 10));
@@ -26,7 +24,6 @@ public sealed class ReadScenarios
     });
 
     [Fact]
-    [Scenario("ReadIndex on the leader", IsRandom = true)]
     public void ReadIndex_on_the_leader() => KvLab.Run(5, lab =>
     {
         Assert.Equal(0, GrowthOfTheLog(lab, ReadOptions.Default, count: 10));
@@ -35,7 +32,6 @@ public sealed class ReadScenarios
     });
 
     [Fact]
-    [Scenario("ReadIndex on a follower", IsRandom = true)]
     public void ReadIndex_on_a_follower() => KvLab.Run(5, lab =>
     {
         var writer = lab.NewClient();
@@ -64,7 +60,6 @@ public sealed class ReadScenarios
     });
 
     [Fact]
-    [Scenario("lease reads", IsRandom = true)]
     public void Lease_reads() => KvLab.Run(5, lab =>
     {
         Assert.Equal(0, GrowthOfTheLog(lab, _lease, count: 10));
@@ -73,7 +68,6 @@ public sealed class ReadScenarios
     }, WithLeases);
 
     [Fact]
-    [Scenario("30-second pause of the leader with leases", IsRandom = true)]
     public void A_30_second_pause_of_the_leader_with_leases() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -97,7 +91,6 @@ public sealed class ReadScenarios
     }, WithLeases);
 
     [Fact]
-    [Scenario("stale reads are marked and monotonic", IsRandom = true)]
     public void Stale_reads_are_marked_and_monotonic() => KvLab.Run(3, lab =>
     {
         var writer = lab.NewClient();

@@ -1,5 +1,4 @@
 using RaftKv.Client;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Sharding;
 using Xunit;
@@ -12,7 +11,6 @@ public sealed class ShardScenarios
     private const int Nodes = 6;
 
     [Fact]
-    [Scenario("moves, joins and leaves under partitions, crashes and failing administrators", IsRandom = true)]
     public void Moves_under_partitions_crashes_and_failing_administrators() => ShardLab.Run(2, lab =>
     {
         var isOver = false;

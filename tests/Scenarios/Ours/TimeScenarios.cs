@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using Xunit;
 
@@ -10,7 +9,6 @@ public sealed class TimeScenarios
     private static readonly TimeSpan _recovery = 20 * Lab.ElectionTimeout;
 
     [Fact]
-    [Scenario("clock rates from 0.5x to 2x", IsRandom = true)]
     public void Clock_rates_from_half_to_double() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -26,7 +24,6 @@ public sealed class TimeScenarios
     });
 
     [Fact]
-    [Scenario("wall clock jumps", IsRandom = true)]
     public void Wall_clock_jumps() => KvLab.Run(3, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -46,7 +43,6 @@ public sealed class TimeScenarios
     });
 
     [Fact]
-    [Scenario("30-second pause of the leader without leases", IsRandom = true)]
     public void A_30_second_pause_of_the_leader_without_leases() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -69,7 +65,6 @@ public sealed class TimeScenarios
     });
 
     [Fact]
-    [Scenario("long idle periods, then a fault", IsRandom = true)]
     public void Long_idle_periods_then_a_fault() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();

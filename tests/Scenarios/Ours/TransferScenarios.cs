@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
 using Xunit;
 
@@ -11,7 +10,6 @@ public sealed class TransferScenarios
     private static readonly TimeSpan _recovery = 20 * Lab.ElectionTimeout;
 
     [Fact]
-    [Scenario("leader transfer under load", IsRandom = true)]
     public void Leader_transfer_under_load() => KvLab.Run(5, lab =>
     {
         lab.AwaitOneLeaderOfAll();
@@ -32,7 +30,6 @@ public sealed class TransferScenarios
     });
 
     [Fact]
-    [Scenario("leader transfer to a lagging node", IsRandom = true)]
     public void Leader_transfer_to_a_lagging_node() => KvLab.Run(3, lab =>
     {
         var client = lab.NewClient();
@@ -55,7 +52,6 @@ public sealed class TransferScenarios
     }, configuration => configuration with { SnapshotEveryEntries = 10, TrailingEntries = 5 });
 
     [Fact]
-    [Scenario("leader transfer to a node that dies", IsRandom = true)]
     public void Leader_transfer_to_a_node_that_dies() => KvLab.Run(3, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);
@@ -84,7 +80,6 @@ public sealed class TransferScenarios
     });
 
     [Fact]
-    [Scenario("leader transfer with partitions before and after", IsRandom = true)]
     public void Leader_transfer_with_partitions_before_and_after() => KvLab.Run(5, lab =>
     {
         var traffic = new Traffic(lab, clients: 3);

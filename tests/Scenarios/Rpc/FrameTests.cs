@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Wire;
 using Xunit;
 
@@ -30,7 +29,6 @@ public class FrameTests
     }
 
     [Fact]
-    [Scenario("frames cut and glued at every byte")]
     public void A_frame_that_is_split_in_two_arrives_whole()
     {
         byte[] body = [.. Enumerable.Range(0, 100).Select(i => (byte)i)];

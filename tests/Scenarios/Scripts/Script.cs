@@ -1,7 +1,7 @@
 namespace RaftKv.Scenarios.Scripts;
 
 /// <summary>
-/// A scenario as text: blocks of commands, each followed by its output. See docs/scripts.md for the format.
+/// A scenario as text: blocks of commands, each followed by its output. See README.md here for the format.
 /// </summary>
 internal sealed class Script
 {

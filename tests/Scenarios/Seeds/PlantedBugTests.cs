@@ -19,7 +19,7 @@ public sealed partial class PlantedBugTests
     /// </remarks>
     [Theory]
     [MemberData(nameof(Patches))]
-    public void A_patch_fits_the_current_code_and_is_listed_on_the_page(string name)
+    public void A_patch_fits_the_current_code(string name)
     {
         var patch = Path.Combine(_folder, $"{name}.patch");
         using var git = Process.Start(new ProcessStartInfo("git", ["apply", "--check", patch])
@@ -32,11 +32,8 @@ public sealed partial class PlantedBugTests
 
         Assert.True(git.ExitCode == 0, problem);
         Assert.Matches(Header(), File.ReadAllText(patch));
-        Assert.Contains(
-            $"| {name} |", File.ReadAllText(Path.Combine(Repository.Root, "docs", "planted-bugs.md")),
-            StringComparison.Ordinal);
     }
 
-    [GeneratedRegex(@"^Bug: .+\.\nClass: \w+\n(Sweep: .+\n)?\ndiff --git ")]
+    [GeneratedRegex(@"^Bug: .+\.\n(Sweep: .+\n)?\ndiff --git ")]
     private static partial Regex Header();
 }

@@ -1,4 +1,3 @@
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
@@ -8,7 +7,6 @@ namespace RaftKv.Scenarios.Storage;
 public sealed class CorruptionTests
 {
     [Fact]
-    [Scenario("torn last record; bit flips in log, snapshot and hard state")]
     public void A_flipped_bit_is_detected_everywhere_except_in_unused_space()
     {
         var bench = ThreeSegmentsAndASnapshot();
@@ -97,7 +95,6 @@ public sealed class CorruptionTests
     }
 
     [Fact]
-    [Scenario("torn last record; bit flips in log, snapshot and hard state")]
     public void A_torn_last_batch_is_cut_off_and_overwritten_with_zeros()
     {
         var bench = ThreeSegmentsAndASnapshot();

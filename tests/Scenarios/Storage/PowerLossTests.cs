@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Catalogue;
 using RaftKv.Storage;
 using Xunit;
 
@@ -8,12 +7,10 @@ namespace RaftKv.Scenarios.Storage;
 public sealed class PowerLossTests
 {
     [Fact]
-    [Scenario("power loss at every fsync boundary")]
     public void Acknowledged_data_survives_a_power_loss_at_any_disk_operation() =>
         ForEveryLoss(secondLives: 1);
 
     [Fact]
-    [Scenario("power loss at every fsync boundary")]
     public void Acknowledged_data_survives_a_second_power_loss_during_recovery() =>
         ForEveryLoss(secondLives: 8);
 

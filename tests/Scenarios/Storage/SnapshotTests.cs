@@ -13,7 +13,7 @@ public sealed class SnapshotTests
     private readonly StorageBench _bench = new();
 
     [Fact]
-    public async Task Chunks_of_two_snapshots_never_mix_S12()
+    public async Task Chunks_of_two_snapshots_never_mix()
     {
         await _bench.OpenAsync();
         Assert.Equal(new(100, false), await StoreAsync(_id, 0, 100));
@@ -148,7 +148,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task A_damaged_snapshot_chunk_stops_the_node_before_it_is_sent_S17()
+    public async Task A_damaged_snapshot_chunk_stops_the_node_before_it_is_sent()
     {
         await _bench.OpenAsync();
         await _bench.Persister.SaveSnapshotAsync(_id, NaiveLog.Content(_id));
@@ -257,7 +257,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task An_older_snapshot_never_replaces_the_current_one_S20()
+    public async Task An_older_snapshot_never_replaces_the_current_one()
     {
         await _bench.OpenAsync();
         _bench.WriteTerm(1);
