@@ -2,7 +2,7 @@ namespace RaftKv.Programs;
 
 /// <summary>
 /// Programs in ordinary C#, which know nothing of the simulator: <c>Programs.dll NAME NODE NODES</c>. The tests in
-/// <c>tests/Scenarios/Programs</c> run them.
+/// <c>tests/System/Programs</c> run them.
 /// </summary>
 internal static class Program
 {

@@ -23,8 +23,7 @@ internal static partial class Repository
 
     /// <summary>The program that a project of src/ builds. The tests' own copy has more packages beside it.</summary>
     public static string ProgramOf(string project) => Path.Combine(
-        AppContext.BaseDirectory.Replace("tests/Scenarios", $"src/{project}", StringComparison.Ordinal),
-        $"{project}.dll");
+        [Root, "src", project, "bin", .. AppContext.BaseDirectory.Split('/', '\\')[^3..], $"{project}.dll"]);
 
     private static string[] FindFiles(string pattern) =>
     [

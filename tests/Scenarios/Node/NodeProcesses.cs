@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftKv.Client;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Faults;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -13,7 +12,7 @@ namespace RaftKv.Scenarios.Node;
 /// </summary>
 /// <param name="electionTimeoutMs">The nodes' election time-out.</param>
 /// <param name="canFaultDisks">
-/// True to enable <see cref="DiskFaults"/>. Use it in a test with <see cref="DiskFaultFactAttribute"/> only.
+/// True to enable <see cref="DiskFaults"/>. Use it in a test with <c>[DiskFaultFact]</c> only.
 /// </param>
 /// <param name="hasPages">True if the nodes serve HTTP pages; see <see cref="Page"/>.</param>
 internal sealed partial class NodeProcesses(

@@ -79,7 +79,7 @@ public sealed partial class EtcdctlTests : IDisposable
     /// <summary>The commands of the session with their input and output.</summary>
     private static IEnumerable<(string Command, string Input, string Output)> Session()
     {
-        var text = Repository.Read("tests/Scenarios/Etcd/etcdctl.txt");
+        var text = Repository.Read("tests/System/Etcd/etcdctl.txt");
         foreach (var part in Comment().Replace(text, "").Split("\n$ ").Skip(1))
         {
             var lines = part.TrimEnd('\n').Split('\n');

@@ -1,5 +1,4 @@
 using RaftKv.Scenarios.Faults;
-using Xunit;
 
 namespace RaftKv.Scenarios.Disks;
 
@@ -10,13 +9,6 @@ public sealed class DiskContractTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
-    public async Task The_simulated_disk_keeps_the_contract()
-    {
-        foreach (var clause in DiskContract.Clauses)
-            await KeepsAsync(new SimulatedDiskWorld(), clause);
-    }
-
     [DiskFaultFact]
     public Task Real_files_keep_the_contract() => FaultyProcess.RunAsync(KeepWithFilesAsync, _directory.Path);
 
@@ -25,19 +17,7 @@ public sealed class DiskContractTests : IDisposable
         foreach (var clause in DiskContract.Clauses)
         {
             using var world = new RealDiskWorld(Path.Combine(folder, clause.Method.Name));
-            await KeepsAsync(world, clause);
-        }
-    }
-
-    private static async Task KeepsAsync(DiskWorld world, Func<DiskWorld, Task> clause)
-    {
-        try
-        {
-            await world.RunAsync(() => clause(world));
-        }
-        catch (Exception failure)
-        {
-            throw new InvalidOperationException($"{world.GetType().Name} breaks {clause.Method.Name}.", failure);
+            await SimulatedDiskContractTests.KeepsAsync(world, clause);
         }
     }
 }

@@ -137,6 +137,3 @@ public sealed class RealProcessTests : IDisposable
         }
     }
 }
-
-[CollectionDefinition(nameof(RealProcesses))]
-public sealed class RealProcesses;
