@@ -133,6 +133,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
                 Close(error);
         }
 
+        // Such a hello is shorter than a frame of today, so the reader would wait for the rest.
+        if (_peer is null && !_refused && !_closed && FirstReleaseHello.Begins(_reader.Buffered))
+            Refuse(FirstReleaseHello.WriteRefusal(_server.Frames), FirstReleaseHello.Refusal);
         if (!_closed && _reader.Error is { } broken)
             Close(broken);
         // Anybody can repeat a greeting, so neither a whole nor a half one is an activity.
@@ -201,10 +204,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
             : (_server.Self with { Founding = _server.Founding() }).WhyRefuse(hello);
         if (refused is { } refusal)
         {
-            _refused = true;
-            _strangerTimer.Change(_server.Options.ConnectTimeout, Timeout.InfiniteTimeSpan);
-            Send(Hello.WriteRefusal(_server.Frames, refusal.Told));
-            _server.Refusals.Add(_connection.RemoteAddress, refusal.Logged);
+            Refuse(Hello.WriteRefusal(_server.Frames, refusal.Told), refusal.Logged);
             if (hello.From != NodeId.None && _connection.MayBeServer)
                 _server.Refused(new RefusedServer(hello.From, hello.Address, refusal.Logged));
             return null;
@@ -218,6 +218,14 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
         return null;
+    }
+
+    private void Refuse(ReadOnlySpan<byte> frame, string logged)
+    {
+        _refused = true;
+        _strangerTimer.Change(_server.Options.ConnectTimeout, Timeout.InfiniteTimeSpan);
+        Send(frame);
+        _server.Refusals.Add(_connection.RemoteAddress, logged);
     }
 
     private string? HandleRequest(in Frame frame)

@@ -18,6 +18,9 @@ internal sealed class FrameReader(int maxBodyBytes)
     /// <summary>The received bytes of an incomplete frame.</summary>
     public int BufferedBytes => _buffered;
 
+    /// <summary>The bytes of an incomplete frame.</summary>
+    public ReadOnlySpan<byte> Buffered => _buffer.AsSpan(0, _buffered);
+
     /// <summary>The number of frames read.</summary>
     public long FramesRead { get; private set; }
 
