@@ -82,6 +82,12 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
                 var bytes = buffer.AsMemory(0, (int)file.Length);
                 if (await file.ReadAsync(0, bytes) != bytes.Length)
                     throw new CorruptStorageException(name, 0, "the file ended early");
+                if (sequence == sequences[0] && FirstReleaseLog.IsSegment(bytes.Span))
+                {
+                    file.Dispose();
+                    throw new FirstReleaseLogException(name);
+                }
+
                 ReplayBatches(name, bytes, Begin(name, sequence, bytes.Span));
                 if (sequence == sequences[^1])
                     return await EndAsync(name, file, bytes, SegmentHeader.FileName(sequences[0]));

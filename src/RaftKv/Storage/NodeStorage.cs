@@ -32,6 +32,9 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Sizes of files and pieces.</summary>
     public StorageOptions Options { get; }
 
+    /// <summary>Whether the directory had the format of the first release when it was opened.</summary>
+    public bool WasConverted { get; private set; }
+
     /// <summary>The groups with data that are not open yet.</summary>
     public IReadOnlyCollection<GroupId> Unopened => _recovered.Keys;
 
@@ -205,12 +208,26 @@ internal sealed class NodeStorage : IDisposable
 
         foreach (var group in SnapshotsIn(names).GroupBy(snapshot => snapshot.Group, snapshot => snapshot.Name))
             snapshots.Add(group.Key, [.. group]);
-        if (segments.Count == 0 && snapshots.Count > 0)
+        if (segments.Count == 0 && (snapshots.Count > 0 || names.Any(FirstReleaseSnapshotFile.IsName)))
             throw CorruptStorageException.Missing(
                 SegmentHeader.FileName(1), "there are snapshots but no log, so term and vote are lost");
         if (segments.Count == 0 && !isNew)
             throw new MissingStorageException();
-        var (log, groups) = await WriteAheadLog.OpenAsync(open, options, identity, segments);
+        WriteAheadLog log;
+        SortedDictionary<GroupId, LogReplay> groups;
+        try
+        {
+            (log, groups) = await WriteAheadLog.OpenAsync(open, options, identity, segments);
+        }
+        catch (FirstReleaseLogException)
+        {
+            await FirstReleaseStorage.ConvertAsync(open, options, identity, segments);
+            var converted = await RecoverAsync(open, options, identity, isNew);
+            converted.WasConverted = true;
+            return converted;
+        }
+
+        await FirstReleaseStorage.DeleteSnapshotsAsync(open, names);
         var storage = new NodeStorage(open, options, log, groups, snapshots);
         // A crash may have come between the deletion of a group and that of its snapshots.
         foreach (var deleted in snapshots.Keys.Where(id => !groups.ContainsKey(id)).Order().ToArray())

@@ -53,7 +53,15 @@ internal static class RecordCodec
             return false;
         var kind = (StorageWriteKind)input[0];
         group = new GroupId(BinaryPrimitives.ReadInt32LittleEndian(input[1..]));
-        var body = input[HeaderBytes..];
+        input = input[HeaderBytes..];
+        return TryDecode(kind, ref input, out write);
+    }
+
+    /// <summary>Reads what follows the kind and the group of a record, and advances <paramref name="input"/>.</summary>
+    public static bool TryDecode(StorageWriteKind kind, ref ReadOnlySpan<byte> input, out StorageWrite write)
+    {
+        write = default;
+        var body = input;
         var bytes = kind switch
         {
             StorageWriteKind.HardState or StorageWriteKind.Append => 12,

@@ -6,11 +6,13 @@ namespace RaftKv.KeyValue;
 /// Encodes commands for the log: version (5 if only a store with history can run the command, otherwise 4), time,
 /// client id (8 bytes, little-endian), request id, distance to the first unacknowledged request, the request as in
 /// <see cref="KvRequestCodec"/>, and its limits as in <see cref="KvLimitsCodec"/>. Numbers are base-128 varints.
-/// Decoding accepts exactly what encoding produces.
+/// Version 3, of the first release, has no quota among the limits. Decoding accepts exactly what encoding produces.
 /// </summary>
 internal static class KvCommandCodec
 {
-    private static readonly FormatVersions _versions = new(4, 5);
+    private const int FirstRelease = 3;
+    private const int WithoutHistory = 4;
+    private static readonly FormatVersions _versions = new(FirstRelease, 5);
 
     /// <summary>Encodes a command. It must have passed <see cref="KvLimits.Problem(KvCommand)"/>.</summary>
     public static byte[] Encode(KvCommand command)
@@ -36,6 +38,7 @@ internal static class KvCommandCodec
         {
             TimeMs = head.TimeMs,
             Limits = ReadEnd(ref reader, head.Version, request),
+            IsOfFirstRelease = head.Version == FirstRelease,
         };
     }
 
@@ -64,24 +67,26 @@ internal static class KvCommandCodec
 
     private static KvLimits ReadEnd(ref SpanReader reader, int version, KvRequest request)
     {
-        if (version != VersionOf(request))
+        if (version != VersionOf(request, version == FirstRelease))
             throw reader.Malformed("version", $"is {version} for a {request.Operation}");
-        var limits = KvLimitsCodec.Read(ref reader, request);
+        var limits = KvLimitsCodec.Read(ref reader, request, hasQuota: version != FirstRelease);
         reader.End();
         return limits;
     }
 
-    private static int VersionOf(KvRequest request) => request.NeedsHistory ? _versions.Newest : _versions.Oldest;
+    private static int VersionOf(KvRequest request, bool isOfFirstRelease) =>
+        request.NeedsHistory ? _versions.Newest : isOfFirstRelease ? FirstRelease : WithoutHistory;
 
     private static void Write(ref SpanWriter writer, KvCommand command)
     {
-        writer.Byte((byte)VersionOf(command.Request));
+        var version = VersionOf(command.Request, command.IsOfFirstRelease);
+        writer.Byte((byte)version);
         writer.Varint((ulong)command.TimeMs);
         writer.Fixed64(command.ClientId.Value);
         writer.Varint(command.RequestId.Value);
         writer.Varint(command.RequestId.Value - command.FirstUnacknowledged.Value);
         KvRequestCodec.Write(ref writer, command.Request);
-        KvLimitsCodec.Write(ref writer, command.Request, command.Limits);
+        KvLimitsCodec.Write(ref writer, command.Request, command.Limits, hasQuota: version != FirstRelease);
     }
 
     private readonly record struct Head(

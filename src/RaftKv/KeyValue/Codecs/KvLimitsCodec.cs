@@ -11,7 +11,7 @@ internal static class KvLimitsCodec
     // Nearly all commands have the same quota, so their limits can be the same object.
     private static KvLimits _latest = KvLimits.Default;
 
-    public static void Write(ref SpanWriter writer, KvRequest request, KvLimits limits)
+    public static void Write(ref SpanWriter writer, KvRequest request, KvLimits limits, bool hasQuota)
     {
         switch (LikeOf(request))
         {
@@ -20,14 +20,14 @@ internal static class KvLimitsCodec
                 writer.Varint((ulong)limits.MaxScanBytes);
                 break;
             case KvOperation.Put or KvOperation.CompareAndSwap or KvOperation.GrantLease:
-                writer.Varint((ulong)limits.MaxStoreBytes);
+                WriteQuota(ref writer, limits, hasQuota);
                 break;
             case KvOperation.Append:
-                writer.Varint((ulong)limits.MaxStoreBytes);
+                WriteQuota(ref writer, limits, hasQuota);
                 writer.Varint((ulong)limits.MaxValueBytes);
                 break;
             case KvOperation.Transaction:
-                writer.Varint((ulong)limits.MaxStoreBytes);
+                WriteQuota(ref writer, limits, hasQuota);
                 writer.Varint((ulong)limits.MaxValueBytes);
                 writer.Varint((ulong)limits.MaxTransactionBytes);
                 break;
@@ -38,19 +38,19 @@ internal static class KvLimitsCodec
         }
     }
 
-    public static KvLimits Read(ref SpanReader reader, KvRequest request) => LikeOf(request) switch
+    public static KvLimits Read(ref SpanReader reader, KvRequest request, bool hasQuota) => LikeOf(request) switch
     {
         KvOperation.Scan => new KvLimits
         {
             MaxScanItems = Number(ref reader, nameof(KvLimits.MaxScanItems), min: 1),
             MaxScanBytes = Number(ref reader, nameof(KvLimits.MaxScanBytes), min: 1),
         },
-        KvOperation.Put or KvOperation.CompareAndSwap or KvOperation.GrantLease => StoreLimit(ref reader),
-        KvOperation.Append => StoreLimit(ref reader) with
+        KvOperation.Put or KvOperation.CompareAndSwap or KvOperation.GrantLease => StoreLimit(ref reader, hasQuota),
+        KvOperation.Append => StoreLimit(ref reader, hasQuota) with
         {
             MaxValueBytes = Number(ref reader, nameof(KvLimits.MaxValueBytes), min: 0),
         },
-        KvOperation.Transaction => StoreLimit(ref reader) with
+        KvOperation.Transaction => StoreLimit(ref reader, hasQuota) with
         {
             MaxValueBytes = Number(ref reader, nameof(KvLimits.MaxValueBytes), min: 0),
             MaxTransactionBytes = Number(ref reader, nameof(KvLimits.MaxTransactionBytes), min: 1),
@@ -78,8 +78,16 @@ internal static class KvLimitsCodec
             ? KvOperation.Transaction
             : request.Operation;
 
-    private static KvLimits StoreLimit(ref SpanReader reader)
+    private static void WriteQuota(ref SpanWriter writer, KvLimits limits, bool hasQuota)
     {
+        if (hasQuota)
+            writer.Varint((ulong)limits.MaxStoreBytes);
+    }
+
+    private static KvLimits StoreLimit(ref SpanReader reader, bool hasQuota)
+    {
+        if (!hasQuota)
+            return KvLimits.Default;
         var bytes = reader.Varint(nameof(KvLimits.MaxStoreBytes));
         if (bytes > long.MaxValue)
             throw reader.Malformed(nameof(KvLimits.MaxStoreBytes), $"is {bytes}");

@@ -47,11 +47,12 @@ internal static class KvResultCodec
         return XxHash3.HashToUInt64(bytes);
     }
 
-    public static KvResult Read(ref SpanReader reader, ReadOnlySpan<byte> source, int depth = 0)
+    public static KvResult Read(
+        ref SpanReader reader, ReadOnlySpan<byte> source, int depth = 0, bool isOfFirstRelease = false)
     {
         if (depth > KvTransaction.MaxDepth)
             throw reader.Malformed("results", "are nested too deep");
-        var result = ReadOne(ref reader, source);
+        var result = ReadOne(ref reader, source, isOfFirstRelease);
         var content = (Content)reader.Byte("content");
         switch (content)
         {
@@ -61,7 +62,7 @@ internal static class KvResultCodec
                 var results = new KvResult[reader.Count("number of results", MinBytes - 1)];
                 for (var i = 0; i < results.Length; i++)
                     results[i] = content == Content.Results
-                        ? ReadOne(ref reader, source)
+                        ? ReadOne(ref reader, source, isOfFirstRelease)
                         : Read(ref reader, source, depth + 1);
                 return result with { Results = results };
             case Content.Page:
@@ -83,7 +84,7 @@ internal static class KvResultCodec
         }
     }
 
-    private static KvResult ReadOne(ref SpanReader reader, ReadOnlySpan<byte> source)
+    private static KvResult ReadOne(ref SpanReader reader, ReadOnlySpan<byte> source, bool isOfFirstRelease)
     {
         var status = (KvStatus)reader.Byte("status");
         if (status is not (KvStatus.Ok or KvStatus.Rejected))
@@ -93,6 +94,13 @@ internal static class KvResultCodec
         var value = reader.OptionalBytes("value") is { } range
             ? source[range].ToArray()
             : default(ReadOnlyMemory<byte>?);
+        if (isOfFirstRelease && status == KvStatus.Rejected)
+            return new KvResult(status, value)
+            {
+                Refusal = FirstReleaseResults.ReadRefusal(ref reader, source),
+                Revision = revision,
+                Succeeded = succeeded,
+            };
         var reason = (KvReason)reader.Byte("reason");
         if (reason > KvReason.NoHistory)
             throw reader.Malformed("reason", $"is {(byte)reason}");

@@ -105,7 +105,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     /// <remarks>The result depends on the commands only, not on any option of this replica.</remarks>
     public KvResult Apply(LogIndex index, KvCommand command)
     {
-        _state.Sessions.Advance(command.TimeMs);
+        _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)
@@ -122,7 +122,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
 
         if (command.Operation == KvOperation.OpenSession)
         {
-            return _state.Sessions.Open(index, command.ClientId, command.Limits) with { Revision = _state.Revision };
+            var opened = _state.Sessions.Open(index, command.ClientId, command.Limits, command.IsOfFirstRelease);
+            return opened with { Revision = _state.Revision };
         }
 
         if (command.Operation == KvOperation.KeepAlive)

@@ -53,6 +53,12 @@ public sealed record KvCommand(
     /// </summary>
     public KvLimits Limits { get; init; } = KvLimits.Default;
 
+    /// <summary>
+    /// Whether the first release (34dd2e9) wrote the command to the log. Its rules for sessions then apply, because
+    /// clients and snapshots have the results of those rules.
+    /// </summary>
+    internal bool IsOfFirstRelease { get; init; }
+
     /// <summary>The span of the request here; <see langword="null"/> if it is not traced.</summary>
     internal Activity? Trace { get; init; }
 

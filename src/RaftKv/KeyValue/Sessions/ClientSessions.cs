@@ -71,11 +71,13 @@ internal sealed class ClientSessions
     /// <summary>
     /// Advances to the time of a command, by at most a day. Removes the sessions that have expired by then.
     /// </summary>
-    public void Advance(long timeMs)
+    /// <param name="timeMs">The time of the command.</param>
+    /// <param name="isOfFirstRelease">See <see cref="KvCommand.IsOfFirstRelease"/>. Its steps had no limit.</param>
+    public void Advance(long timeMs, bool isOfFirstRelease)
     {
         // A new leader's clock may be behind the old one's. A forged command may have a time at the end of all times:
         // if the clock went there, it would stand still from then on, and no session would ever expire.
-        NowMs = Math.Max(NowMs, Math.Min(timeMs, NowMs + MaxStepMs));
+        NowMs = Math.Max(NowMs, isOfFirstRelease ? timeMs : Math.Min(timeMs, NowMs + MaxStepMs));
         foreach (var group in _groups)
             while (group.Oldest is { } session && NowMs - session.LastUsedMs > session.TimeoutMs)
                 Remove(session);
@@ -87,11 +89,12 @@ internal sealed class ClientSessions
     /// A random number from the client. It makes ids unique even if the cluster was set up again.
     /// </param>
     /// <param name="limits">The limits of the server that proposed the entry.</param>
-    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits)
+    /// <param name="isOfFirstRelease">See <see cref="KvCommand.IsOfFirstRelease"/>.</param>
+    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits, bool isOfFirstRelease)
     {
         if (Count >= limits.MaxSessions)
         {
-            if (_groups.Find(CanMakeRoom)?.Oldest is not { } idle)
+            if ((isOfFirstRelease ? IdleInFirstRelease() : _groups.Find(CanMakeRoom)?.Oldest) is not { } idle)
                 return KvResult.Refused(
                     KvStatus.Busy, KvReason.SessionsInUse, (ulong)Count, (ulong)limits.MaxSessions);
             Remove(idle);
@@ -161,6 +164,11 @@ internal sealed class ClientSessions
 
     private bool CanMakeRoom(SessionsByUse group) =>
         group.Oldest is { } oldest && NowMs - oldest.LastUsedMs > Math.Min(group.TimeoutMs / 2, MaxGraceMs);
+
+    /// <summary>The first release waited for half of the time-out, and ignored whether a session has results.</summary>
+    private ClientSession? IdleInFirstRelease() => _groups.Select(group => group.Oldest).OfType<ClientSession>()
+        .Where(session => NowMs - session.LastUsedMs > session.TimeoutMs / 2)
+        .MinBy(session => (session.TimeoutMs, session.LastUsed.Value));
 
     private ClientSession? Use(LogIndex index, KvCommand command)
     {

@@ -5,6 +5,7 @@ namespace RaftKv.KeyValue;
 /// <summary>Reads the output of <see cref="SessionsCut"/>, in any number of blocks of whole items.</summary>
 internal sealed class SessionsReader(ClientSessions sessions)
 {
+    private bool _isOfFirstRelease;
     private bool _hasBegun;
     private ulong _groupsLeft;
     private (bool HaveResults, long TimeoutMs) _group;
@@ -17,8 +18,12 @@ internal sealed class SessionsReader(ClientSessions sessions)
 
     public bool IsComplete => _hasBegun && (_groupsLeft, _sessionsLeft, _resultsLeft) == (0, 0, 0);
 
-    public void Read(ref SpanReader reader, ReadOnlySpan<byte> block)
+    /// <summary>Whether a remembered result so far is a rejection.</summary>
+    public bool HasRejections { get; private set; }
+
+    public void Read(ref SpanReader reader, ReadOnlySpan<byte> block, bool isOfFirstRelease)
     {
+        _isOfFirstRelease = isOfFirstRelease;
         if (!_hasBegun)
             Begin(ref reader);
         while (reader.Remaining > 0 && !IsComplete)
@@ -44,7 +49,8 @@ internal sealed class SessionsReader(ClientSessions sessions)
 
     private void ReadGroup(ref SpanReader reader)
     {
-        var group = (reader.Flag("whether sessions have results"), KvLimitsCodec.Timeout(ref reader));
+        var haveResults = !_isOfFirstRelease && reader.Flag("whether sessions have results");
+        var group = (haveResults, KvLimitsCodec.Timeout(ref reader));
         if (group.CompareTo(_group) <= 0)
             throw reader.Malformed("session time-out", "is out of order");
         _sessionsLeft = reader.Varint("number of sessions");
@@ -70,7 +76,7 @@ internal sealed class SessionsReader(ClientSessions sessions)
             throw reader.Malformed("first unacknowledged request", "is 0");
         (_index, _lastUsedMs, _lastRequest) = (_index + further, _lastUsedMs + later, first - 1);
         _resultsLeft = reader.Varint("number of results");
-        if (_resultsLeft > 0 != _group.HaveResults)
+        if (!_isOfFirstRelease && _resultsLeft > 0 != _group.HaveResults)
             throw reader.Malformed("number of results", $"is {_resultsLeft}");
         _session.Use(new LogIndex((long)_index), (long)_lastUsedMs, new RequestId(first));
         sessions.Add(_session);
@@ -83,7 +89,9 @@ internal sealed class SessionsReader(ClientSessions sessions)
         if (request <= _lastRequest)
             throw reader.Malformed("request id", "is out of order");
         _lastRequest = request;
-        sessions.Remember(_session!, new RequestId(request), KvResultCodec.Read(ref reader, block));
+        var result = KvResultCodec.Read(ref reader, block, isOfFirstRelease: _isOfFirstRelease);
+        HasRejections |= result.Status == KvStatus.Rejected;
+        sessions.Remember(_session!, new RequestId(request), result);
         _resultsLeft--;
     }
 }

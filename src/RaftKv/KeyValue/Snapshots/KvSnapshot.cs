@@ -24,7 +24,14 @@ namespace RaftKv.KeyValue;
 /// </remarks>
 internal static class KvSnapshot
 {
-    private static readonly FormatVersions _versions = new(5, 6);
+    /// <summary>
+    /// The version of the first release (34dd2e9). Its keys are in the order of UTF-16, its groups of sessions have no
+    /// flag, and its rejected results have a sentence as their reason.
+    /// </summary>
+    public const byte FirstRelease = 4;
+
+    private const byte WithoutHistory = 5;
+    private static readonly FormatVersions _versions = new(FirstRelease, 6);
 
     private const byte EndOfChanges = 0;
     private const byte ChangedKey = 1;
@@ -38,7 +45,7 @@ internal static class KvSnapshot
     {
         var leases = state.HasHistory ? state.Leases.Count : 0;
         var header = Begin(destination, 1 + ((6 + (3 * leases)) * SpanWriter.MaxVarintBytes));
-        header.Byte((byte)(state.HasHistory ? _versions.Newest : _versions.Oldest));
+        header.Byte((byte)(state.HasHistory ? _versions.Newest : WithoutHistory));
         header.Varint((ulong)state.Revision);
         header.Varint((ulong)entries);
         if (state.HasHistory)
@@ -108,7 +115,7 @@ internal static class KvSnapshot
         var entries = ended is null
             ? reader.Varint("number of entries")
             : (ulong)reader.Number("changed revision", former, former);
-        if (version == _versions.Oldest)
+        if (version <= WithoutHistory)
             return ended is null ? (entries, 0UL) : throw reader.Malformed("version", "has no changes");
         state.BeganAt = reader.Number("first revision of the history", 1, state.Revision);
         state.Compact(reader.Number("oldest revision", Math.Max(state.BeganAt, state.OldestRevision), state.Revision));
@@ -180,10 +187,10 @@ internal static class KvSnapshot
     }
 
     public static void ReadEntry(
-        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, ref KvKey? previousKey)
+        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, ref KvKey? previousKey, bool isOfFirstRelease)
     {
         var key = reader.Key("key");
-        if (previousKey is not null && previousKey >= key)
+        if (isOfFirstRelease ? state.Store.Find(key) is not null : previousKey is not null && previousKey >= key)
             throw reader.Malformed("key", "is out of order");
         var entry = new KvEntry(previousKey = key);
         entry.Put(block[reader.Bytes("value")]);

@@ -17,6 +17,7 @@ internal sealed class KvSnapshotReader
     private ulong _recordsLeft;
     private long _revision;
     private KvKey? _previousKey;
+    private bool _isOfFirstRelease;
 
     public KvSnapshotReader(KvOptions options)
     {
@@ -52,6 +53,7 @@ internal sealed class KvSnapshotReader
         switch (_expected)
         {
             case Expected.Header:
+                _isOfFirstRelease = block is [KvSnapshot.FirstRelease, ..];
                 (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, _state, _endedLeases);
                 if (_endedLeases is null)
                     ReadEntries(ref reader, block);
@@ -62,7 +64,7 @@ internal sealed class KvSnapshotReader
                 ReadEntries(ref reader, block);
                 break;
             case Expected.Sessions:
-                _sessions.Read(ref reader, block);
+                _sessions.Read(ref reader, block, _isOfFirstRelease);
                 if (_sessions.IsComplete)
                     _expected = _recordsLeft > 0 ? Expected.History : Expected.Hash;
                 break;
@@ -70,7 +72,11 @@ internal sealed class KvSnapshotReader
                 ReadRecords(ref reader, block);
                 break;
             case Expected.Hash:
-                KvSnapshot.ReadHash(ref reader, _state);
+                // The hash of the first release includes the sentences of rejections, which are gone now.
+                if (_isOfFirstRelease && _sessions.HasRejections)
+                    reader.Fixed64("state hash");
+                else
+                    KvSnapshot.ReadHash(ref reader, _state);
                 _expected = Expected.Nothing;
                 break;
             default:
@@ -94,7 +100,7 @@ internal sealed class KvSnapshotReader
         }
 
         for (; reader.Remaining > 0 && _entriesLeft > 0; _entriesLeft--)
-            KvSnapshot.ReadEntry(ref reader, block, _state, ref _previousKey);
+            KvSnapshot.ReadEntry(ref reader, block, _state, ref _previousKey, _isOfFirstRelease);
         _expected = _entriesLeft > 0 ? Expected.Entries : Expected.Sessions;
     }
 

@@ -248,8 +248,11 @@ public sealed class RaftNode : IDisposable
         async Task<NodeStorage> OpenAsync()
         {
             await _disk.MeasureAsync();
-            return await NodeStorage.OpenAsync(
+            var storage = await NodeStorage.OpenAsync(
                 _openDisk, _options.Storage, new(_options.ClusterId, _options.Id), isNew);
+            if (storage.WasConverted)
+                UpgradeLog.Converted(_platform.Logging.CreateLogger("RaftKv.Storage"));
+            return storage;
         }
     }
 

@@ -54,6 +54,12 @@ public static class StorageInspection
 
     private static IEnumerable<string> Describe(string name, long sequence, byte[] bytes)
     {
+        if (FirstReleaseLog.IsSegment(bytes))
+        {
+            yield return FirstReleaseLogException.Describe(name);
+            yield break;
+        }
+
         uint segmentChecksum;
         SegmentHeader header;
         string? problem = null;
