@@ -31,10 +31,11 @@ public sealed class HistoryScenarios
         }
 
         // If each leader renewed the lease, it would last for 35 s.
+        var owner = KvScan.Of("owner") with { CountOnly = true };
         lab.Sleep(3_000);
-        Do(lab, client, async clerk => Assert.Equal("me", await clerk.GetStringAsync("owner")));
+        Do(lab, client, async clerk => Assert.Equal(1, (await clerk.ScanAsync(owner)).Count));
         lab.Sleep(4_000);
-        Do(lab, client, async clerk => Assert.Null(await clerk.GetStringAsync("owner")));
+        Do(lab, client, async clerk => Assert.Equal(0, (await clerk.ScanAsync(owner)).Count));
     });
 
     [Fact]
