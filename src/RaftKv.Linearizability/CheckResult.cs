@@ -1,20 +1,20 @@
 namespace RaftKv.Linearizability;
 
-/// <summary>The result of <see cref="Checker.Check"/>.</summary>
-public sealed class CheckResult
+/// <summary>The result of a check.</summary>
+public sealed partial record CheckResult
 {
     internal CheckResult(Verdict verdict, long? provedUntil, long steps) =>
         (Verdict, ProvedUntil, Steps) = (verdict, provedUntil, steps);
 
     /// <summary>The verdict.</summary>
-    public Verdict Verdict { get; }
+    public Verdict Verdict { get; init; }
 
     /// <summary>
     /// If the verdict is <see cref="Verdict.Unknown"/>, the time before which the history is linearizable. Operations
     /// that return at that time or later count as operations of unknown outcome. Null for the other verdicts.
     /// </summary>
-    public long? ProvedUntil { get; }
+    public long? ProvedUntil { get; init; }
 
     /// <summary>The number of steps that the search took. It is the same on every machine.</summary>
-    public long Steps { get; }
+    public long Steps { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftKv.Linearizability.Explanations;
 using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Search;
@@ -6,7 +7,7 @@ using RaftKv.Linearizability.Values;
 namespace RaftKv.Linearizability;
 
 /// <summary>Decides whether a history of concurrent operations is linearizable.</summary>
-public static class Checker
+public static partial class Checker
 {
     // Most parts are decided within this many steps. Short first turns keep a hard part from hiding an easy illegal
     // one.
@@ -58,7 +59,7 @@ public static class Checker
     }
 
     /// <summary>
-    /// Finds an order of the operations that explains every answer. <see cref="Verifier"/> can check it.
+    /// Finds an order of the operations that explains every answer.
     /// </summary>
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations, in any order.</param>
@@ -68,7 +69,8 @@ public static class Checker
     /// the others. Null if no order was found within the budget.
     /// </returns>
     /// <exception cref="ArgumentException">The budget has a time but no clock.</exception>
-    internal static IReadOnlyList<int>? Linearize<TState, TInput, TOutput>(
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IReadOnlyList<int>? Linearize<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model,
         IReadOnlyList<Operation<TInput, TOutput>> history,
         Budget budget = default)
@@ -90,7 +92,8 @@ public static class Checker
     /// <param name="budget">Limits for the search.</param>
     /// <returns>The time of that answer; null if the history was not found to be illegal within the budget.</returns>
     /// <exception cref="ArgumentException">The budget has a time but no clock.</exception>
-    internal static long? FirstImpossibleReturn<TState, TInput, TOutput>(
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static long? FirstImpossibleReturn<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model,
         IReadOnlyList<Operation<TInput, TOutput>> history,
         Budget budget = default)

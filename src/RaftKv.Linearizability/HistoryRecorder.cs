@@ -3,9 +3,14 @@ namespace RaftKv.Linearizability;
 /// <summary>
 /// Records a history while it happens. An operation that never returns has an unknown outcome. Not thread-safe.
 /// </summary>
-public sealed class HistoryRecorder<TInput, TOutput>
+public sealed partial class HistoryRecorder<TInput, TOutput>
 {
     private readonly List<(Operation<TInput, TOutput> Operation, Phase Phase)> _operations = [];
+
+    /// <summary>Creates a recorder with an empty history.</summary>
+    public HistoryRecorder()
+    {
+    }
 
     private enum Phase
     {
@@ -20,6 +25,7 @@ public sealed class HistoryRecorder<TInput, TOutput>
     public int Call(int client, TInput input, long time)
     {
         _operations.Add((new Operation<TInput, TOutput>(client, input, time), Phase.Open));
+        OnChanged(_operations.Count - 1);
         return _operations.Count - 1;
     }
 
@@ -27,14 +33,14 @@ public sealed class HistoryRecorder<TInput, TOutput>
     public void Return(int operation, TOutput output, long time)
     {
         var call = Open(operation);
-        _operations[operation] = (new(call.Client, call.Input, output, call.Call, time), Phase.Returned);
+        Close(operation, new(call.Client, call.Input, output, call.Call, time), Phase.Returned);
     }
 
     /// <summary>Records that the outcome of an open operation will never be known.</summary>
-    public void Lose(int operation) => _operations[operation] = (Open(operation), Phase.Lost);
+    public void Lose(int operation) => Close(operation, Open(operation), Phase.Lost);
 
     /// <summary>Removes an open operation that certainly did not take effect and never will.</summary>
-    public void Discard(int operation) => _operations[operation] = (Open(operation), Phase.Discarded);
+    public void Discard(int operation) => Close(operation, Open(operation), Phase.Discarded);
 
     /// <summary>The history so far. Open operations have an unknown outcome.</summary>
     public IReadOnlyList<Operation<TInput, TOutput>> ToHistory()
@@ -48,6 +54,14 @@ public sealed class HistoryRecorder<TInput, TOutput>
 
         return history.ToArray();
     }
+
+    private void Close(int index, Operation<TInput, TOutput> operation, Phase phase)
+    {
+        _operations[index] = (operation, phase);
+        OnChanged(index);
+    }
+
+    partial void OnChanged(int index);
 
     private Operation<TInput, TOutput> Open(int operation) => _operations[operation] is (var call, Phase.Open)
         ? call

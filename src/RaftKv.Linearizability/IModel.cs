@@ -7,7 +7,7 @@ namespace RaftKv.Linearizability;
 /// <typeparam name="TState">The object's state.</typeparam>
 /// <typeparam name="TInput">A request. Equal inputs are treated as the same request.</typeparam>
 /// <typeparam name="TOutput">An answer.</typeparam>
-public interface IModel<TState, TInput, TOutput>
+public partial interface IModel<TState, TInput, TOutput>
     where TInput : notnull
 {
     /// <summary>The state before the first operation.</summary>
@@ -45,6 +45,6 @@ public interface IModel<TState, TInput, TOutput>
     void Touch(TInput input, TouchedKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        keys.Touch("");
+        TouchAsInVersion01(input, keys);
     }
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftKv.Linearizability.Formats;
@@ -15,8 +16,9 @@ public static class KvHistoryWriter
         Write(history, output, seed: 0, injected: "");
 
     /// <summary>Writes a history of a run with this seed, in which this fault was injected.</summary>
-    internal static void Write(
-        IReadOnlyList<Operation<KvInput, KvOutput>> history, Stream output, long seed, string injected)
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void Write(
+        IReadOnlyList<Operation<KvInput, KvOutput>> history, Stream output, long seed = 0, string injected = "")
     {
         ArgumentNullException.ThrowIfNull(history);
         ArgumentNullException.ThrowIfNull(output);
@@ -45,7 +47,8 @@ public static class KvHistoryWriter
     /// </param>
     /// <param name="output">Receives the text; stays open.</param>
     /// <exception cref="NotSupportedException">Some operation writes the initial value.</exception>
-    internal static void Write(RecordedHistory history, Stream output)
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void Write(RecordedHistory history, Stream output)
     {
         ArgumentNullException.ThrowIfNull(history);
         Write(

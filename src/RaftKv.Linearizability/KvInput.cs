@@ -1,32 +1,42 @@
+using System.ComponentModel;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability;
 
 /// <summary>A request to a key-value store. A value of null means that the key is absent.</summary>
-public readonly record struct KvInput
+public readonly partial record struct KvInput
 {
-    private KvInput(KvKind kind, string key, string? value = null, string? expected = null) =>
-        (Kind, Key, Value, Expected) = (kind, key, value, expected);
+    /// <summary>Creates a request from its fields.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KvInput(KvKind Kind, string Key, string? Value = null, string? Expected = null) =>
+        (this.Kind, this.Key, this.Value, this.Expected) = (Kind, Key, Value, Expected);
 
-    internal KvKind Kind { get; }
+    /// <summary>The kind of request.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KvKind Kind { get; init; }
 
     /// <summary>The key; the first key of a scan; empty for a transaction.</summary>
-    internal string Key { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string Key { get; init; }
 
     /// <summary>The value to put, append or set; null for the other kinds.</summary>
-    internal string? Value { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? Value { get; init; }
 
     /// <summary>
     /// The value that a compare-and-swap expects; null: the key must be absent. For a scan, the end of the range, which
     /// is not included; null: no end.
     /// </summary>
-    internal string? Expected { get; init; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? Expected { get; init; }
 
     /// <summary>The maximum number of keys that a scan reads; 0: no limit.</summary>
-    internal int Limit { get; init; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int Limit { get; init; }
 
     /// <summary>The transaction; null for the other kinds.</summary>
-    internal KvTransaction? Transaction { get; init; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KvTransaction? Transaction { get; init; }
 
     /// <summary>Reads <paramref name="key"/>.</summary>
     public static KvInput Get(string key) => new(KvKind.Get, key);
@@ -50,17 +60,21 @@ public readonly record struct KvInput
     /// Reads the keys from <paramref name="from"/> up to, but not including, <paramref name="end"/> (null: no end) in
     /// ordinal order, at most <paramref name="limit"/> of them (0: no limit).
     /// </summary>
-    internal static KvInput Scan(string from, string? end, int limit = 0) =>
-        new(KvKind.Scan, from, expected: end) { Limit = limit };
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvInput Scan(string from, string? end, int limit = 0) =>
+        new(KvKind.Scan, from, Expected: end) { Limit = limit };
 
     /// <summary>Runs a transaction.</summary>
-    internal static KvInput Transact(KvTransaction transaction) =>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvInput Transact(KvTransaction transaction) =>
         new(KvKind.Transact, "") { Transaction = transaction };
 
     /// <summary>The request in words.</summary>
     public override string ToString() => KvWords.Describe(this, default);
 
-    internal void Deconstruct(out KvKind kind, out string key, out string? value, out string? expected) =>
+    /// <summary>Takes the request apart.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Deconstruct(out KvKind kind, out string key, out string? value, out string? expected) =>
         (kind, key, value, expected) = (Kind, Key, Value, Expected);
 
     /// <summary>
@@ -75,36 +89,13 @@ public readonly record struct KvInput
             : this;
 
     /// <summary>The first key after all keys that begin with <paramref name="prefix"/>; null: there is none.</summary>
-    internal static string? EndOfPrefix(string prefix)
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string? EndOfPrefix(string prefix)
     {
+        ArgumentNullException.ThrowIfNull(prefix);
         var length = prefix.Length;
         while (length > 0 && prefix[length - 1] == char.MaxValue)
             length--;
         return length == 0 ? null : prefix[..(length - 1)] + (char)(prefix[length - 1] + 1);
     }
-}
-
-/// <summary>The kinds of operations on a key-value store.</summary>
-internal enum KvKind : byte
-{
-    /// <summary>Reads a value.</summary>
-    Get,
-
-    /// <summary>Sets a value.</summary>
-    Put,
-
-    /// <summary>Adds to the end of a value; absent counts as empty.</summary>
-    Append,
-
-    /// <summary>Removes a key.</summary>
-    Delete,
-
-    /// <summary>Sets a value if it is the expected one.</summary>
-    CompareAndSwap,
-
-    /// <summary>Reads the keys of a range, perhaps only the first ones.</summary>
-    Scan,
-
-    /// <summary>Runs a <see cref="KvTransaction"/>.</summary>
-    Transact,
 }

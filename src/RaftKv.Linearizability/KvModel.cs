@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability;
@@ -6,7 +7,7 @@ namespace RaftKv.Linearizability;
 /// A key-value store. Each key is checked separately, unless a scan or a transaction touches it together with others.
 /// </summary>
 /// <param name="initial">The initial value of every key; null: absent. A history with scans needs null.</param>
-public sealed class KvModel(string? initial = null)
+public sealed partial class KvModel(string? initial = null)
     : IModel<KvModelState, KvInput, KvOutput>, IKeyedModel<KvModelState, KvInput, KvOutput>
 {
     /// <inheritdoc/>
@@ -46,8 +47,10 @@ public sealed class KvModel(string? initial = null)
 
     /// <summary>Runs one operation.</summary>
     /// <returns>The complete answer.</returns>
-    internal static KvOutput Apply(KvModelState state, KvInput input, out KvModelState next)
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvOutput Apply(KvModelState state, KvInput input, out KvModelState next)
     {
+        ArgumentNullException.ThrowIfNull(state);
         next = state;
         var (kind, key, value, expected) = input;
         switch (kind)

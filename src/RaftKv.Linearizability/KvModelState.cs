@@ -1,3 +1,6 @@
+using System.ComponentModel;
+using RaftKv.Linearizability.Models;
+
 namespace RaftKv.Linearizability;
 
 /// <summary>
@@ -20,7 +23,8 @@ public sealed class KvModelState
         (_keys, _values, _initial, _hash) = (keys, values, initial, hash);
 
     /// <summary>The value of a key; null: it is absent.</summary>
-    internal string? this[string key] => Find(key) is >= 0 and var at ? _values[at] : _initial;
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? this[string key] => Find(key) is >= 0 and var at ? _values[at] : _initial;
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) =>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability;
@@ -9,19 +10,23 @@ public readonly record struct KvOutput
         (Value, Succeeded, ShowsValue, Items) = (value, succeeded, showsValue, items);
 
     /// <summary>The value that was found; null: the key was absent, or the answer does not show the value.</summary>
-    internal string? Value { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? Value { get; }
 
     /// <summary>
     /// Whether a compare-and-swap found the expected value, or the conditions of a transaction held; true for the other
     /// kinds.
     /// </summary>
-    internal bool Succeeded { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool Succeeded { get; }
 
     /// <summary>Whether the answer shows the value that was found.</summary>
-    internal bool ShowsValue { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ShowsValue { get; }
 
     /// <summary>The keys and values that a scan found, or the answers to the operations of a transaction.</summary>
-    internal ValueList<KvItem>? Items { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ValueList<KvItem>? Items { get; }
 
     /// <summary>
     /// The key at which a scan must continue, if it stopped before the end of its range. Null: it read the whole range,
@@ -42,13 +47,15 @@ public readonly record struct KvOutput
     public static KvOutput Found(string? value) => new(value, succeeded: false, showsValue: true);
 
     /// <summary>The answer to a scan: what it found, in the order of the keys.</summary>
-    internal static KvOutput Scanned(params KvItem[] items) =>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvOutput Scanned(params KvItem[] items) =>
         new(null, succeeded: true, showsValue: false, new ValueList<KvItem>(items));
 
     /// <summary>The answer to a transaction.</summary>
     /// <param name="succeeded">Whether the conditions held.</param>
     /// <param name="answers">The answers to the operations that ran, in order.</param>
-    internal static KvOutput Transacted(bool succeeded, params KvItem[] answers) =>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvOutput Transacted(bool succeeded, params KvItem[] answers) =>
         new(null, succeeded, showsValue: false, new ValueList<KvItem>(answers));
 
     /// <summary>The answer in a few words.</summary>
@@ -72,13 +79,4 @@ public readonly record struct KvOutput
 
         return true;
     }
-}
-
-/// <summary>A key that a scan found, or the answer to one operation of a transaction.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Output">Its value as <see cref="KvOutput.Read"/>, or the answer to the operation.</param>
-internal readonly record struct KvItem(string Key, KvOutput Output)
-{
-    /// <summary>A key and its value.</summary>
-    public static KvItem Of(string key, string value) => new(key, KvOutput.Read(value));
 }

@@ -5,7 +5,7 @@ namespace RaftKv.Linearizability;
 /// included: an operation that returns at 20 is concurrent with one that is called at 20. An operation of unknown
 /// outcome takes effect at one moment after its call, however late, or never.
 /// </summary>
-public readonly struct Operation<TInput, TOutput>
+public readonly record struct Operation<TInput, TOutput>
 {
     /// <summary>Creates a completed operation.</summary>
     /// <param name="client">The client that called.</param>

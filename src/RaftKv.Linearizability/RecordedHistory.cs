@@ -1,9 +1,11 @@
+using System.ComponentModel;
+
 namespace RaftKv.Linearizability;
 
 /// <summary>
 /// A history that was read from a file. Registers, transactions and mutexes are checked as keys of a store.
 /// </summary>
-public sealed class RecordedHistory
+public sealed partial class RecordedHistory
 {
     internal RecordedHistory(
         string kind, IReadOnlyList<Operation<KvInput, KvOutput>> operations, string? initial = null) =>
@@ -13,7 +15,8 @@ public sealed class RecordedHistory
     internal string Kind { get; }
 
     /// <summary>The initial value of every key; null: absent.</summary>
-    internal string? Initial { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? Initial { get; }
 
     /// <summary>The model to check the history against.</summary>
     public KvModel Model { get; }

@@ -1,3 +1,4 @@
+using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Search;
 using Xunit;
 

@@ -98,14 +98,14 @@ public sealed class ExplanationTests
     [Fact]
     public void A_mutex_that_is_acquired_twice_is_explained_by_two_operations()
     {
-        var history = new List<Operation<MutexInput, bool>>();
+        var history = new List<Operation<LatchInput, bool>>();
         for (var i = 0; i < 400; i++)
-            history.Add(new(i % 3, (MutexInput)(i % 2), output: true, 10 * i, (10 * i) + 12));
-        history.Add(new(4, MutexInput.Acquire, output: true, 4100, 4110));
-        history.Add(new(5, MutexInput.Acquire, output: true, 4120, 4130));
-        var explanation = Checker.Explain(new MutexModel(), history)!;
+            history.Add(new(i % 3, (LatchInput)(i % 2), output: true, 10 * i, (10 * i) + 12));
+        history.Add(new(4, LatchInput.Acquire, output: true, 4100, 4110));
+        history.Add(new(5, LatchInput.Acquire, output: true, 4120, 4130));
+        var explanation = Checker.Explain(new LatchModel(), history)!;
         Assert.Equal([400, 401], explanation.Core);
-        Assert.True(Verifier.CheckCore(new MutexModel(), history, explanation.Core));
+        Assert.True(EvidenceVerifier.CheckCore(new LatchModel(), history, explanation.Core));
         Assert.Equal(
             "these 2 operations contradict each other, whatever the others did: "
             + "client 4 acquired the mutex between 4,100 and 4,110; "
@@ -118,45 +118,45 @@ public sealed class ExplanationTests
     {
         const int Times = 12;
         var releases = Enumerable.Range(0, Times - 2)
-            .Select(i => new Operation<MutexInput, bool>(i, MutexInput.Release, true, i, 1_000 + i));
+            .Select(i => new Operation<LatchInput, bool>(i, LatchInput.Release, true, i, 1_000 + i));
         var acquires = Enumerable.Range(0, Times)
             .Select(i => 100 + (10 * i))
-            .Select(call => new Operation<MutexInput, bool>(call, MutexInput.Acquire, true, call, call + 19));
-        Operation<MutexInput, bool>[] history = [.. releases, .. acquires];
-        var explanation = Checker.Explain(new MutexModel(), history)!;
+            .Select(call => new Operation<LatchInput, bool>(call, LatchInput.Acquire, true, call, call + 19));
+        Operation<LatchInput, bool>[] history = [.. releases, .. acquires];
+        var explanation = Checker.Explain(new LatchModel(), history)!;
         Assert.True(explanation.IsMinimal);
         Assert.Equal(Enumerable.Range(Times - 2, Times), explanation.Core);
         Assert.Equal(
             "clients acquired the mutex 12 times between 100 and 229, "
                 + "but no order of the operations makes this possible",
             explanation.Sentence);
-        Assert.False(Verifier.CheckCore(new MutexModel(), history, [.. explanation.Core.Skip(1)]));
+        Assert.False(EvidenceVerifier.CheckCore(new LatchModel(), history, [.. explanation.Core.Skip(1)]));
     }
 
     [Fact]
     public void A_large_core_has_no_operation_that_it_does_not_need()
     {
         const int Times = 40;
-        var history = new List<Operation<MutexInput, bool>>();
+        var history = new List<Operation<LatchInput, bool>>();
         for (var i = 0; i < Times; i++)
         {
-            history.Add(new(1, MutexInput.Acquire, true, 10 * i, (10 * i) + 12));
+            history.Add(new(1, LatchInput.Acquire, true, 10 * i, (10 * i) + 12));
             if (i is > 0 and < Times - 1)
-                history.Add(new(2, MutexInput.Release, true, (10 * i) + 3, (10 * i) + 9));
+                history.Add(new(2, LatchInput.Release, true, (10 * i) + 3, (10 * i) + 9));
         }
 
-        var explanation = Checker.Explain(new MutexModel(), history)!;
+        var explanation = Checker.Explain(new LatchModel(), history)!;
         Assert.True(explanation.IsMinimal);
-        Assert.All(explanation.Core, index => Assert.Equal(MutexInput.Acquire, history[index].Input));
+        Assert.All(explanation.Core, index => Assert.Equal(LatchInput.Acquire, history[index].Input));
     }
 
     [Fact]
     public void An_empty_core_and_duplicate_or_missing_operations_are_rejected()
     {
-        Operation<MutexInput, bool>[] history =
-            [new(1, MutexInput.Acquire, true, 0, 1), new(1, MutexInput.Release, true, 2, 3)];
+        Operation<LatchInput, bool>[] history =
+            [new(1, LatchInput.Acquire, true, 0, 1), new(1, LatchInput.Release, true, 2, 3)];
         foreach (var core in new int[][] { [0, 0], [], [2], [-1] })
-            Assert.False(Verifier.CheckCore(new MutexModel(), history, core));
+            Assert.False(EvidenceVerifier.CheckCore(new LatchModel(), history, core));
     }
 
     /// <summary>The value grew from an absent key, so a delete can make it possible again.</summary>
@@ -172,10 +172,10 @@ public sealed class ExplanationTests
             new(5, KvInput.Get("a"), KvOutput.Read("r"), 6, 7),
         ];
         Assert.False(Cores.IsCore(_model, history, new HashSet<int> { 0, 3 }));
-        Assert.False(Verifier.CheckCore(_model, history, [0, 3]));
+        Assert.False(EvidenceVerifier.CheckCore(_model, history, [0, 3]));
         var explanation = Checker.Explain(_model, history)!;
         Assert.Equal([3, 4], explanation.Core);
-        Assert.True(Verifier.CheckCore(_model, history, explanation.Core));
+        Assert.True(EvidenceVerifier.CheckCore(_model, history, explanation.Core));
     }
 
     /// <summary>Operations outside a core may never take effect, so their answers do not count.</summary>
@@ -193,7 +193,7 @@ public sealed class ExplanationTests
                 [new("a", KvOutput.Done), new("b", KvOutput.Read(null))]), 0, 3),
         ];
         Assert.False(Cores.IsCore(_model, history, new HashSet<int> { 0, 1 }));
-        Assert.False(Verifier.CheckCore(_model, history, [0, 1]));
+        Assert.False(EvidenceVerifier.CheckCore(_model, history, [0, 1]));
     }
 
     [Fact]
@@ -221,7 +221,7 @@ public sealed class ExplanationTests
                 return;
             var core = explanation.Core.ToHashSet();
             Assert.True(explanation.IsMinimal);
-            Assert.True(Verifier.CheckCore(_model, history, explanation.Core));
+            Assert.True(EvidenceVerifier.CheckCore(_model, history, explanation.Core));
             Assert.True(Cores.IsCore(_model, history, core));
             foreach (var omitted in core)
             {
@@ -246,6 +246,6 @@ public sealed class ExplanationTests
         var explanation = Checker.Explain(_model, history)!;
         Assert.Equal(2, explanation.Core.Count);
         Assert.Contains("the value was stale: client 1 put a = \"0\"", explanation.Sentence, StringComparison.Ordinal);
-        Assert.True(Verifier.CheckCore(_model, history, explanation.Core));
+        Assert.True(EvidenceVerifier.CheckCore(_model, history, explanation.Core));
     }
 }

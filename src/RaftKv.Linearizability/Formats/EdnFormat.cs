@@ -1,3 +1,5 @@
+using RaftKv.Linearizability.Models;
+
 namespace RaftKv.Linearizability.Formats;
 
 /// <summary>
@@ -28,10 +30,10 @@ internal sealed class EdnFormat
         (_kind, _initial, _functions) = events.Find(one => one.Type == "invoke")?.Function switch
         {
             "txn" => ("multi-register", hasShortNames ? null : "0", ["txn"]),
-            "acquire" or "release" => (EdnHistoryWriter.Mutex, null, ["acquire", "release"]),
+            "acquire" or "release" => (EdnWriter.Mutex, null, ["acquire", "release"]),
             "get" or "put" or "append" => ("kv", "", ["get", "put", "append"]),
             _ when _hasPairs => ("kv", null, ["read", "write", "cas"]),
-            _ => (EdnHistoryWriter.Register, "0", new[] { "read", "write", "cas" }),
+            _ => (EdnWriter.Register, "0", new[] { "read", "write", "cas" }),
         };
     }
 
@@ -88,8 +90,8 @@ internal sealed class EdnFormat
         return one.Function switch
         {
             "txn" => KvInput.Transact(new(new(), new([.. Accesses(one).Select(access => access.Request)]), new())),
-            "acquire" => KvInput.CompareAndSwap(key, null, EdnHistoryWriter.Taken),
-            "release" => KvInput.CompareAndSwap(key, EdnHistoryWriter.Taken, null),
+            "acquire" => KvInput.CompareAndSwap(key, null, EdnWriter.Taken),
+            "release" => KvInput.CompareAndSwap(key, EdnWriter.Taken, null),
             "read" or "get" => KvInput.Get(key),
             "append" => KvInput.Append(key, Leaf(one, value)),
             "cas" when value is { Kind: EdnKind.Sequence, Items: [var expected, var next] } =>

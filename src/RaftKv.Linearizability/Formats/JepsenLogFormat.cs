@@ -1,11 +1,12 @@
 using System.Text.RegularExpressions;
+using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability.Formats;
 
 /// <summary>Reads the log of Jepsen's etcd test: one register with compare-and-swap that starts absent.</summary>
 internal static partial class JepsenLogFormat
 {
-    private const string Key = EdnHistoryWriter.Register;
+    private const string Key = EdnWriter.Register;
 
     /// <summary>Whether a file with this first line is such a log.</summary>
     public static bool Recognises(ReadOnlySpan<char> line) => line.StartsWith("INFO ");
@@ -32,7 +33,7 @@ internal static partial class JepsenLogFormat
         while (lines.Next());
 
         return history.ToHistory() is { Count: > 0 } operations
-            ? new RecordedHistory(EdnHistoryWriter.Register, operations)
+            ? new RecordedHistory(EdnWriter.Register, operations)
             : throw lines.Malformed("the log has no operation of a client");
     }
 

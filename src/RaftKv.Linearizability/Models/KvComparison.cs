@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftKv.Linearizability.Models;
 
 /// <summary>
 /// How a <see cref="KvCompare"/> compares strings, in ordinal order. An absent key is neither less nor greater.
 /// </summary>
-internal enum KvComparison : byte
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum KvComparison : byte
 {
     /// <summary>The value is the given one.</summary>
     Equal,
@@ -22,9 +25,10 @@ internal enum KvComparison : byte
 /// <param name="Key">The key.</param>
 /// <param name="Comparison">How to compare.</param>
 /// <param name="Value">The value to compare with; null: absent.</param>
-internal readonly record struct KvCompare(string Key, KvComparison Comparison, string? Value)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct KvCompare(string Key, KvComparison Comparison, string? Value)
 {
-    public bool Holds(string? present) => Comparison switch
+    internal bool Holds(string? present) => Comparison switch
     {
         KvComparison.Equal => present == Value,
         KvComparison.NotEqual => present != Value,
@@ -40,7 +44,8 @@ internal readonly record struct KvCompare(string Key, KvComparison Comparison, s
 /// <param name="Compares">The conditions. Without any, <paramref name="Then"/> runs.</param>
 /// <param name="Then">The operations if all conditions hold.</param>
 /// <param name="Else">The operations if a condition does not hold.</param>
-internal sealed record KvTransaction(ValueList<KvCompare> Compares, ValueList<KvInput> Then, ValueList<KvInput> Else)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record KvTransaction(ValueList<KvCompare> Compares, ValueList<KvInput> Then, ValueList<KvInput> Else)
 {
     /// <summary>The operations that run.</summary>
     public ValueList<KvInput> Branch(bool holds) => holds ? Then : Else;

@@ -1,10 +1,12 @@
 using System.Collections;
+using System.ComponentModel;
 
 namespace RaftKv.Linearizability.Models;
 
 /// <summary>An immutable list. Lists with equal items are equal.</summary>
 /// <param name="items">The items. The caller must not change them later.</param>
-internal sealed class ValueList<T>(params T[] items) : IReadOnlyList<T>, IEquatable<ValueList<T>>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ValueList<T>(params T[] items) : IReadOnlyList<T>, IEquatable<ValueList<T>>
 {
     private int _hash;
 

@@ -2,7 +2,7 @@ using System.Text;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Linearizability.Models;
-using KvItem = RaftKv.Linearizability.KvItem;
+using KvItem = RaftKv.Linearizability.Models.KvItem;
 
 namespace RaftKv.Sim.Workload;
 

@@ -77,8 +77,8 @@ public sealed class EdnTests
     public void A_client_with_several_operations_is_written_as_several_processes()
     {
         var file = new MemoryStream();
-        EdnHistoryWriter.Write(
-            new RecordedHistory(EdnHistoryWriter.Register, [
+        EdnWriter.Write(
+            new RecordedHistory(EdnWriter.Register, [
                 new(1, KvInput.Put("k", "1"), 0),
                 new(1, KvInput.Put("k", "2"), KvOutput.Done, 1, 9),
                 new(1, KvInput.Get("k"), KvOutput.Read("2"), 10, 12),

@@ -58,9 +58,9 @@ public sealed class BruteForceTests
 
     [Fact]
     public void Agrees_on_mutexes() => Compare(
-        new MutexModel(),
-        (random, _) => (MutexInput)random.Next(2),
-        (random, state, input) => random.Next(5) == 0 ? random.Next(2) == 0 : state == (input == MutexInput.Release));
+        new LatchModel(),
+        (random, _) => (LatchInput)random.Next(2),
+        (random, state, input) => random.Next(5) == 0 ? random.Next(2) == 0 : state == (input == LatchInput.Release));
 
     [Fact]
     public void Agrees_on_deletes_and_on_swaps_that_return_the_value_they_found() => Compare(
@@ -163,7 +163,7 @@ public sealed class BruteForceTests
             var order = Checker.Linearize(model, history);
             Assert.Equal(expected == Verdict.Linearizable, order is not null);
             if (order is not null)
-                Assert.Null(Verifier.CheckOrder(model, history, order));
+                Assert.Null(EvidenceVerifier.CheckOrder(model, history, order));
             EverySearch(model, history, expected);
             Explains(model, history, expected);
         });
@@ -179,18 +179,18 @@ public sealed class BruteForceTests
             return;
         Assert.True(explanation.IsMinimal);
         Assert.True(Cores.IsCore(model, history, explanation.Core.ToHashSet()));
-        Assert.NotEqual(false, Verifier.CheckCore(model, history, explanation.Core, VerifierSteps));
+        Assert.NotEqual(false, EvidenceVerifier.CheckCore(model, history, explanation.Core, VerifierSteps));
         foreach (var omitted in explanation.Core)
         {
             int[] rest = [.. explanation.Core.Where(index => index != omitted)];
             Assert.False(Cores.IsCore(model, history, rest.ToHashSet()));
-            Assert.NotEqual(true, Verifier.CheckCore(model, history, rest, VerifierSteps));
+            Assert.NotEqual(true, EvidenceVerifier.CheckCore(model, history, rest, VerifierSteps));
         }
 
         // The verifier ignores operations that cannot help a core.
         int[] half = [.. Enumerable.Range(0, (history.Length + 1) / 2)];
         var isCore = Cores.IsCore(model, history, half.ToHashSet());
-        Assert.NotEqual(!isCore, Verifier.CheckCore(model, history, half, VerifierSteps));
+        Assert.NotEqual(!isCore, EvidenceVerifier.CheckCore(model, history, half, VerifierSteps));
     }
 
     // The checker uses these searches only if the values do not reveal the order, so call each of them directly.
@@ -223,7 +223,7 @@ public sealed class BruteForceTests
         {
             Assert.Equal(expected == Verdict.Linearizable, orders.Count == parts);
             if (orders.Count == parts)
-                Assert.Null(Verifier.CheckOrder(model, history, PartOrders.Merge(history, orders)));
+                Assert.Null(EvidenceVerifier.CheckOrder(model, history, PartOrders.Merge(history, orders)));
         }
     }
 

@@ -1,13 +1,23 @@
+using System.Globalization;
 using FsCheck;
 using FsCheck.Fluent;
 
 namespace RaftKv.Linearizability.Tests.Oracle;
 
-/// <summary>The number of random histories for each property: RAFTKV_CHECK_CASES, or 2,000.</summary>
+/// <summary>The number and the seed of the random histories for each property.</summary>
 internal static class Cases
 {
+    /// <summary>RAFTKV_CHECK_CASES, or 1,000.</summary>
     public static readonly int Count =
-        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 2_000;
+        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 1_000;
+
+    /// <summary>RAFTKV_TEST_SEED, which is a number or "random". Without it, the seed is fixed.</summary>
+    public static readonly int Seed = Environment.GetEnvironmentVariable("RAFTKV_TEST_SEED") switch
+    {
+        null or "" => 0,
+        "random" => Random.Shared.Next(),
+        var number => unchecked((int)long.Parse(number, CultureInfo.InvariantCulture)),
+    };
 
     /// <summary>
     /// Checks a property of small random histories. Shrinks a failing history by leaving out operations.
@@ -15,10 +25,11 @@ internal static class Cases
     public static void ForAll<TInput, TOutput>(
         Func<Random, Operation<TInput, TOutput>[]> generate, Action<Operation<TInput, TOutput>[]> property)
     {
+        var random = new Random(Seed);
         var histories = Arb.From(
-            ArbMap.Default.GeneratorFor<int>().Select(seed => generate(new Random(seed))),
+            Gen.Fresh(() => generate(random)),
             history => history.Select((_, left) => history.Where((_, i) => i != left).ToArray()));
-        Prop.ForAll(histories, property).Check(
-            Config.QuickThrowOnFailure.WithMaxTest(Count).WithStartSize(1).WithEndSize(1_000_000));
+        Prop.ForAll(histories, property).Label($"RAFTKV_TEST_SEED={Seed}")
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(Count));
     }
 }

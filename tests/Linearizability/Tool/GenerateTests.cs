@@ -83,7 +83,7 @@ public sealed class GenerateTests : IDisposable
         var history = HistoryReader.Read(stream, file);
         var explanation = Checker.Explain(history.Model, history.Operations)!;
         var before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.NotEqual(false, Verifier.CheckCore(history.Model, history.Operations, explanation.Core));
+        Assert.NotEqual(false, EvidenceVerifier.CheckCore(history.Model, history.Operations, explanation.Core));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 3L << 30);
     }
 
@@ -96,7 +96,7 @@ public sealed class GenerateTests : IDisposable
         using var stream = File.OpenRead(file);
         var history = HistoryReader.Read(stream, file);
         var explanation = Checker.Explain(history.Model, history.Operations)!;
-        Assert.True(Verifier.CheckCore(history.Model, history.Operations, explanation.Core));
+        Assert.True(EvidenceVerifier.CheckCore(history.Model, history.Operations, explanation.Core));
     }
 
     [Fact]

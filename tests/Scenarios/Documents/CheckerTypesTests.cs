@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using RaftKv.Linearizability;
@@ -18,16 +19,20 @@ public sealed partial class CheckerTypesTests
         var listed = Row().Matches(table).ToDictionary(
             row => row.Groups[1].Value,
             row => string.Join(' ', Name().Matches(row.Groups[2].Value).Select(name => name.Groups[1].Value).Order()));
-        Assert.Equal(
-            typeof(Checker).Assembly.GetExportedTypes().ToDictionary(type => type.Name.Split('`')[0], Members), listed);
+        var types = typeof(Checker).Assembly.GetExportedTypes().Where(IsShown);
+        Assert.Equal(types.ToDictionary(type => type.Name.Split('`')[0], Members), listed);
     }
+
+    // What only old programs need is hidden from completion lists, and from the page.
+    private static bool IsShown(MemberInfo member) =>
+        !member.IsDefined(typeof(EditorBrowsableAttribute)) && !member.Name.StartsWith('<');
 
     private static string Members(Type type)
     {
         var ofInterfaces = type.GetInterfaces().SelectMany(one => one.GetMembers()).Select(member => member.Name);
         return string.Join(' ', type
             .GetMembers(BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static)
-            .Where(member => member is not MethodInfo { IsSpecialName: true })
+            .Where(member => IsShown(member) && member is not MethodInfo { IsSpecialName: true })
             .Select(member => member.Name)
             .Except(_ofEveryType)
             .Except(ofInterfaces)

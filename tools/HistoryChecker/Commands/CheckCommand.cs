@@ -72,7 +72,7 @@ internal static class CheckCommand
     {
         if (order is not null)
         {
-            return Verifier.CheckOrder(history.Model, history.Operations, order) is { } wrong
+            return EvidenceVerifier.CheckOrder(history.Model, history.Operations, order) is { } wrong
                 ? throw new InvalidOperationException($"bug in the checker, it found a wrong order: {wrong}")
                 : $"verified: an order of {order.Count} operations explains every answer";
         }
@@ -80,7 +80,7 @@ internal static class CheckCommand
         if (explanation is null)
             return "not verified: the budget ran out";
         var count = explanation.Core.Count;
-        return Verifier.CheckCore(history.Model, history.Operations, explanation.Core) switch
+        return EvidenceVerifier.CheckCore(history.Model, history.Operations, explanation.Core) switch
         {
             true => $"verified: {count} operations contradict each other",
             false => throw new InvalidOperationException(

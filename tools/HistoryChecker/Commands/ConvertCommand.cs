@@ -27,7 +27,7 @@ internal static class ConvertCommand
         try
         {
             if (HistoryFile.HasExtension(to, ".edn"))
-                HistoryFile.Create(to, content => EdnHistoryWriter.Write(history, content));
+                HistoryFile.Create(to, content => EdnWriter.Write(history, content));
             else
                 HistoryFile.Create(to, content => KvHistoryWriter.Write(history, content));
             return ExitCode.Linearizable;

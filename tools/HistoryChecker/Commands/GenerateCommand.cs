@@ -101,7 +101,7 @@ internal static class GenerateCommand
             if (workload.Kinds is [Mutex])
             {
                 var history = FaultyHistory.Generate(workload, MutexGenerator.Generate);
-                HistoryFile.Create(file, to => EdnHistoryWriter.Write(new RecordedHistory(Mutex, history), to));
+                HistoryFile.Create(file, to => EdnWriter.Write(new RecordedHistory(Mutex, history), to));
             }
             else
             {

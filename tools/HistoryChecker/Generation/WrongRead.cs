@@ -1,4 +1,5 @@
 using RaftKv.Linearizability;
+using RaftKv.Linearizability.Models;
 
 namespace RaftKv.HistoryChecker.Generation;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability.Formats;
 
@@ -6,7 +7,7 @@ namespace RaftKv.Linearizability.Formats;
 /// Writes histories in EDN, which <see cref="HistoryReader"/> reads. Keys that start as "" are written as Porcupine
 /// does, all others as Jepsen does.
 /// </summary>
-internal static class EdnHistoryWriter
+internal static class EdnWriter
 {
     public const string Mutex = "mutex";
     public const string Register = "cas-register";

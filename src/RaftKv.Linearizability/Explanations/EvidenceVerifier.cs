@@ -6,7 +6,7 @@ namespace RaftKv.Linearizability.Explanations;
 /// Checks the evidence for a verdict directly against the definition of linearizability. It shares no code with the
 /// searches, only the model and what the model tells about keys.
 /// </summary>
-internal static class Verifier
+internal static class EvidenceVerifier
 {
     /// <summary>The maximum number of states to try: about 100 MB.</summary>
     private const int StatesMax = 1 << 17;
