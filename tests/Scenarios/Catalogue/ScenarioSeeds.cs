@@ -30,7 +30,7 @@ internal static class ScenarioSeeds
             {
                 throw new XunitException(
                     $"{test}, seed {seed}: {failure.Message}{Environment.NewLine}"
-                    + $"  RAFTKV_SCENARIO_SEEDS={seed}..{seed} dotnet test tests/Scenarios -c Release --filter {test}",
+                    + $"  RAFTKV_SCENARIO_SEEDS={seed}..{seed} dotnet test tests/Scenarios --filter {test}",
                     failure);
             }
         }

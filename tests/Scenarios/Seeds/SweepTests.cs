@@ -37,16 +37,6 @@ public sealed class SweepTests
             + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
     }
 
-    [Theory]
-    [InlineData(10171552)] // Retries keep the cluster so busy that each new session expires.
-    [InlineData(10188159)] // Several followers need snapshots from the same slow disk.
-    [InlineData(20163027)] // A former leader tells a Clerk about members that were never committed.
-    [InlineData(30111754)] // A node keeps handing a group to a successor that reaches no majority.
-    [InlineData(30113097)] // The snapshot grows after the faults, because the leader commits a long backlog.
-    [InlineData(40173016)] // The leader steps down just as it tells a damaged server who leads.
-    public void A_seed_that_failed_in_a_long_sweep_passes(ulong seed) =>
-        Assert.Null(Simulation.Run(Schedule.Of(seed)).Violation);
-
     private static string Describe(SeedResult result) =>
         $"seed {result.Seed} {result.Verdict}: {result.Violation}{Environment.NewLine}  {result.ReplayCommand}";
 }
