@@ -20,7 +20,7 @@ public sealed class WireSampleTests
     {
         var file = FileOf(ProtocolVersions.Supported.Newest);
         var today = Samples().Select(sample => $"{sample.Name} {Convert.ToHexString(sample.Frame)}").ToArray();
-        if (Environment.GetEnvironmentVariable("RAFTKV_REWRITE_SAMPLES") == "1")
+        if (Environment.GetEnvironmentVariable("RAFTKV_REWRITE_SAMPLES") == "1" && !File.Exists(file))
         {
             Directory.CreateDirectory(_samples);
             File.WriteAllLines(file, today);

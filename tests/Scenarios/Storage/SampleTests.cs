@@ -8,8 +8,8 @@ namespace RaftKv.Scenarios.Storage;
 
 /// <summary>
 /// Files written by each version of the stored formats. All of them must be readable, and the newest must be what this
-/// version writes. After a change of format, add a folder for the new version; while no release has written the newest
-/// one, replace its files instead: <c>RAFTKV_REWRITE_SAMPLES=1 dotnet test tests/Scenarios --filter Samples</c>.
+/// version writes. After a change of format, add a folder for the new version. The switch never replaces a folder:
+/// <c>RAFTKV_REWRITE_SAMPLES=1 dotnet test tests/Scenarios --filter Samples</c>.
 /// </summary>
 public sealed class SampleTests
 {
@@ -42,10 +42,8 @@ public sealed class SampleTests
         var files = Write().Volume.Files
             .Where(file => !file.Key.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal))
             .ToDictionary(file => file.Key, file => Bytes(file.Value));
-        if (Environment.GetEnvironmentVariable("RAFTKV_REWRITE_SAMPLES") == "1")
+        if (Environment.GetEnvironmentVariable("RAFTKV_REWRITE_SAMPLES") == "1" && !Directory.Exists(_newest))
         {
-            if (Directory.Exists(_newest))
-                Directory.Delete(_newest, recursive: true);
             Directory.CreateDirectory(_newest);
             foreach (var (name, bytes) in files)
                 File.WriteAllBytes(Path.Combine(_newest, name), bytes);
