@@ -42,7 +42,7 @@ public sealed class LocalMachine : IDisposable
     {
         logging ??= NullLoggerFactory.Instance;
         var log = logging.CreateLogger("RaftKv.Sockets");
-        var credentials = tls is null ? null : new TlsCredentials(tls, log);
+        var credentials = tls is null ? null : new TlsCredentials(tls, log, isNode: true);
         ServerTls = credentials is null ? null : () => credentials.CreateHandshake().ServerOptions();
         _loop = new LoopThread(name, failed ?? ExceptionDispatchInfo.Throw);
         _network = new SocketNetwork(_loop, log, credentials: credentials);
@@ -70,6 +70,12 @@ public sealed class LocalMachine : IDisposable
     /// Call it for each connection, so that new certificates are used. <see langword="null"/>: nothing is encrypted.
     /// </summary>
     internal Func<SslServerAuthenticationOptions>? ServerTls { get; }
+
+    /// <summary>The certificates; <see langword="null"/>: nothing is encrypted.</summary>
+    internal TlsCredentials? Credentials => _network.Credentials;
+
+    /// <summary>See <see cref="SocketNetwork.Refusal"/>.</summary>
+    internal string? Refusal => _network.Refusal;
 
     /// <summary>The longest turn of the loop in the last one to two minutes. Any thread may read it.</summary>
     public TimeSpan LongestTurn => _loop.Turns.Longest;

@@ -60,10 +60,12 @@ internal sealed class Access(UserStore store, User user)
                 Write(delete);
             else if (operation.RequestTxn is { } nested)
                 Run(nested);
+            else if (operation.RequestCase != RequestOp.RequestOneofCase.None)
+                throw Denied();
         }
     }
 
-    private static EtcdException Denied() => EtcdException.Of(GrpcStatus.PermissionDenied, "permission denied");
+    public static EtcdException Denied() => EtcdException.Of(GrpcStatus.PermissionDenied, "permission denied");
 
     /// <summary>Checks that permissions other than <paramref name="useless"/> cover a range together.</summary>
     private void Require(PermissionType useless, KvScan wanted)

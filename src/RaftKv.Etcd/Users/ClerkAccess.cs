@@ -14,7 +14,8 @@ internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientA
     public UserRules Rules { get; } = new(server, time);
 
     /// <inheritdoc/>
-    public bool? Permits(string? client, KvRequest request) => Permits(client, access => Check(access, request));
+    public bool? Permits(string? client, KvRequest request) =>
+        Permits(client, access => Check(access, request, KeysOf));
 
     /// <inheritdoc/>
     public bool? PermitsAdministration(string? client) => Permits(client, access => access.Administrate());
@@ -38,7 +39,8 @@ internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientA
         }
     }
 
-    private void Check(Access access, KvRequest request)
+    /// <summary>Throws unless the user may make the request. An operation without a rule here is denied.</summary>
+    internal static void Check(Access access, KvRequest request, Func<long, IEnumerable<KvKey>> keysOfLease)
     {
         switch (request.Operation)
         {
@@ -62,11 +64,11 @@ internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientA
                 foreach (var compare in request.Transaction!.Compares)
                     access.Read(compare.Range ?? KvScan.Of(compare.Key));
                 foreach (var operation in request.Transaction.Then.Concat(request.Transaction.Else))
-                    Check(access, operation);
+                    Check(access, operation, keysOfLease);
                 break;
             case KvOperation.RevokeLease or KvOperation.ReadLeases when request.Lease != 0:
                 // The keys end with the lease, and a reader learns their names.
-                foreach (var key in KeysOf(request.Lease))
+                foreach (var key in keysOfLease(request.Lease))
                 {
                     if (request.Operation == KvOperation.RevokeLease)
                         access.Write(KvScan.Of(key));
@@ -75,6 +77,12 @@ internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientA
                 }
 
                 break;
+            // These name no key. As in etcd, every user may use them.
+            case KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.Compact
+                or KvOperation.GrantLease or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases:
+                break;
+            default:
+                throw Access.Denied();
         }
     }
 

@@ -44,6 +44,12 @@ internal sealed partial class SocketNetwork(
     private readonly HandshakesInProgress _handshakes = new(loop.Timers, TimeSpan.FromSeconds(handshakeSeconds));
     private long? _lastWarningAt;
     private long _suppressedWarnings;
+    private long? _ranOutOfHandlesAt;
+
+    /// <summary>Why connections were refused in the last seconds; <see langword="null"/> if none was.</summary>
+    internal string? Refusal => _ranOutOfHandlesAt is { } at && loop.Timers.GetElapsedTime(at) < _betweenWarnings
+        ? $"the node refuses connections: {FileHandles.NearlyAllInUse}; raise the limit (`ulimit -n`)"
+        : null;
 
     /// <summary>The certificates for TLS; <see langword="null"/>: nothing is encrypted.</summary>
     internal TlsCredentials? Credentials => credentials;
@@ -131,8 +137,13 @@ internal sealed partial class SocketNetwork(
     }
 
     /// <summary>Whether enough handles are left to accept this connection.</summary>
-    internal bool HasRoomFor(Socket accepted) =>
-        FileHandles.Of(accepted) <= (highestHandle ?? FileHandles.HighestForConnections);
+    internal bool HasRoomFor(Socket accepted)
+    {
+        var hasRoom = FileHandles.Of(accepted) <= (highestHandle ?? FileHandles.HighestForConnections);
+        if (!hasRoom)
+            _ranOutOfHandlesAt = loop.Timers.GetTimestamp();
+        return hasRoom;
+    }
 
     /// <summary>Encrypts an accepted connection, if this network does that.</summary>
     /// <returns>Whether it can be used. If not, it is closed, and the reason has been logged.</returns>

@@ -25,9 +25,9 @@ internal sealed class TlsHandshake(Certificates certificates)
     {
         ServerCertificateContext = certificates.Own,
         ClientCertificateRequired = true,
-        CertificateChainPolicy = Trust([.. certificates.Members, .. certificates.Clients]),
+        CertificateChainPolicy = certificates.Anchors.CreatePolicy(),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-            certificate is null ? AcceptWithoutCertificate() : Accept(certificate, chain, errors),
+            certificate is null ? AcceptWithoutCertificate() : Accept(certificate, chain, errors, isServer: false),
         EnabledSslProtocols = Protocols,
         AllowRenegotiation = false,
         // A resumed session would trust a CA that has been replaced since.
@@ -39,52 +39,45 @@ internal sealed class TlsHandshake(Certificates certificates)
     {
         TargetHost = host,
         ClientCertificateContext = certificates.Own,
-        CertificateChainPolicy = Trust(certificates.Members),
-        RemoteCertificateValidationCallback = (_, certificate, chain, errors) => Accept(certificate, chain, errors),
+        CertificateChainPolicy = certificates.Anchors.CreatePolicy(),
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            Accept(certificate, chain, errors, isServer: true),
         EnabledSslProtocols = Protocols,
         AllowTlsResume = false,
     };
 
-    private static X509ChainPolicy Trust(X509Certificate2Collection authorities)
-    {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            // A stranger's certificate can name any address to load further certificates from.
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(authorities);
-        return policy;
-    }
-
     private bool AcceptWithoutCertificate()
     {
-        if (certificates.Clients.Count > 0)
+        if (certificates.Anchors.Clients.Count > 0)
             Problem = "the peer has no certificate";
         return Problem is null;
     }
 
-    private bool Accept(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private bool Accept(X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors, bool isServer)
     {
-        if (errors != SslPolicyErrors.None || certificate is null || chain is null)
+        if (shown is not X509Certificate2 certificate || chain is null)
         {
-            Problem = $"the peer's certificate ({certificate?.Subject}) is refused: {Describe(chain, errors)}";
+            Problem = "the peer has no certificate";
             return false;
         }
 
-        var isMember = Certificates.IsAmong(certificates.Members, chain.ChainElements[^1].Certificate);
-        var name = ((X509Certificate2)certificate).GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-        // The name goes into log files.
-        Peer = new TlsPeer(isMember, string.Concat(name.Select(letter => char.IsControl(letter) ? '?' : letter)));
+        // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
+        var verdict = certificates.Anchors.Judge(certificate, chain);
+        var problem = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None
+            ? "it is for another host name or address"
+            : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
+        if (problem is not null)
+        {
+            Problem = Printable($"the peer's certificate ({certificate.Subject}) is refused: {problem}");
+            return false;
+        }
+
+        var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+        Peer = new TlsPeer(verdict.IsMember, Printable(name));
         return true;
     }
 
-    private static string Describe(X509Chain? chain, SslPolicyErrors errors)
-    {
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
-            return "it is for another host name or address";
-        var problems = chain?.ChainStatus.Select(status => status.StatusInformation.Trim().TrimEnd('.')) ?? [];
-        return string.Join(", ", problems.Distinct().DefaultIfEmpty($"{errors}"));
-    }
+    /// <summary>The names in a certificate go into log files.</summary>
+    private static string Printable(string text) =>
+        string.Concat(text.Select(letter => char.IsControl(letter) ? '?' : letter));
 }

@@ -6,7 +6,10 @@ namespace RaftKv.Rpc;
 /// </summary>
 public sealed record TlsOptions
 {
-    /// <summary>The CA of the nodes. A peer with a certificate of this CA is a member of the cluster.</summary>
+    /// <summary>
+    /// The CA of the nodes, which may be an intermediate one. A peer is a member of the cluster if its nearest trusted
+    /// issuer is in this file, and not in <see cref="ClientCaFile"/>.
+    /// </summary>
     public required string CaFile { get; init; }
 
     /// <summary>

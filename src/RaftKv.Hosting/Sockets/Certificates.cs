@@ -1,0 +1,93 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using RaftKv.Rpc;
+
+namespace RaftKv.Hosting.Sockets;
+
+/// <summary>The own certificate and the CAs to trust.</summary>
+/// <param name="Own">The own certificate with its chain; <see langword="null"/> for a client without one.</param>
+/// <param name="Anchors">The CAs of nodes and clients.</param>
+internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAnchors Anchors)
+{
+    /// <summary>When the own certificate expires, in UTC.</summary>
+    public string ValidUntil => $"{Own?.TargetCertificate.NotAfter.ToUniversalTime():u}";
+
+    /// <summary>For a node: the first to expire among the certificates that it needs.</summary>
+    public (string File, DateTimeOffset At)? FirstExpiry { get; private init; }
+
+    /// <exception cref="CryptographicException">A text has no valid certificate or key.</exception>
+    /// <exception cref="ArgumentException">The texts do not fit together; the message says why.</exception>
+    public static Certificates Parse(TlsOptions options, string[] texts, bool isNode)
+    {
+        var anchors = new TrustAnchors(
+            Authorities(options.CaFile, texts[0]), Authorities(options.ClientCaFile, texts[3]));
+        if (anchors.Shared is { } shared)
+            throw new ArgumentException(
+                $"{options.CaFile} and {options.ClientCaFile} have the same CA ({shared.Subject}), so every client "
+                + "could act as a member of the cluster. Nodes and clients need CAs of their own. If these have a "
+                + "common root, leave the root out of the files.");
+        if (texts[1].Length == 0)
+            return new Certificates(null, anchors);
+        var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
+        sent.ImportFromPem(texts[1]);
+        return new Certificates(SslStreamCertificateContext.Create(own, sent, offline: true), anchors)
+        {
+            FirstExpiry = isNode ? CheckNode(options, own, sent, anchors) : null,
+        };
+    }
+
+    /// <summary>Checks that a node would not take its own certificate for that of a client.</summary>
+    /// <returns>See <see cref="FirstExpiry"/>.</returns>
+    private static (string File, DateTimeOffset At) CheckNode(
+        TlsOptions options, X509Certificate2 own, X509Certificate2Collection sent, TrustAnchors anchors)
+    {
+        using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy() };
+        chain.ChainPolicy.ExtraStore.AddRange(sent);
+        chain.Build(own);
+        var verdict = anchors.Judge(own, chain);
+        if (verdict is { IsMember: false, Path: [.., var issuer] })
+            throw new ArgumentException(
+                $"{options.CertFile} is the certificate of a client: its nearest trusted issuer ({issuer.Subject}) is "
+                + $"in {options.ClientCaFile}. Put the CA that issues the nodes' certificates into {options.CaFile}.");
+
+        List<(string File, DateTimeOffset At)> ends = [(options.CertFile, own.NotAfter)];
+        for (var i = 1; i < verdict.Path.Count; i++)
+            ends.Add((i == verdict.Path.Count - 1 ? options.CaFile : options.CertFile, verdict.Path[i].NotAfter));
+        // During a rotation, the file still has the old CA.
+        if (anchors.Clients.Count > 0)
+            ends.Add((options.ClientCaFile, anchors.Clients.Max(authority => authority.NotAfter)));
+        return ends.MinBy(end => end.At);
+    }
+
+    private static X509Certificate2 ParseOwn(TlsOptions options, string certificate, string key)
+    {
+        X509Certificate2 own;
+        try
+        {
+            own = X509Certificate2.CreateFromPem(certificate, key);
+        }
+        catch (Exception exception) when (exception is CryptographicException or ArgumentException)
+        {
+            throw new ArgumentException(
+                $"{options.CertFile} and {options.KeyFile} are not a certificate and its private key in PEM format: "
+                + exception.Message, exception);
+        }
+
+        // Windows cannot use keys that exist in memory only.
+        return OperatingSystem.IsWindows()
+            ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null)
+            : own;
+    }
+
+    private static X509Certificate2Collection Authorities(string file, string text)
+    {
+        var authorities = new X509Certificate2Collection();
+        if (file.Length == 0)
+            return authorities;
+        authorities.ImportFromPem(text);
+        return authorities.Count > 0
+            ? authorities
+            : throw new ArgumentException($"{file} has no certificate in PEM format.");
+    }
+}

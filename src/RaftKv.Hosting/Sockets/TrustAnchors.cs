@@ -1,0 +1,91 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace RaftKv.Hosting.Sockets;
+
+/// <summary>What the CA files say about a certificate.</summary>
+/// <param name="Path">The certificate and its issuers up to the nearest anchor; empty if there is no anchor.</param>
+/// <param name="IsMember">Whether that anchor is a CA of the nodes.</param>
+/// <param name="Problem">Why the certificate is refused; <see langword="null"/> if it is valid.</param>
+internal sealed record TrustVerdict(IReadOnlyList<X509Certificate2> Path, bool IsMember, string? Problem);
+
+/// <summary>
+/// The certificates in the CA files. Each is a trust anchor, whether it is a root or an intermediate CA. The nearest
+/// issuer that is in one of the files decides whether a peer is a member or a client.
+/// </summary>
+/// <param name="members">The CAs of the nodes.</param>
+/// <param name="clients">The CAs of the clients; empty if they need no certificate.</param>
+internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certificate2Collection clients)
+{
+    /// <summary>The end of the reason for refusing a certificate whose time is over.</summary>
+    public const string HasExpired = "has expired";
+
+    /// <summary>The runtime trusts only roots, so it reports one of these for an anchor that is no root.</summary>
+    private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+
+    private readonly X509Certificate2[] _all = [.. members, .. clients];
+
+    /// <summary>The CAs of the clients.</summary>
+    public IReadOnlyList<X509Certificate2> Clients { get; } = [.. clients];
+
+    /// <summary>A CA that is in both files; <see langword="null"/> if there is none.</summary>
+    public X509Certificate2? Shared => clients.FirstOrDefault(client => members.Any(each => HaveOneKey(each, client)));
+
+    /// <summary>Creates the rules for building one chain.</summary>
+    public X509ChainPolicy CreatePolicy()
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            // A stranger's certificate can name any address to load further certificates from.
+            DisableCertificateDownloads = true,
+        };
+        policy.CustomTrustStore.AddRange(_all);
+        return policy;
+    }
+
+    /// <summary>Judges a certificate by its chain, which was built with <see cref="CreatePolicy"/>.</summary>
+    public TrustVerdict Judge(X509Certificate2 certificate, X509Chain chain)
+    {
+        PreferAnchors(certificate, chain);
+        X509ChainElement[] elements = [.. chain.ChainElements];
+        // By key, so that another edition of the clients' CA cannot lead past it to a root of the nodes.
+        var nearest = Array.FindIndex(elements, element => HasKeyOfAnchor(element.Certificate));
+        if (nearest < 0 || !IsAmong(_all, elements[nearest].Certificate))
+            return new TrustVerdict([], false, $"its issuer ({certificate.Issuer}) is not among the trusted CAs");
+
+        X509Certificate2[] path = [.. elements[..(nearest + 1)].Select(element => element.Certificate)];
+        var ofElements = elements.SelectMany(element => element.ChainElementStatus).Select(status => status.Status);
+        X509ChainStatus[] faults =
+        [
+            .. elements[..nearest].SelectMany(element => element.ChainElementStatus),
+            .. elements[nearest].ChainElementStatus.Where(status => (status.Status & ~NoRoot) != 0),
+            .. chain.ChainStatus.ExceptBy(ofElements, status => status.Status),
+        ];
+        return new TrustVerdict(path, IsAmong(members, path[^1]), faults.Length == 0 ? null : Describe(path, faults));
+    }
+
+    private static string Describe(X509Certificate2[] path, X509ChainStatus[] faults) =>
+        Array.Find(path, each => each.NotAfter.ToUniversalTime() < DateTime.UtcNow) is { } old
+            ? $"{(ReferenceEquals(old, path[0]) ? "it" : $"its issuer ({old.Subject})")} {HasExpired}"
+            : string.Join(", ", faults.Select(status => status.StatusInformation.Trim().TrimEnd('.')).Distinct());
+
+    private static bool HaveOneKey(X509Certificate2 left, X509Certificate2 right) =>
+        left.GetPublicKey().AsSpan().SequenceEqual(right.GetPublicKey());
+
+    private static bool IsAmong(IEnumerable<X509Certificate2> certificates, X509Certificate2 certificate) =>
+        certificates.Any(each => each.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
+    private bool HasKeyOfAnchor(X509Certificate2 certificate) => _all.Any(anchor => HaveOneKey(anchor, certificate));
+
+    /// <summary>Builds the chain again if the peer has sent another edition of an anchor, such as a renewal.</summary>
+    private void PreferAnchors(X509Certificate2 certificate, X509Chain chain)
+    {
+        var sent = chain.ChainPolicy.ExtraStore;
+        X509Certificate2[] editions = [.. sent.Where(each => HasKeyOfAnchor(each) && !IsAmong(_all, each))];
+        if (editions.Length == 0)
+            return;
+        sent.RemoveRange(editions);
+        chain.Build(certificate);
+    }
+}

@@ -1,0 +1,31 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
+using Xunit;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>An operation is permitted only if a rule says so.</summary>
+public sealed class UnknownOperationTests
+{
+    private static readonly Access _withoutRoles = new(new UserStore(), new User { Name = "eve" });
+
+    [Theory]
+    [InlineData(KvOperation.BeginHistory)]
+    [InlineData(KvOperation.ExpireLeases)]
+    [InlineData((KvOperation)200)]
+    public void An_operation_without_a_rule_is_denied(KvOperation operation)
+    {
+        var request = new KvRequest(operation, "payroll");
+        foreach (var each in (KvRequest[])[request, KvRequest.Transact(new KvTransaction([], [request], []))])
+            Assert.Throws<EtcdException>(() => ClerkAccess.Check(_withoutRoles, each, _ => []));
+    }
+
+    [Theory]
+    [InlineData(KvOperation.OpenSession)]
+    [InlineData(KvOperation.GrantLease)]
+    [InlineData(KvOperation.ReadLeases)]
+    public void An_operation_without_keys_needs_no_role(KvOperation operation) => Assert.Null(
+        Record.Exception(() => ClerkAccess.Check(_withoutRoles, new KvRequest(operation, KvKey.Empty), _ => [])));
+}
