@@ -26,10 +26,20 @@ public sealed record EtcdOptions
     /// </summary>
     public Func<string>? Metrics { get; init; }
 
-    /// <summary>The most connections. Further ones are closed at once. Default 1,024.</summary>
+    /// <summary>
+    /// The most connections. While all are in use, further ones are closed and the health check fails. Default 1,024.
+    /// </summary>
     public int MaxConnections { get; init; } = 1024;
 
     /// <summary>The address for clients.</summary>
-    internal string Url =>
-        $"{(Tls is null ? "http" : "https")}://{AdvertisedHost ?? $"{EndPoint.Address}"}:{EndPoint.Port}";
+    internal string Url
+    {
+        get
+        {
+            var host = AdvertisedHost ?? $"{EndPoint.Address}";
+            if (host.Contains(':', StringComparison.Ordinal) && !host.StartsWith('['))
+                host = $"[{host}]";
+            return $"{(Tls is null ? "http" : "https")}://{host}:{EndPoint.Port}";
+        }
+    }
 }

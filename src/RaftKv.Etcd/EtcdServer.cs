@@ -62,10 +62,15 @@ public sealed class EtcdServer : IDisposable
         var store = new Store(server, clerk, platform, identity, node.Address);
         var members = new OtherMembers(server, platform, node.ClusterId, options.Url);
         var users = new UserDirectory(EtcdUsers.RulesOf(server, platform), store, members);
+        var health = new HealthService(
+            new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health });
+        var limit = new ConnectionLimit(options, log);
+        server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         var application = new EtcdApplication(
-            Methods(store, members, users, log), Pages(store, options.Metrics), users.Find, log, stopping.Token);
+            [.. Methods(store, members, users, log), .. health.Methods], Pages(health, options.Metrics), users.Find,
+            log, stopping.Token);
         var etcd = new EtcdServer(
-            CreateHost(options), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null))
+            CreateHost(options, limit), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null))
         {
             Routes = application.Routes,
         };
@@ -118,35 +123,26 @@ public sealed class EtcdServer : IDisposable
             .. cluster.Methods,
             .. new MaintenanceService(store, cluster).Methods,
             .. new AuthService(store, users, log).Methods,
-            .. HealthService.Methods,
         ];
     }
 
-    private static Dictionary<string, Page> Pages(Store store, Func<string>? metrics)
+    private static Dictionary<string, Func<Task<Page>>> Pages(HealthService health, Func<string>? metrics)
     {
-        var pages = new Dictionary<string, Page>
+        var pages = health.Pages;
+        pages.Add("/version", () => Task.FromResult(new Page(Page.Json, new JsonObject
         {
-            ["/version"] = new(Page.Json, () => Task.FromResult(new JsonObject
-            {
-                ["etcdserver"] = MaintenanceService.Version,
-                ["etcdcluster"] = MaintenanceService.Version[..^2] + "0",
-            }.ToJsonString())),
-            ["/health"] = new(Page.Json, async () =>
-            {
-                var hasLeader = await store.OnLoopAsync(
-                    server => Task.FromResult(server.Replica.Raft.Leader != Consensus.NodeId.None));
-                return hasLeader ? """{"health":"true"}""" : """{"health":"false"}""";
-            }),
-        };
+            ["etcdserver"] = MaintenanceService.Version,
+            ["etcdcluster"] = MaintenanceService.Version[..^2] + "0",
+        }.ToJsonString())));
         if (metrics is not null)
-            pages.Add("/metrics", new(Page.PrometheusText, () => Task.FromResult(metrics())));
+            pages.Add("/metrics", () => Task.FromResult(new Page(Page.PrometheusText, metrics())));
         return pages;
     }
 
     /// <summary>
     /// Creates Kestrel. Its host is never started, so it adds no configuration, signal handlers or log lines.
     /// </summary>
-    private static WebApplication CreateHost(EtcdOptions options)
+    private static WebApplication CreateHost(EtcdOptions options, ConnectionLimit limit)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
@@ -154,7 +150,6 @@ public sealed class EtcdServer : IDisposable
             kestrel.AddServerHeader = false;
             kestrel.AllowAlternateSchemes = true;
             var limits = kestrel.Limits;
-            limits.MaxConcurrentConnections = options.MaxConnections;
             // A client keeps one connection, and each watch is a stream of it, which may be idle for ever.
             limits.Http2.MaxStreamsPerConnection = 100_000;
             limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
@@ -164,6 +159,7 @@ public sealed class EtcdServer : IDisposable
             kestrel.Listen(options.EndPoint, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
+                listen.Use(next => connection => limit.ServeAsync(connection, next));
                 if (options.Tls is { } tls)
                     listen.UseHttps(new TlsHandshakeCallbackOptions
                     {

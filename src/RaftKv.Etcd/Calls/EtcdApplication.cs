@@ -14,13 +14,13 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="stopping">Ends the streams, so that their clients go to another member.</param>
 internal sealed class EtcdApplication(
     IReadOnlyList<Method> methods,
-    IReadOnlyDictionary<string, Page> pages,
+    IReadOnlyDictionary<string, Func<Task<Page>>> pages,
     Func<string?, Access?> logIn,
     ILogger log,
     CancellationToken stopping) : IHttpApplication<IFeatureCollection>
 {
     private static readonly Page _notFound = new(
-        Page.Json, () => Task.FromResult("""{"error":"Not Found","message":"Not Found","code":5}"""));
+        Page.Json, """{"error":"Not Found","message":"Not Found","code":5}""", 404);
 
     private readonly Dictionary<string, Method> _grpc = methods.ToDictionary(method => method.Path);
 
@@ -98,15 +98,9 @@ internal sealed class EtcdApplication(
     private async Task ShowAsync(string path, IFeatureCollection context)
     {
         var response = context.GetRequiredFeature<IHttpResponseFeature>();
-        if (!pages.TryGetValue(path, out var page))
-        {
-            response.StatusCode = 404;
-            page = _notFound;
-        }
-
-        response.Headers.ContentType = page.ContentType;
-        var text = await page.WriteAsync();
+        var page = pages.TryGetValue(path, out var write) ? await write() : _notFound;
+        (response.StatusCode, response.Headers.ContentType) = (page.Status, page.ContentType);
         var body = context.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
-        await body.WriteAsync(Encoding.UTF8.GetBytes(text), CancellationToken.None);
+        await body.WriteAsync(Encoding.UTF8.GetBytes(page.Text), CancellationToken.None);
     }
 }

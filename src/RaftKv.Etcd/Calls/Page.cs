@@ -1,10 +1,12 @@
 namespace RaftKv.Etcd.Calls;
 
-/// <summary>A page for GET, such as <c>/version</c>.</summary>
+/// <summary>The answer to a GET, such as that of <c>/version</c>.</summary>
 /// <param name="ContentType">The type of its text.</param>
-/// <param name="WriteAsync">Writes its text.</param>
-internal sealed record Page(string ContentType, Func<Task<string>> WriteAsync)
+/// <param name="Text">The body.</param>
+/// <param name="Status">The HTTP status.</param>
+internal sealed record Page(string ContentType, string Text, int Status = 200)
 {
     public const string Json = "application/json";
+    public const string PlainText = "text/plain; charset=utf-8";
     public const string PrometheusText = "text/plain; version=0.0.4; charset=utf-8";
 }

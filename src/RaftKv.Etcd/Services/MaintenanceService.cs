@@ -20,7 +20,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
     public IEnumerable<Method> Methods =>
     [
         Method.Open(
-            "/etcdserverpb.Maintenance/Status", "maintenance/status", StatusRequest.Parser,
+            "/etcdserverpb.Maintenance/Status", "maintenance/status", Protocol.StatusRequest.Parser,
             (_, _) => new ValueTask<StatusResponse>(store.OnLoopAsync(DescribeAsync))),
         Method.Unary("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", HashKVRequest.Parser,
             Method.ForAdministrators, HashAsync),

@@ -33,6 +33,12 @@ internal sealed class NodeMetrics : IDisposable
         using var process = Process.GetCurrentProcess();
         var started = new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
         Gauge("process_start_time_seconds", "When the process started, in seconds since 1970.", () => started);
+        _meter.CreateObservableGauge(
+            "raftkv_certificate_expiry_timestamp_seconds",
+            () => machine.Credentials?.Current().FirstExpiry is var (_, at)
+                ? [new Measurement<double>(at.ToUnixTimeSeconds())]
+                : Array.Empty<Measurement<double>>(),
+            description: "When the first certificate that the node needs expires, in seconds since 1970.");
         Gauge("process_max_fds", "Files that the process may open.", () => FileHandles.Limit);
         if (Directory.Exists(OpenFiles))
             Gauge("process_open_fds", "Files that are open.", () => Directory.GetFileSystemEntries(OpenFiles).Length);

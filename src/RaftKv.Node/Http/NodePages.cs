@@ -11,13 +11,16 @@ namespace RaftKv.Node.Http;
 /// </summary>
 internal sealed class NodePages : IDisposable
 {
-    private readonly NodeHealth _health;
+    private readonly HealthProbe _health;
     private readonly StatusPage _status;
     private readonly NodeMetrics _metrics;
     private HttpPages? _http;
 
-    private NodePages(LocalMachine machine, NodeMetrics metrics, RecentEvents events) =>
-        (_health, _status, _metrics) = (new NodeHealth(machine), new StatusPage(machine, events), metrics);
+    private NodePages(LocalMachine machine, NodeMetrics metrics, RecentEvents events)
+    {
+        _health = new HealthProbe(machine.Platform.Loop, TimeProvider.System);
+        (_status, _metrics) = (new StatusPage(machine, events), metrics);
+    }
 
     /// <summary>Starts the HTTP server.</summary>
     /// <exception cref="IOException">The address cannot be bound.</exception>
@@ -28,11 +31,11 @@ internal sealed class NodePages : IDisposable
         var pages = new SortedDictionary<string, Func<Task<HttpPage>>>(StringComparer.Ordinal)
         {
             ["/"] = StatusPage.ShowAsync,
-            ["/health"] = node._health.HealthAsync,
-            ["/livez"] = node._health.LiveAsync,
+            ["/health"] = async () => Json(await node._health.ReadyAsync()),
+            ["/livez"] = async () => Text(await node._health.LiveAsync()),
             ["/metrics"] = () => Task.FromResult(
                 new HttpPage(200, node._metrics.Write(), PrometheusText.ContentType)),
-            ["/readyz"] = node._health.ReadyAsync,
+            ["/readyz"] = async () => Text(await node._health.ReadyAsync()),
             ["/status"] = node._status.DescribeAsync,
         };
         node._http = await HttpPages.StartAsync(endPoint, pages, log);
@@ -44,9 +47,13 @@ internal sealed class NodePages : IDisposable
     public void Show(KvServer server, string clusterId)
     {
         _status.Node = (server, clusterId);
-        _health.Server = server;
+        _health.Health = server.Node.Health;
     }
 
     /// <summary>Stops serving.</summary>
     public void Dispose() => _http?.Dispose();
+
+    private static HttpPage Text(HealthReport report) => new(report.HttpStatus, report.ToText());
+
+    private static HttpPage Json(HealthReport report) => new(report.HttpStatus, report.ToJson(), "application/json");
 }

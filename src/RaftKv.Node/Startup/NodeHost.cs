@@ -25,6 +25,7 @@ internal sealed class NodeHost : IDisposable
     private readonly LocalMachine _machine;
     private readonly NodeMetrics _metrics;
     private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CertificateWatch? _certificates;
     private KvServer? _server;
     private ShardHost? _shards;
     private EtcdServer? _etcd;
@@ -38,6 +39,8 @@ internal sealed class NodeHost : IDisposable
             $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault),
             options.Tls());
         _metrics = new NodeMetrics(_machine);
+        if (_machine.Credentials is { } credentials)
+            _certificates = new CertificateWatch(credentials, logging.CreateLogger("RaftKv.Node"));
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
@@ -124,6 +127,7 @@ internal sealed class NodeHost : IDisposable
         _pages?.Dispose();
         _etcd?.Dispose();
         _metrics.Dispose();
+        _certificates?.Dispose();
         _machine.Dispose();
         _handles?.Dispose();
     }
@@ -157,6 +161,7 @@ internal sealed class NodeHost : IDisposable
                 await StartShardsAsync(_server, options);
             else
                 EtcdUsers.Apply(_server, _machine.Platform);
+            Inform(_server.Node.Health);
             _metrics.Show(_server);
             _pages?.Show(_server, options.ClusterId);
             if (_options.Etcd() is { } etcd)
@@ -169,6 +174,14 @@ internal sealed class NodeHost : IDisposable
         {
             _ended.TrySetResult(fault);
         }
+    }
+
+    /// <summary>Tells the health check what only this process knows.</summary>
+    private void Inform(NodeHealth health)
+    {
+        health.Configured = _options.Founders().Members;
+        health.Certificate = () => _certificates?.Expiry;
+        health.Add(NodeHealth.Ports, () => _machine.Refusal);
     }
 
     private async Task StartShardsAsync(KvServer controller, KvServerOptions options)

@@ -21,6 +21,9 @@ internal static partial class NodeLog
     [LoggerMessage(6, LogLevel.Warning, "snapshot {Snapshot} of another member has replaced the damaged data")]
     public static partial void Repaired(ILogger logger, SnapshotId snapshot);
 
+    [LoggerMessage(EventId = 20, Message = "{Expiry}")]
+    public static partial void Certificate(ILogger logger, LogLevel level, string expiry);
+
     [LoggerMessage(4, LogLevel.Critical, "stopped because of a fault")]
     public static partial void Fault(ILogger logger, Exception fault);
 }

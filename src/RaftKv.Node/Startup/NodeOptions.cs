@@ -33,6 +33,9 @@ internal sealed class NodeOptions : IValidatableObject
     [Description("Addresses (host:port) by id: this node's, and for `init` those of all founders.")]
     public Dictionary<string, string> Members { get; set; } = [];
 
+    [Description("IP address or HOST:PORT to listen at, such as 0.0.0.0. Without it: this node's address in Members.")]
+    public string ListenAddress { get; set; } = "";
+
     [Description("Directory of the log and the snapshots. Each node needs its own.")]
     [Required]
     public string DataDirectory { get; set; } = "";
@@ -67,6 +70,10 @@ internal sealed class NodeOptions : IValidatableObject
     [Description("IP address of the etcd v3 API. 0.0.0.0: clients on other machines can use it, too.")]
     [Required]
     public string EtcdAddress { get; set; } = "127.0.0.1";
+
+    [Description("Maximum number of connections to the etcd v3 API. The limit of open files must leave room for them.")]
+    [Range(1, 1_000_000)]
+    public int EtcdMaxConnections { get; set; } = 1024;
 
     [Description("Number of shards of a new store, each with its own leader. The same on all nodes, and for ever. "
         + "0: the store has no shards.")]
@@ -170,6 +177,8 @@ internal sealed class NodeOptions : IValidatableObject
             yield return Problem(nameof(HttpAddress), $"must be an IP address, but is '{HttpAddress}'.");
         if (!IPAddress.TryParse(EtcdAddress, out _))
             yield return Problem(nameof(EtcdAddress), $"must be an IP address, but is '{EtcdAddress}'.");
+        if (ListenAddress.Length > 0 && ListenIp() is null && AddressProblem(ListenAddress) is { } unusable)
+            yield return Problem(nameof(ListenAddress), unusable);
         foreach (var (id, address) in Members)
         {
             if (!int.TryParse(id, out var number) || number is < 1 or > MaxId)
@@ -210,7 +219,7 @@ internal sealed class NodeOptions : IValidatableObject
     /// <summary>Why the node must not listen without TLS; <see langword="null"/> if it may.</summary>
     public string? PlaintextProblem()
     {
-        var address = Members[$"{Id}"];
+        var address = ListensAt();
         if (EtcdPort != 0 && IsLocal(HostPort.Parse(address).Host))
             address = $"{Etcd()!.EndPoint}";
         if (CaFile.Length > 0 || AllowPlaintext || IsLocal(HostPort.Parse(address).Host))
@@ -230,6 +239,7 @@ internal sealed class NodeOptions : IValidatableObject
         return new EtcdOptions
         {
             EndPoint = new IPEndPoint(address, EtcdPort),
+            MaxConnections = FileHandles.ForClients(EtcdMaxConnections),
             AdvertisedHost = isAny ? HostPort.Parse(Members[$"{Id}"]).Host : null,
         };
     }
@@ -248,6 +258,7 @@ internal sealed class NodeOptions : IValidatableObject
         {
             ClusterId = ClusterId,
             Address = Members[$"{Id}"],
+            ListenAddress = ListensAt(),
             NodesReturn = Shards > 0,
             Replica = new ReplicaOptions
             {
@@ -291,6 +302,22 @@ internal sealed class NodeOptions : IValidatableObject
     /// <c>DOTNET_GCHeapHardLimit</c>.
     /// </summary>
     private static long ShareOfMemory() => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 10 * 3;
+
+    /// <summary>The host and port on which the node listens for other nodes and for Clerks.</summary>
+    private string ListensAt()
+    {
+        var address = Members[$"{Id}"];
+        return ListenIp() is { } ip ? $"{new IPEndPoint(ip, HostPort.Parse(address).Port)}"
+            : ListenAddress.Length > 0 ? ListenAddress : address;
+    }
+
+    /// <summary>
+    /// <see cref="ListenAddress"/> if it has no port. The parser alone would drop the port of <c>[::1]:7001</c>, and
+    /// take <c>7001</c> for an address.
+    /// </summary>
+    private IPAddress? ListenIp() =>
+        !ListenAddress.Contains("]:", StringComparison.Ordinal) && ListenAddress.AsSpan().ContainsAny('.', ':')
+        && IPAddress.TryParse(ListenAddress, out var ip) ? ip : null;
 
     private static bool IsLocal(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));

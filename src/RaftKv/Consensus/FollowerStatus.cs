@@ -7,7 +7,7 @@ public sealed record FollowerStatus(NodeId Id)
     /// <summary>The time since the follower's last response.</summary>
     public TimeSpan Silence { get; init; }
 
-    /// <summary>Whether the follower is a voter that has lost its data. It gets no entries and cannot vote.</summary>
+    /// <summary>Whether the follower has lost data that it had acknowledged. It gets no entries.</summary>
     public bool HasLostData { get; init; }
 
     /// <summary>The number of bytes of the snapshot that the follower has received.</summary>

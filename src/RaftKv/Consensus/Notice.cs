@@ -38,7 +38,7 @@ public enum NoticeKind : byte
     /// <summary>The follower needs a snapshot because its log ends before the leader's first entry.</summary>
     FollowerNeedsSnapshot,
 
-    /// <summary>The follower is a voter that has lost its data. The leader sends it nothing.</summary>
+    /// <summary>The follower has lost data that it had acknowledged. The leader sends it no entries.</summary>
     FollowerLostData,
 
     /// <summary>The follower receives entries again.</summary>

@@ -49,6 +49,12 @@ public sealed class Progress
     /// </summary>
     public bool IsBlank { get; private set; }
 
+    /// <summary>
+    /// Whether the follower lacks entries that it has acknowledged to this leader. Its directory was wiped and founded
+    /// again, or replaced by an old copy.
+    /// </summary>
+    internal bool HasLostEntries { get; private set; }
+
     /// <summary>The number of unacknowledged appends with entries.</summary>
     public int InflightAppends => Inflights.Count;
 
@@ -81,7 +87,7 @@ public sealed class Progress
     {
         Match = LogIndex.Zero;
         (Round, AnsweredAt, Condition) = (0, now, NoticeKind.FollowerReplicates);
-        (IsBlank, IsRemoved) = (false, false);
+        (IsBlank, HasLostEntries, IsRemoved) = (false, false, false);
         _catchUp.Restart(lastIndex, now);
         Probe(lastIndex.Next, firstNumber);
     }
@@ -117,7 +123,7 @@ public sealed class Progress
     internal void Accepted(long number, LogIndex index, LogIndex baseIndex, long firstNumber)
     {
         _firstRelevantNumber = Math.Max(_firstRelevantNumber, number + 1);
-        IsBlank = false;
+        (IsBlank, HasLostEntries) = (false, false);
         Match = LogIndex.Max(Match, index);
         Inflights.AcknowledgeThrough(Match);
         if (State == ReplicationState.Probe || (State == ReplicationState.Snapshot && Match >= baseIndex))
@@ -139,6 +145,14 @@ public sealed class Progress
         IsBlank = isBlank;
         if (State == ReplicationState.Snapshot)
             return;
+        // This probe was sent after the follower had acknowledged the entry that it now lacks. Another probe would
+        // fail in the same way, so only heartbeats repeat it.
+        if (State == ReplicationState.Probe && Match > LogIndex.Zero && Next == Match.Next && !isBlank)
+        {
+            HasLostEntries = true;
+            return;
+        }
+
         var previous = State == ReplicationState.Probe ? LogIndex.Min(agreement, Next - 2) : Match;
         Probe(LogIndex.Max(Match, previous).Next, firstNumber);
     }

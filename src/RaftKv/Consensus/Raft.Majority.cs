@@ -37,7 +37,7 @@ public sealed partial class Raft
                 : "has not answered at its new address";
         if (Follower(voter) is not { } follower)
             return "is unknown to the leader";
-        if (follower.IsBlank)
+        if (follower.IsBlank || follower.HasLostEntries)
             return "has lost its data";
         if (half.Find(voter)?.Address != Configuration.Find(voter)?.Address)
             return "has not answered at its new address";
@@ -48,7 +48,8 @@ public sealed partial class Raft
     }
 
     private bool IsAwaited(NodeId voter) =>
-        Follower(voter) is { Round: 0, IsBlank: false } follower && SilenceOf(follower) < _options.ElectionTimeout;
+        Follower(voter) is { Round: 0, IsBlank: false, HasLostEntries: false } follower
+        && SilenceOf(follower) < _options.ElectionTimeout;
 
     private static string Seconds(TimeSpan time) =>
         time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture) + " s";

@@ -41,7 +41,7 @@ public sealed partial class Raft
         {
             var silence = _now - follower.AnsweredAt;
             var condition = silence >= _options.ElectionTimeout.Ticks ? NoticeKind.FollowerSilent
-                : follower.IsBlank && Configuration.IsVoter(follower.Id) ? NoticeKind.FollowerLostData
+                : HasLostData(follower) ? NoticeKind.FollowerLostData
                 : follower.State == ReplicationState.Snapshot ? NoticeKind.FollowerNeedsSnapshot
                 : NoticeKind.FollowerReplicates;
             if (condition == follower.Condition || follower.IsRemoved)

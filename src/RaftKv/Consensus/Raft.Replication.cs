@@ -143,7 +143,7 @@ public sealed partial class Raft
         if (!AnswersRequest(message) || reply.Round > _rounds.Last)
             return;
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
-        follower.Answered(reply.IsBlank ? 0 : reply.Round, _now);
+        follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
         ConfirmRounds();
         if (reply.Accepted)
         {

@@ -7,12 +7,15 @@ public sealed partial class Raft
     public IReadOnlyList<FollowerStatus> DescribeFollowers() =>
         Role != Role.Leader ? [] : [.. _followers.Where(follower => !follower.IsRemoved).Select(Describe)];
 
+    private bool HasLostData(Progress follower) =>
+        follower.HasLostEntries || (follower.IsBlank && Configuration.IsVoter(follower.Id));
+
     private FollowerStatus Describe(Progress follower)
     {
         var status = new FollowerStatus(follower.Id)
         {
             Silence = SilenceOf(follower),
-            HasLostData = follower.IsBlank && Configuration.IsVoter(follower.Id),
+            HasLostData = HasLostData(follower),
         };
         return follower.State != ReplicationState.Snapshot ? status : status with
         {

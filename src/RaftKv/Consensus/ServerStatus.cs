@@ -51,6 +51,15 @@ public sealed record ServerStatus(
 
     /// <summary>The most client sessions that this server allows as the leader.</summary>
     public int MaxSessions { get; init; }
+
+    /// <summary>
+    /// Faults that make the server's health check fail until an operator acts, each with its remedy. Servers before
+    /// release 0.2.0 report none.
+    /// </summary>
+    public IReadOnlyList<string> Faults { get; init; } = [];
+
+    /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
 }
 
 /// <summary>A hash of a replica's state.</summary>

@@ -11,17 +11,21 @@ internal sealed class AcceptedConnections : IDisposable
 {
     private const int ReservedForServers = Configuration.MaxMembers;
 
+    private static readonly TimeSpan _refusalLasts = TimeSpan.FromSeconds(10);
+
     private readonly SortedDictionary<long, RpcServerConnection> _all = [];
     private readonly RpcOptions _options;
+    private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly MemoryShare _clients;
     private readonly MemoryShare _servers;
     private long _lastNumber;
     private long _lastActivity;
+    private (string Reason, long At)? _refusal;
 
     public AcceptedConnections(RpcOptions options, TimeProvider time)
     {
-        _options = options;
+        (_options, _time) = (options, time);
         // Each share has room for at least two messages of the largest size.
         var reserved = Math.Max(options.MaxBufferedBytes / 4, 2L * options.MaxBodyBytes);
         _servers = new MemoryShare(reserved);
@@ -31,6 +35,10 @@ internal sealed class AcceptedConnections : IDisposable
 
     /// <summary>The number of connections, including those that have not identified themselves.</summary>
     public int Count => _all.Count;
+
+    /// <summary>Why a connection was refused in the last seconds; <see langword="null"/> if none was.</summary>
+    public string? RecentRefusal =>
+        _refusal is var (reason, at) && _time.GetElapsedTime(at) < _refusalLasts ? reason : null;
 
     /// <summary>The connections of clients and servers, and the memory they use.</summary>
     public ServerConnections Counts => new(
@@ -47,7 +55,7 @@ internal sealed class AcceptedConnections : IDisposable
         _all.Count < _options.MaxConnections + ReservedForServers
         || CloseLongestIdle(_all.Values.Where(static connection => connection.Kind != DiallerKind.Server))
             ? null
-            : $"all {_all.Count} connections are in use";
+            : Refuse($"all {_all.Count} connections are in use");
 
     /// <summary>Adds a connection.</summary>
     public void Add(RpcServerConnection connection)
@@ -68,7 +76,7 @@ internal sealed class AcceptedConnections : IDisposable
         var others = _all.Values.Where(other => other.Kind == kind && other != connection).ToArray();
         if (others.Length < most || CloseLongestIdle(others, forMember: connection.IsMember))
             return null;
-        return $"all {most} connections of {(kind == DiallerKind.Server ? "servers" : "clients")} are in use";
+        return Refuse($"all {most} connections of {(kind == DiallerKind.Server ? "servers" : "clients")} are in use");
     }
 
     /// <summary>Removes a closed connection.</summary>
@@ -128,6 +136,12 @@ internal sealed class AcceptedConnections : IDisposable
             return false;
         idle?.Close($"{_all.Count} connections are open, and this one was idle for longest");
         return idle is not null;
+    }
+
+    private string Refuse(string reason)
+    {
+        _refusal = (reason, _time.GetTimestamp());
+        return reason;
     }
 
     private void CheckProgress()

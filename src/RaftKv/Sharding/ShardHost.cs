@@ -39,6 +39,9 @@ public sealed class ShardHost : IDisposable
         controller.Limits = new KvLimits();
         Node.Rpc.Register(new Route(ServiceId.KeyValue, controller.Group), new MapService(this));
         controller.ServeAs(ShardMap.ControllerOf(controller.Group));
+        // A node that has joined is no member of the controller, and a shard on its way here does not count yet.
+        Node.Health.Needs = raft => raft.Configuration.IsVoter(raft.Id);
+        Node.Health.Add("shards", Fault);
     }
 
     /// <summary>Raised when a shard has failed. Then the node must stop.</summary>
@@ -111,6 +114,21 @@ public sealed class ShardHost : IDisposable
     {
         if (!_isStopped)
             Failed?.Invoke(fault);
+    }
+
+    /// <summary>Why this node cannot serve its shards; <see langword="null"/> if it can.</summary>
+    private string? Fault()
+    {
+        var (id, controller) = (Node.Options.Id, _controller.Replica.Raft);
+        if (_replicas.Exists(replica => replica.HasLostData))
+            return $"{id.Name} {ReplicaHealth.LostData}";
+        if (controller.Configuration.Find(controller.Id) is not null)
+            return null;
+        if (Map is null)
+            return "no other node has sent the map of the shards; check the addresses in Members";
+        return Map.Nodes.Any(node => node.Id == id.Value)
+            ? null
+            : $"{id.Name} is not part of the store; add it with `client shards join`";
     }
 
     private ShardReplica ReplicaOf(int shard)

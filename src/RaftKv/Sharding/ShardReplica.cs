@@ -12,9 +12,13 @@ namespace RaftKv.Sharding;
 internal sealed class ShardReplica(ShardHost host, int shard)
 {
     private bool _isBusy;
+    private bool _isVoter;
 
     /// <summary>The server; <see langword="null"/> if the shard does not run here.</summary>
     public KvServer? Server { get; private set; }
+
+    /// <summary>Whether the shard counts on the vote of this replica, which has no data.</summary>
+    public bool HasLostData => _isVoter && Server is { Replica.Raft.IsBlank: true };
 
     /// <summary>Starts the server.</summary>
     /// <param name="id">The id of the replica.</param>
@@ -72,6 +76,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             members = await clerk.GetSettledMembersAsync(CancellationToken.None);
         var own = members.Members.FirstOrDefault(
             member => ReplicaId.NodeOf(member.Id) == host.Node.Options.Id).Id;
+        _isVoter = members.IsVoter(own);
         if (Server is null)
         {
             if (isWanted && own != NodeId.None)

@@ -190,6 +190,8 @@ internal static class ReplyCodec
         StartBytes = server.StartBytes,
         Sessions = server.Sessions,
         MaxSessions = server.MaxSessions,
+        Faults = { server.Faults },
+        Warnings = { server.Warnings },
     };
 
     /// <returns>The problem with the status; <see langword="null"/> if there is none.</returns>
@@ -227,6 +229,8 @@ internal static class ReplyCodec
             StartBytes = message.StartBytes,
             Sessions = message.Sessions,
             MaxSessions = message.MaxSessions,
+            Faults = [.. message.Faults],
+            Warnings = [.. message.Warnings],
         };
         return null;
     }

@@ -46,6 +46,8 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("Members:1", "127.0.0.1:70000")]
     [InlineData("Members:2", "127.0.0.1:7001")]
     [InlineData("Members:two", "127.0.0.1:7002")]
+    [InlineData("ListenAddress", "7001")]
+    [InlineData("EtcdMaxConnections", "0")]
     [InlineData("DataDirectory", "")]
     [InlineData("CaFile", "ca.crt")]
     [InlineData("CertFile", "node.crt")]

@@ -66,13 +66,15 @@ public sealed class StatusReportTests
         Assert.Equal(
             [
                 "node 2: is receiving a snapshot, 41 of 120 MB",
-                "node 3: has lost its data and cannot vote; remove it and add a new node with a new id",
+                "node 3: has lost data: its directory was wiped or replaced by an old copy; "
+                + "remove it and add a new node with a new id",
                 "node 12: refuses the leader: this is n9, not n12",
                 "node 1: 9500 of 10000 client sessions are open; new clients take the place of idle ones",
                 "node 5: is starting; has read 2 of 10 kB of its data",
                 "node 9 at x:1: is refused: n5 belongs to another cluster",
             ],
             _report.Remarks());
+        Assert.Equal("The health check fails for node 3; the reasons are above.", _report.Problem());
     }
 
     [Fact]

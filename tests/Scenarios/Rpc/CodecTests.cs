@@ -131,15 +131,19 @@ public class CodecTests
                 StartBytes = index.Get,
                 Sessions = 9,
                 MaxSessions = 10,
+                Faults = ["a fault"],
+                Warnings = ["a warning", "another"],
             };
             var reply = new KvReply(KvStatus.Ok) { Server = status };
             Assert.True(ReplyCodec.TryRead(Body(ReplyCodec.Write(new FrameWriter(), 1, reply)), out var read, out _));
             Assert.Equal(status.Followers, read.Server!.Followers);
             Assert.Equal(status.Refused, read.Server.Refused);
             Assert.Equal(status.Hashes, read.Server.Hashes);
+            Assert.Equal(status.Faults, read.Server.Faults);
+            Assert.Equal(status.Warnings, read.Server.Warnings);
             Assert.Equal(
-                status with { Followers = [], Refused = [], Hashes = [] },
-                read.Server with { Followers = [], Refused = [], Hashes = [] });
+                status with { Followers = [], Refused = [], Hashes = [], Faults = [], Warnings = [] },
+                read.Server with { Followers = [], Refused = [], Hashes = [], Faults = [], Warnings = [] });
         }
     }
 

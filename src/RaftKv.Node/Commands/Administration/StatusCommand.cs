@@ -9,7 +9,8 @@ internal static class StatusCommand
     public static Command Create(ClientOptions options)
     {
         var command = new AdministrationCommand(
-            "status", "Print a line for each node. Exit with 1 unless a majority answers and there is one leader.");
+            "status",
+            "Print a line for each node. Exit with 1 without a majority and a leader, or if a node has a fault.");
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var report = new StatusReport();

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftKv.Consensus;
+using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;
 
@@ -10,7 +11,7 @@ namespace RaftKv.Node.Commands;
 internal static class StatusRemarks
 {
     private static readonly Func<ServerStatus, IEnumerable<string>>[] _remarks =
-        [Start, Disk, Quota, SnapshotsInProgress, LostData, Refusals, RefusedServers, ManySessions];
+        [Start, Disk, Quota, SnapshotsInProgress, Health, LostData, Refusals, RefusedServers, ManySessions];
 
     private static readonly TimeSpan _stuck = TimeSpan.FromSeconds(1);
 
@@ -50,10 +51,13 @@ internal static class StatusRemarks
         select $"{follower.Id.Name}: is receiving a snapshot, "
             + Progress(follower.SnapshotBytesReceived, follower.SnapshotBytes);
 
+    private static IEnumerable<string> Health(ServerStatus server) =>
+        server.Faults.Concat(server.Warnings).Select(text => $"{server.Id.Name}: {text}");
+
     private static IEnumerable<string> LostData(ServerStatus server) =>
         from follower in server.Followers
         where follower.HasLostData
-        select $"{follower.Id.Name}: has lost its data and cannot vote; remove it and add a new node with a new id";
+        select $"{follower.Id.Name}: {ReplicaHealth.LostData}";
 
     private static IEnumerable<string> Refusals(ServerStatus server) =>
         from follower in server.Followers

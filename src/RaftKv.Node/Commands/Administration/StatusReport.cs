@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Sockets;
 
 namespace RaftKv.Node.Commands;
 
@@ -66,6 +67,8 @@ internal sealed class StatusReport
         var members = Members;
         var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => server.Id).Distinct()
             .ToArray();
+        if (Unhealthy() is [_, ..] unhealthy)
+            return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
         if (members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) < 1)
             return "No majority of the voters has answered.";
         if (Difference() is { } difference)
@@ -78,6 +81,19 @@ internal sealed class StatusReport
             _ => $"{string.Join(" and ", leaders)} both claim to lead. Run the command again.",
         };
     }
+
+    /// <summary>The nodes with a fault that does not heal by itself. A node that is only down has none.</summary>
+    private string[] Unhealthy() =>
+    [
+        .. Known.Where(server => server.Faults.Count > 0).Select(server => server.Id)
+            .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
+            .Order().Select(id => id.Name),
+        // Such a node cannot say it itself, because the handshake fails.
+        .. _answers.Where(answer => HasExpired(answer.Failure)).Select(answer => answer.Address),
+    ];
+
+    private static bool HasExpired(ClerkException? failure) =>
+        failure is not null && failure.Message.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal);
 
     /// <summary>
     /// Compares the data of the servers after the last entry for which several have a hash.

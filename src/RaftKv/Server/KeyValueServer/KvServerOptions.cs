@@ -10,8 +10,11 @@ public sealed record KvServerOptions
     /// <summary>The cluster's name. Nodes and clients of other clusters are refused.</summary>
     public required string ClusterId { get; init; }
 
-    /// <summary>The host and port on which this server listens for peers and clients.</summary>
+    /// <summary>The host and port at which peers and clients reach this server.</summary>
     public required string Address { get; init; }
+
+    /// <summary>See <see cref="RaftNodeOptions.ListenAddress"/>.</summary>
+    public string? ListenAddress { get; init; }
 
     /// <summary>Settings of this replica.</summary>
     public required ReplicaOptions Replica { get; init; }
@@ -34,6 +37,7 @@ public sealed record KvServerOptions
         ClusterId = ClusterId,
         Id = Replica.Raft.Id,
         Address = Address,
+        ListenAddress = ListenAddress,
         Storage = Storage,
         Rpc = Rpc,
         NodesReturn = NodesReturn,

@@ -137,6 +137,8 @@ internal sealed partial class AdministrationService(
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
+            Faults = node.Health.Faults,
+            Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
             Refused = node.RefusedServers.Latest,
             Followers =

@@ -41,13 +41,14 @@ public sealed class RaftNode : IDisposable
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf);
         RefusedServers = new RefusedServers(platform.Time);
-        Rpc = new RpcServer(platform, self, options.Address, options.Rpc)
+        Rpc = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
             Founding = () => Founding,
             IsMember = id => _groups.Values.Any(
                 replica => replica.Raft.Configuration.Members.Any(member => options.NodeOf(member.Id) == id)),
             Refused = RefusedServers.Add,
         };
+        Health = new NodeHealth(this);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf));
         Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
     }
@@ -75,6 +76,8 @@ public sealed class RaftNode : IDisposable
     internal RpcServer Rpc { get; }
 
     internal PeerLinks Links { get; }
+
+    internal NodeHealth Health { get; }
 
     /// <summary>Servers that tried to connect but belong to another cluster.</summary>
     internal RefusedServers RefusedServers { get; }
@@ -217,6 +220,7 @@ public sealed class RaftNode : IDisposable
             _groups[group].Dispose();
         Rpc.Dispose();
         Links.Dispose();
+        Health.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _openDisk.Dispose();
     }

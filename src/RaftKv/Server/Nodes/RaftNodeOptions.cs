@@ -14,8 +14,13 @@ public sealed record RaftNodeOptions
     /// <summary>The node's id. It is the same in all groups.</summary>
     public required NodeId Id { get; init; }
 
-    /// <summary>The host and port on which the node listens for other nodes and clients.</summary>
+    /// <summary>The host and port at which other nodes and clients reach the node.</summary>
     public required string Address { get; init; }
+
+    /// <summary>
+    /// The host and port on which the node listens, for example behind NAT. Default: <see cref="Address"/>.
+    /// </summary>
+    public string? ListenAddress { get; init; }
 
     /// <summary>Settings of the log and snapshots.</summary>
     public StorageOptions Storage { get; init; } = new();

@@ -8,6 +8,9 @@ internal interface IReplica : IDisposable
     /// <summary>The consensus core.</summary>
     Raft Raft { get; }
 
+    /// <summary>Whether the replica has stopped.</summary>
+    bool IsStopped { get; }
+
     /// <summary>The last entry that the state machine has applied.</summary>
     LogIndex Applied { get; }
 

@@ -95,7 +95,7 @@ internal sealed class ReplicaNotices(
             NoticeKind.FollowerNeedsSnapshot =>
                 $"sends a snapshot to {peer}, whose log ends before the first entry here{Rate()}",
             NoticeKind.FollowerLostData =>
-                $"sends nothing to {peer}, a voter that lost its data: remove it, and add it again under a new id",
+                $"sends no entries to {peer}, which {ReplicaHealth.LostData}",
             NoticeKind.EntriesRemoved =>
                 $"removes its entries from {notice.Value} on: {peer} leads and has others",
             _ => $"sends entries to {peer} again",

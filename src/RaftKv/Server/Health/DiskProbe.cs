@@ -1,12 +1,12 @@
 using RaftKv.Platform;
 
-namespace RaftKv.Node.Http;
+namespace RaftKv.Server;
 
 /// <summary>
 /// Writes and flushes one byte in the node's directory. The probe queues behind the log's writes, so it also detects a
 /// flush of the log that hangs. Use it on the loop only.
 /// </summary>
-internal sealed class DiskProbe(IDisk disk)
+internal sealed class DiskProbe(IDisk disk) : IDisposable
 {
     /// <summary>The next start deletes files with this extension.</summary>
     private const string FileName = "probe.tmp";
@@ -32,4 +32,7 @@ internal sealed class DiskProbe(IDisk disk)
             return failure.Message;
         }
     }
+
+    /// <summary>Closes the file.</summary>
+    public void Dispose() => _file?.Dispose();
 }

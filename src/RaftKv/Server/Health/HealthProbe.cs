@@ -1,0 +1,50 @@
+using RaftKv.Platform;
+
+namespace RaftKv.Server;
+
+/// <summary>Asks for a node's health from outside its loop, and answers even if the loop is stuck.</summary>
+/// <param name="loop">The node's loop.</param>
+/// <param name="clock">A clock whose timers do not depend on that loop.</param>
+internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
+{
+    private const string Loop = "loop";
+    private const long NobodyWaits = long.MinValue;
+
+    private long _waitingSince = NobodyWaits;
+
+    /// <summary>The node's checks; <see langword="null"/> until it has read its data.</summary>
+    public NodeHealth? Health { get; set; }
+
+    /// <summary>Checks whether the node is alive: its loop responds.</summary>
+    public Task<HealthReport> LiveAsync() =>
+        AskAsync(() => Task.FromResult(new HealthReport([])), HealthCheck.Timeout);
+
+    /// <summary>Checks whether the node is ready for writes.</summary>
+    public Task<HealthReport> ReadyAsync() => Health is { } health
+        ? AskAsync(health.CheckAsync, NodeHealth.LongestCheck + HealthCheck.Timeout)
+        : Task.FromResult(new HealthReport([new("start", "the node is still reading its log")]));
+
+    private async Task<HealthReport> AskAsync(Func<Task<HealthReport>> check, TimeSpan timeout)
+    {
+        var now = clock.GetTimestamp();
+        var earlier = Interlocked.CompareExchange(ref _waitingSince, now, NobodyWaits);
+        var since = earlier == NobodyWaits ? now : earlier;
+        // Probes must not pile up behind a loop that is stuck.
+        if (clock.GetElapsedTime(since) >= HealthCheck.Timeout)
+            return Busy(since);
+        var answer = new TaskCompletionSource<HealthReport>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var timer = clock.CreateTimer(
+            _ => answer.TrySetResult(Busy(since)), null, timeout, Timeout.InfiniteTimeSpan);
+        loop.Post(
+            async void (_) =>
+            {
+                Interlocked.Exchange(ref _waitingSince, NobodyWaits);
+                answer.TrySetResult(new HealthReport([new(Loop, null), .. (await check()).Results]));
+            },
+            null);
+        return await answer.Task;
+    }
+
+    private HealthReport Busy(long since) =>
+        new([new(Loop, HealthCheck.For("the loop has been busy", clock.GetElapsedTime(since)))]);
+}

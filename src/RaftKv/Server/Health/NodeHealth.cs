@@ -1,0 +1,116 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The one health check of a node, for all its ports and for its status. Use it on the loop only; other threads use a
+/// <see cref="HealthProbe"/>.
+/// </summary>
+internal sealed class NodeHealth : IDisposable
+{
+    /// <summary>The name of the check that fails while a port refuses connections.</summary>
+    public const string Ports = "ports";
+
+    /// <summary>The longest time that <see cref="CheckAsync"/> takes on a loop that runs.</summary>
+    public static readonly TimeSpan LongestCheck = 2 * HealthCheck.Timeout;
+
+    private readonly RaftNode _node;
+    private readonly DiskProbe _probe;
+    private readonly HealthCheck _disk;
+    private readonly List<(string Check, Func<string?> Fault)> _rules = [];
+    private Dictionary<IReplica, ReplicaHealth> _replicas = [];
+
+    public NodeHealth(RaftNode node)
+    {
+        (_node, _probe) = (node, new DiskProbe(node.Platform.Disk));
+        _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
+        Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
+        Add("certificate", () => Certificate()?.Fault(node.Time.GetUtcNow()));
+        Add(Ports, () => node.Rpc.Accepted.RecentRefusal is { } reason
+            ? $"{node.Options.Address} refuses connections: {reason}; let each program share one client"
+            : null);
+    }
+
+    /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
+    public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
+
+    /// <summary>The members that the node's options name.</summary>
+    public IReadOnlyList<Member> Configured { get; set; } = [];
+
+    /// <summary>Whether the node is ready only if this replica keeps up with its group.</summary>
+    public Func<Raft, bool> Needs { get; set; } = static _ => true;
+
+    /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
+    public IReadOnlyList<string> Faults => [.. _rules.Select(rule => rule.Fault()).OfType<string>()];
+
+    /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
+    public IReadOnlyList<string> Warnings => Certificate()?.Warning(_node.Time.GetUtcNow()) is { } soon ? [soon] : [];
+
+    private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
+
+    /// <summary>Adds a rule. Several rules may belong to one check.</summary>
+    /// <param name="check">The name of the check.</param>
+    /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
+    public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
+
+    /// <summary>Checks whether the node is ready for writes. Causes come before their effects.</summary>
+    public async Task<HealthReport> CheckAsync()
+    {
+        var disk = _disk.RunAsync();
+        var replicas = new List<(string? Data, string? Read, string? Commit)>();
+        foreach (var check in NeededReplicas().ConvertAll(replica => replica.CheckAsync()))
+            replicas.Add(await check);
+        return new HealthReport(
+        [
+            First("data", replicas.Select(replica => replica.Data)),
+            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
+            new("disk", await disk),
+            First("linearizable_read", replicas.Select(replica => replica.Read)),
+            First("commit", replicas.Select(replica => replica.Commit)),
+        ]);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _probe.Dispose();
+
+    private static HealthResult First(string check, IEnumerable<string?> problems) =>
+        new(check, problems.FirstOrDefault(problem => problem is not null));
+
+    private static bool Differs(string stored, string configured) =>
+        !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
+
+    private List<ReplicaHealth> NeededReplicas()
+    {
+        List<ReplicaHealth> needed =
+        [
+            .. from id in _node.Groups
+               let replica = _node.Find(id)!
+               where Needs(replica.Raft)
+               select _replicas.GetValueOrDefault(replica) ?? new ReplicaHealth(_node, id, replica),
+        ];
+        _replicas = needed.ToDictionary(health => health.Replica);
+        return needed;
+    }
+
+    private string? WrongOwnAddress()
+    {
+        var (id, address) = (_node.Options.Id, _node.Options.Address);
+        return Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
+            .FirstOrDefault(stored => stored is not null && Differs(stored, address)) is { } known
+            ? $"{WrongAddress(id, known, address)}. To listen at another address than others dial, use ListenAddress"
+            : null;
+    }
+
+    /// <summary>The options of the others may be outdated after a move. That matters only without a leader.</summary>
+    private string? WrongOtherAddress() => (
+        from raft in Rafts
+        where raft.Leader == NodeId.None
+        from member in Configured
+        let stored = raft.Configuration.Find(member.Id)?.Address
+        where stored is not null && Differs(stored, member.Address)
+        select WrongAddress(member.Id, stored, member.Address)).FirstOrDefault();
+
+    private static string WrongAddress(NodeId id, string stored, string configured) =>
+        $"the cluster knows {id.Name} at {stored}, but the options say {configured}; correct the options, or run "
+        + $"`client member move {id.Value} {configured}` while a majority is at its known addresses";
+}

@@ -1,0 +1,78 @@
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>Checks that the replica of one group keeps up with a majority. No check writes to the log.</summary>
+internal sealed class ReplicaHealth
+{
+    /// <summary>The fault of a member that has lost data, with its remedy. It follows the member's name.</summary>
+    public const string LostData =
+        "has lost data: its directory was wiped or replaced by an old copy; "
+        + "remove it and add a new node with a new id";
+
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
+    private readonly RaftNode _node;
+    private readonly GroupId _group;
+    private readonly HealthCheck _read;
+    private readonly HealthCheck _commit;
+    private readonly HealthCheck _data;
+
+    public ReplicaHealth(RaftNode node, GroupId group, IReplica replica)
+    {
+        (_node, _group, Replica) = (node, group, replica);
+        _read = new(node.Time, "no majority has confirmed the leader, or this node lags behind it,", ReadAsync);
+        _commit = new(node.Time, "an entry of the log has waited for a majority", CommitAsync);
+        _data = new(node.Time, null, AskLeaderAsync);
+    }
+
+    /// <summary>The replica that is checked.</summary>
+    public IReplica Replica { get; }
+
+    /// <summary>The problem of each check; <see langword="null"/> where there is none.</summary>
+    public async Task<(string? Data, string? Read, string? Commit)> CheckAsync()
+    {
+        var (reading, committing) = (_read.RunAsync(), _commit.RunAsync());
+        var (read, commit) = (await reading, await committing);
+        // A replica that can read has everything that is committed.
+        var data = read is null ? null : await _data.RunAsync();
+        return (InGroup(data), InGroup(read), InGroup(commit));
+    }
+
+    private string? InGroup(string? problem) =>
+        problem is null || _group == GroupId.First ? problem : $"{_group}: {problem}";
+
+    /// <summary>An empty read. It succeeds if a majority follows the leader and this node keeps up.</summary>
+    private async Task<string?> ReadAsync() => (await Replica.ReadAsync()).Status switch
+    {
+        ReadStatus.Ready => null,
+        ReadStatus.Busy => "too many reads are waiting",
+        _ when Replica.Raft.IsBlank =>
+            "this node has no data and no leader; add it with `client member add`, under a new id if it was a member",
+        _ => "no leader is known",
+    };
+
+    /// <summary>Waits until the present end of the log is committed or replaced by another leader's entries.</summary>
+    private async Task<string?> CommitAsync()
+    {
+        var (raft, last) = (Replica.Raft, Replica.Raft.LastIndex);
+        while (raft.CommitIndex < last && raft.LastIndex >= last && !Replica.IsStopped)
+            await Task.Delay(_pollInterval, _node.Time);
+        return Replica.IsStopped ? "the node has stopped" : null;
+    }
+
+    /// <summary>Only the leader remembers what this replica has acknowledged before it lost its data.</summary>
+    private async Task<string?> AskLeaderAsync()
+    {
+        var (raft, options) = (Replica.Raft, _node.Options);
+        if (raft.Role == Role.Leader || _node.Links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
+            return null;
+        using var leader = new RpcChannel(
+            _node.Platform, new RpcIdentity(options.ClusterId, NodeId.None), address, NodeId.None, options.Rpc, _group);
+        var answer = await leader.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
+        var followers = answer.Reply?.Server?.Followers ?? [];
+        return followers.Any(follower => follower.Id == raft.Id && follower.HasLostData)
+            ? $"{options.Id.Name} {LostData}"
+            : null;
+    }
+}
