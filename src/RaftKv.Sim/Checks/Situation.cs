@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace RaftKv.Sim.Checks;
 
 /// <summary>
@@ -81,11 +83,19 @@ internal sealed class Situations
     /// <summary>Records a situation.</summary>
     public void Reach(Situation situation) => _reached[(int)situation] = true;
 
-    /// <summary>Counts this run under the situations that it has reached.</summary>
-    /// <param name="seeds">The number of seeds that have reached each situation.</param>
-    public void AddTo(SortedDictionary<Situation, int> seeds)
+    /// <summary>The value of <see cref="SeedResult.Situations"/>.</summary>
+    public OrderedDictionary<string, bool> ByName() => new(
+        Enum.GetValues<Situation>().Select(each => KeyValuePair.Create(each.Name, _reached[(int)each])));
+}
+
+/// <summary>Situations in the results of seeds and sweeps, which know them by name.</summary>
+internal static class SituationNames
+{
+    extension(Situation situation)
     {
-        foreach (var situation in Enum.GetValues<Situation>())
-            seeds[situation] = seeds.GetValueOrDefault(situation) + (_reached[(int)situation] ? 1 : 0);
+        public string Name => JsonNamingPolicy.CamelCase.ConvertName($"{situation}");
     }
+
+    public static bool HasReached(this SeedResult result, Situation situation) =>
+        result.Situations.GetValueOrDefault(situation.Name);
 }

@@ -54,7 +54,7 @@ internal static class BenchCommand
             var (simulated, events, operations) = (TimeSpan.Zero, 0L, 0L);
             for (var seed = FirstSeed; seed < FirstSeed + (ulong)count; seed++)
             {
-                var result = Simulation.Run(Schedule.Of(seed, shape), escapes: escapes);
+                var result = Schedule.Of(seed, shape).Run(escapes: escapes);
                 if (result.Verdict == SeedVerdict.Failed)
                 {
                     Console.Error.WriteLine($"seed {seed} failed: {result.Violation}");

@@ -150,10 +150,11 @@ internal static class RunCommand
                 }
 
                 var sweep = new Sweep(
-                    range, parsed.GetValue(jobs), TimeSpan.MaxValue, parsed.GetValue(stopAfter),
-                    createRunner: WorkerProcess.Factory(options, error.WriteLine, parsed.GetValue(twice)));
+                    WorkerProcess.Factory(options, error.WriteLine, parsed.GetValue(twice)), range,
+                    parsed.GetValue(jobs), TimeSpan.MaxValue, parsed.GetValue(stopAfter));
                 return SweepCommand.Run(
-                    sweep, parsed.GetValue(reports), parsed.GetValue(json), output, options.ScheduleOf);
+                    sweep, new ProgramScenario(options, ClusterScenario.Instance.Command).ScheduleOf,
+                    parsed.GetValue(reports), parsed.GetValue(json), output, replaysFromFiles: true);
             }
             catch (Exception refusal) when (refusal
                 is UnsupportedProgramException or RuntimeChangedException or PlatformNotSupportedException)
@@ -167,5 +168,5 @@ internal static class RunCommand
 
     private static bool HasCalmSeed(ProgramOptions options, SeedRange range) =>
         Enumerable.Sequence(range.First, range.Last, 1UL)
-            .Any(seed => ProgramSchedule.IsCalm(options.ScheduleOf(seed).Configuration));
+            .Any(seed => options.ScheduleOf(seed).Settings.Faults.IsCalm);
 }

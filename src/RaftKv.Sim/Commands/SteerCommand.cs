@@ -66,7 +66,7 @@ internal static class SteerCommand
     {
         var steering = new Steering(places.Length, _situations.Length);
         var seeds = SweepOf(new SeedRange(firstSeed, lastSeed), Schedule.Of, steering.AddSeed);
-        var exitCode = SweepCommand.Run(seeds, reports: 1, json: false, output);
+        var exitCode = SweepCommand.Run(seeds, Schedule.Of, reports: 1, json: false, output, replaysFromFiles: false);
         if (exitCode != ExitCode.Good)
         {
             output.WriteLine("No variants ran, because not all seeds have passed. The rest counts the seeds that ran.");
@@ -77,15 +77,15 @@ internal static class SteerCommand
                 + "They are numbered from 1, and replay only from their files.");
             exitCode = SweepCommand.Run(
                 SweepOf(new SeedRange(1, (ulong)variants), steering.Variant, steering.AddVariant),
-                reports: 1, json: false, output, steering.Variant);
+                steering.Variant, reports: 1, json: false, output, replaysFromFiles: true);
         }
 
         Report(steering, places, output, unreached);
         return exitCode;
 
         Sweep SweepOf(SeedRange range, Func<ulong, Schedule> scheduleOf, Action<ulong, ReadOnlySpan<bool>> add) => new(
-            range, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 1,
-            createRunner: () => new ProbedRunner(new ClusterRunner(scheduleOf), places.Length, add));
+            () => new ProbedRunner(new LocalRunner(scheduleOf), places.Length, add), range,
+            Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 1);
     }
 
     private static void Report(Steering steering, string?[] places, TextWriter output, TextWriter unreached)
@@ -94,7 +94,7 @@ internal static class SteerCommand
         foreach (var (situation, runs) in _situations
             .Select(situation => (situation, runs: steering.RunsOf(places.Length + (int)situation)))
             .OrderBy(each => each.runs.Seeds).Take(ShownSituations))
-            output.WriteLine($"{runs.Seeds,5}  {runs.Variants,8}  {SweepReport.NameOf(situation)}");
+            output.WriteLine($"{runs.Seeds,5}  {runs.Variants,8}  {SweepReport.NameOf($"{situation}")}");
         var code = places.Select((name, place) => (Name: name, Runs: steering.RunsOf(place)))
             .Where(place => place.Name is not null).ToArray();
         output.WriteLine(
@@ -117,9 +117,9 @@ internal static class SteerCommand
             try
             {
                 CodeProbes.Record(reached, () => result = runner.Run(seed));
-                foreach (var situation in result!.Situations!.Reached)
+                foreach (var situation in _situations.Where(result!.HasReached))
                     reached[places + (int)situation] = true;
-                return result;
+                return result!;
             }
             finally
             {

@@ -9,11 +9,12 @@ namespace RaftKv.Sim.Faults;
 /// </remarks>
 internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(
-        world, configuration.ClockFaults ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, Concern.Clock, lane: -1)
+        world, configuration.Faults.ClockFaults ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, Concern.Clock, lane: -1)
 {
     /// <summary>Draws the speed of a clock, in per cent of true time.</summary>
-    private int Rate() => configuration.LeaseReads
-        ? 100 - configuration.ClockDriftPercent + Choose.Choose("drift", (configuration.ClockDriftPercent * 2) + 1)
+    private int Rate() => configuration.Raft.LeaseReads
+        ? 100 - configuration.Raft.ClockDriftPercent
+            + Choose.Choose("drift", (configuration.Raft.ClockDriftPercent * 2) + 1)
         : 100 + Choose.Choose("faster", 101) - Choose.Choose("slower", 51);
 
     protected override void Strike()
@@ -24,7 +25,7 @@ internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfig
             case 0:
                 clock.SetRate(Rate(), 100);
                 break;
-            case < 3 when configuration.LeaseReads && cluster.Leader(Choose) is { } leader:
+            case < 3 when configuration.Raft.LeaseReads && cluster.Leader(Choose) is { } leader:
                 StretchLeaseOf(cluster.Hosts[leader.Replica.Raft.Id.Value - 1]);
                 break;
             default:
@@ -35,7 +36,7 @@ internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfig
 
     private void StretchLeaseOf(SimNode leader)
     {
-        var drift = configuration.ClockDriftPercent;
+        var drift = configuration.Raft.ClockDriftPercent;
         foreach (var host in cluster.Hosts)
             host.Time.SetRate(host == leader ? 100 - drift : 100 + drift, 100);
     }

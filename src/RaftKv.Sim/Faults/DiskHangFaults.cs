@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class DiskHangFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IReadOnlyList<HistoryObserver> clients)
-    : RepeatingFaults(world, configuration.DiskHangEvery, Concern.Disk, lane: -2)
+    : RepeatingFaults(world, configuration.Faults.DiskHangEvery, Concern.Disk, lane: -2)
 {
     // The time for noticing the hang and electing another leader, in election time-outs.
     private const int Patience = 12;
@@ -22,7 +22,7 @@ internal sealed class DiskHangFaults(
 
     protected override void Strike()
     {
-        var length = configuration.ElectionTimeout * (configuration.OnlyDisksHang
+        var length = configuration.ElectionTimeout * (configuration.ClusterFaults.OnlyDisksHang
             ? 2 * Patience
             : 1 + Choose.Choose("length of the hang", 10));
         var victim = Choose.Choose("victim", cluster.Hosts.Count);
@@ -32,14 +32,14 @@ internal sealed class DiskHangFaults(
         if (World.Scheduler.NowTicks < _hangsUntil)
             return;
         // Nothing is committed until the server that hung before has caught up: it is needed for the majority.
-        if (configuration.OnlyDisksHang && Commits.Min() < Commit() - LagMost)
+        if (configuration.ClusterFaults.OnlyDisksHang && Commits.Min() < Commit() - LagMost)
             return;
         _hangsUntil = World.Scheduler.NowTicks + length.Ticks;
         cluster.Disks[victim].Volume.Faults.HangsUntilTicks = _hangsUntil;
         World.Scheduler.Record(
             null, TraceKind.Fault, victim, length.Ticks,
             $"{cluster.Hosts[victim]}: its disk hangs for {Seconds.Duration(length)}");
-        if (configuration.OnlyDisksHang)
+        if (configuration.ClusterFaults.OnlyDisksHang)
             Later(configuration.ElectionTimeout * Patience, () => DemandProgress(Commit(), World.Scheduler.NowTicks));
     }
 

@@ -14,20 +14,20 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
 {
     public override void Start()
     {
-        if (configuration.DiskLossAfter > TimeSpan.Zero)
-            Later(Choose.Exponential("disk loss", configuration.DiskLossAfter), () => Begin(Strike));
+        if (configuration.ClusterFaults.DiskLossAfter > TimeSpan.Zero)
+            Later(Choose.Exponential("disk loss", configuration.ClusterFaults.DiskLossAfter), () => Begin(Strike));
     }
 
     private void Strike()
     {
         var victim = Choose.Choose("victim", configuration.Nodes);
-        if (!(configuration.DamagesLog ? cluster.DamageLog(victim, Choose) : cluster.LoseDisk(victim)))
+        if (!(configuration.ClusterFaults.DamagesLog ? cluster.DamageLog(victim, Choose) : cluster.LoseDisk(victim)))
         {
-            Later(configuration.DiskLossAfter, Strike);
+            Later(configuration.ClusterFaults.DiskLossAfter, Strike);
             return;
         }
 
-        if (configuration.DamagesLog)
+        if (configuration.ClusterFaults.DamagesLog)
             return;
         World.Scheduler.Record(null, TraceKind.Fault, victim, 0, $"{cluster.Hosts[victim]} has lost its disk");
         if (cluster.AddServer() is { } successor)

@@ -18,7 +18,7 @@ internal sealed class LateReplyFaults(SimWorld world, SimCluster cluster, SeedCo
 
     public override void Start()
     {
-        if (configuration.HoldsReplies)
+        if (configuration.ClusterFaults.HoldsReplies)
             cluster.Checks.Elected += leader => Begin(() => Later(default, () => OnElected(leader)));
     }
 

@@ -19,7 +19,7 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
 
     public override void Start()
     {
-        if (configuration.LeaderFaultPercent == 0)
+        if (configuration.ClusterFaults.LeaderFaultPercent == 0)
             return;
         cluster.Checks.Elected += leader => Begin(() => OnElected(leader));
         cluster.Checks.Commits += leader => Begin(() =>
@@ -37,7 +37,7 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
         }
         else if (freezing.IsHandedOver)
         {
-            var heartbeat = configuration.HeartbeatInterval;
+            var heartbeat = configuration.Raft.HeartbeatInterval;
             Later(heartbeat + Choose.Exponential("thaw", heartbeat), () => Thaw(freezing));
         }
         else
@@ -49,9 +49,9 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
 
     private void StrikeSoon(NodeId leader)
     {
-        var mean = Choose.Choose("soon", 100) >= 100 - configuration.LeaderFaultPercent
+        var mean = Choose.Choose("soon", 100) >= 100 - configuration.ClusterFaults.LeaderFaultPercent
             // If the fault comes at once, only the leader's own disk has its first entries.
-            ? (configuration.Latency + configuration.FlushLatency) * (Choose.Choose("how soon", 2) * 4)
+            ? (configuration.Faults.Latency + configuration.Faults.FlushLatency) * (Choose.Choose("how soon", 2) * 4)
             : configuration.ElectionTimeout * 4;
         Later(Choose.Exponential("after election", mean), () => Strike(cluster.Hosts[leader.Value - 1]));
     }
@@ -71,7 +71,7 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
         }
         else if (leader.IsRunning)
         {
-            leader.Crash(Choose.Choose("power loss", 100) >= 100 - configuration.PowerLossPercent);
+            leader.Crash(Choose.Choose("power loss", 100) >= 100 - configuration.Faults.PowerLossPercent);
             Later(downtime, () =>
             {
                 if (!leader.IsRunning)

@@ -16,11 +16,11 @@ internal sealed class RivalFaults(SimWorld world, SimCluster cluster, SeedConfig
 
     public override void Start()
     {
-        if (configuration.RivalPercent == 0)
+        if (configuration.ClusterFaults.RivalPercent == 0)
             return;
         cluster.Checks.Elected += leader => Begin(() =>
         {
-            var isAtOnce = Choose.Choose("at its election", 100) >= 100 - configuration.RivalPercent;
+            var isAtOnce = Choose.Choose("at its election", 100) >= 100 - configuration.ClusterFaults.RivalPercent;
             TakeAway(leader, isAtOnce ? default : Choose.Exponential("later", configuration.ElectionTimeout * 2));
         });
         cluster.Checks.Commits += leader => Begin(() =>

@@ -8,14 +8,14 @@ namespace RaftKv.Sim.Faults;
 /// leader, which then takes old answers for new ones.
 /// </summary>
 internal sealed class SlowLinkFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.SlowLinkEvery, Concern.Partition, lane: 1)
+    : RepeatingFaults(world, configuration.ClusterFaults.SlowLinkEvery, Concern.Partition, lane: 1)
 {
     protected override void Strike()
     {
         var victim = cluster.Hosts[Choose.Choose("server", cluster.Hosts.Count)];
         if (Choose.Choose("leader", 2) == 1 && cluster.Leader(Choose) is { } leader)
             victim = cluster.Hosts[leader.Replica.Raft.Id.Value - 1];
-        var delay = Choose.Between("delay", configuration.HeartbeatInterval, configuration.ElectionTimeout);
+        var delay = Choose.Between("delay", configuration.Raft.HeartbeatInterval, configuration.ElectionTimeout);
         var direction = Choose.Choose("direction", 4);
         var normal = World.Network.Options.Conditions;
         Link[] into = [.. Others(victim).Select(other => World.Network.Link(other.Index, victim.Index))];

@@ -14,13 +14,13 @@ internal sealed class StandstillFaults(SimWorld world, SimCluster cluster, SeedC
 
     public override void Start()
     {
-        if (configuration.StandsStill)
+        if (configuration.ClusterFaults.StandsStill)
             Later(configuration.ElectionTimeout * 2, () => Begin(Strike));
     }
 
     private void Strike()
     {
-        var rest = Choose.Between("until the overflow", TimeSpan.Zero, configuration.Duration / 2);
+        var rest = Choose.Between("until the overflow", TimeSpan.Zero, configuration.Faults.Duration / 2);
         foreach (var node in World.Nodes)
             node.Time.Skip(_overflow - rest);
         Later(rest, () => cluster.Checks.Situations.Reach(Situation.ProcessesOlderThan25Days));

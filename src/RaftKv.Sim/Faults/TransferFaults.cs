@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Faults;
 /// succeeded.
 /// </summary>
 internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.TransferEvery, Concern.Crash, lane: 3)
+    : RepeatingFaults(world, configuration.ClusterFaults.TransferEvery, Concern.Crash, lane: 3)
 {
     protected override void Strike()
     {
@@ -25,7 +25,7 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
         {
             host.Post(() => _ = server.Replica.TransferAsync(target));
             if (Choose.Choose("cut off", 2) == 1)
-                Later(Choose.Exponential("told", configuration.Latency * 2), () => CutOff(host));
+                Later(Choose.Exponential("told", configuration.Faults.Latency * 2), () => CutOff(host));
             return;
         }
 

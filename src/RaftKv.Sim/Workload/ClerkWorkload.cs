@@ -17,8 +17,8 @@ internal sealed class ClerkWorkload(
 {
     private const int LongValueBytes = 1200;
 
-    private readonly string[] _names = [.. Enumerable.Range(0, configuration.Keys).Select(key => $"k{key}")];
-    private readonly ReadOnlyMemory<byte>?[] _seen = new ReadOnlyMemory<byte>?[configuration.Keys];
+    private readonly string[] _names = [.. Enumerable.Range(0, configuration.Workload.Keys).Select(key => $"k{key}")];
+    private readonly ReadOnlyMemory<byte>?[] _seen = new ReadOnlyMemory<byte>?[configuration.Workload.Keys];
     private readonly RevisionWorkload _revisions = new(configuration, clerk, cluster);
     private readonly LockWorkload _locks = new(configuration, world, clerk, time, cluster.Locks, client);
     private int _lastValue;
@@ -52,9 +52,9 @@ internal sealed class ClerkWorkload(
         else
         {
             var think = _choose;
-            for (var number = 1; world.Now - began < configuration.Duration; number++)
+            for (var number = 1; world.Now - began < configuration.Faults.Duration; number++)
             {
-                var wait = think.Exponential("think", configuration.ThinkTime);
+                var wait = think.Exponential("think", configuration.Workload.ThinkTime);
                 var next = new PlannedIncident(new(Concern.Workload, client, number), (world.Now + wait).Ticks);
                 world.Decisions.Incidents.Announce(next);
                 await WaitAsync(wait);
@@ -99,8 +99,8 @@ internal sealed class ClerkWorkload(
 
     private async Task AskAsync(CancellationToken cancellationToken)
     {
-        var mix = configuration.Mix;
-        var key = _choose.Choose("key", configuration.Keys);
+        var mix = configuration.Workload.Mix;
+        var key = _choose.Choose("key", configuration.Workload.Keys);
         var kind = _choose.Choose("operation", 100);
         if ((kind -= mix.Past) < 0)
             await _revisions.AskAsync(_choose, cancellationToken);
@@ -139,7 +139,7 @@ internal sealed class ClerkWorkload(
     {
         var range = new KvScan { Prefix = "k", From = Name(key), Limit = _choose.Choose("scan limit", 4) };
         if (_choose.Choose("scan end", 2) == 1)
-            range = range with { To = Name(configuration.Keys - 1) };
+            range = range with { To = Name(configuration.Workload.Keys - 1) };
         var page = await clerk.ScanAsync(range, cancellationToken);
         if (page.Next is { } next)
             await clerk.ScanAsync(range with { From = next }, cancellationToken);
@@ -147,7 +147,7 @@ internal sealed class ClerkWorkload(
 
     private KvTransaction Transaction(int key)
     {
-        var other = _choose.Choose("other key", configuration.Keys);
+        var other = _choose.Choose("other key", configuration.Workload.Keys);
         KvCompare[] conditions = _choose.Choose("conditions", 3) switch
         {
             0 => [new KvCompare(Name(key), _seen[key]), new KvCompare(Name(other), _seen[other])],
@@ -176,6 +176,6 @@ internal sealed class ClerkWorkload(
     /// Some values fill several disk sectors, because a power loss can lose some of them and keep others.
     /// </summary>
     private int PutWidth() =>
-        configuration.LongValuePercent > 0 && _choose.Choose("long", 100) < configuration.LongValuePercent
+        configuration.Workload.LongValuePercent is > 0 and var percent && _choose.Choose("long", 100) < percent
             ? LongValueBytes : 0;
 }

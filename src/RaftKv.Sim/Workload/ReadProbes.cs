@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Workload;
 /// changes no key.
 /// </summary>
 internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ReadProbeEvery, Concern.Workload, lane: -1)
+    : RepeatingFaults(world, configuration.Workload.ReadProbeEvery, Concern.Workload, lane: -1)
 {
     protected override void Strike()
     {

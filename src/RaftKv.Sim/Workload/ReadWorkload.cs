@@ -10,16 +10,16 @@ internal sealed class ReadWorkload(
 {
     public Task<KvResult> ReadAsync(int key, string name, CancellationToken cancellationToken)
     {
-        if (Often("through the log", configuration.LogReadPercent))
+        if (Often("through the log", configuration.Workload.LogReadPercent))
             return AskAsync(name, new ReadOptions { Consistency = ReadConsistency.Log }, cancellationToken);
-        if (Often("stale", configuration.StaleReadPercent))
+        if (Often("stale", configuration.Workload.StaleReadPercent))
             return ReadStaleAsync(key, name, cancellationToken);
         var options = new ReadOptions
         {
             Consistency = choose.Choose("lease", 2) == 1 ? ReadConsistency.Lease : ReadConsistency.ReadIndex,
-            Servers = Often("any server", configuration.AnyServerPercent) ? cluster.Addresses : null,
+            Servers = Often("any server", configuration.Workload.AnyServerPercent) ? cluster.Addresses : null,
         };
-        if (options.Servers is null || configuration.MembershipEvery == TimeSpan.Zero)
+        if (options.Servers is null || configuration.ClusterFaults.MembershipEvery == TimeSpan.Zero)
             return AskAsync(name, options, cancellationToken);
         return AskBrieflyAsync(name, options, cancellationToken);
     }

@@ -38,9 +38,10 @@ internal sealed class SideClient
     private async void UseAsync(NodePlatform platform, Clerk clerk)
     {
         var began = platform.Time.GetTimestamp();
-        for (var number = 1; platform.Time.GetElapsedTime(began) < _configuration.Duration; number++)
+        for (var number = 1; platform.Time.GetElapsedTime(began) < _configuration.Faults.Duration; number++)
         {
-            await Task.Delay(_choose.Between("think", TimeSpan.Zero, 2 * _configuration.ThinkTime), platform.Time);
+            await Task.Delay(
+                _choose.Between("think", TimeSpan.Zero, 2 * _configuration.Workload.ThinkTime), platform.Time);
             try
             {
                 await AskAsync(clerk, number);

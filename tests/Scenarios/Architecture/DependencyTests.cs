@@ -1,8 +1,10 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 using NetArchTest.Rules;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Startup;
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using Xunit;
 
@@ -13,19 +15,38 @@ public sealed class DependencyTests
 {
     private static readonly Assembly _raftKv = typeof(Raft).Assembly;
 
-    [Theory]
-    [InlineData("Consensus", "Platform Storage KeyValue Server Wire Rpc Client Sharding")]
-    [InlineData("Platform", "Consensus Storage KeyValue Server Wire Rpc Client Sharding")]
-    [InlineData("Storage", "KeyValue Server Wire Rpc Client Sharding")]
-    [InlineData("KeyValue", "Platform Storage Server Wire Rpc Client Sharding")]
-    [InlineData("Wire", "Platform Storage Server Rpc Client Sharding")]
-    [InlineData("Rpc", "Storage Server Client Sharding")]
-    [InlineData("Client", "Storage Server Sharding")]
-    [InlineData("Server", "Client Sharding")]
-    [InlineData("Diagnostics", "Consensus Platform Storage KeyValue Server Wire Rpc Client Checksums Sharding")]
-    [InlineData("Checksums", "Consensus Platform Storage KeyValue Server Wire Rpc Client Diagnostics Sharding")]
-    public void A_part_depends_only_on_the_parts_below_it(string room, string forbidden) =>
-        AssertNoDependency(room, [.. forbidden.Split(' ').Select(name => $"RaftKv.{name}")]);
+    [Fact]
+    public void The_table_of_folders_names_exactly_what_each_one_uses()
+    {
+        var written = ReadTable();
+        string[] parts = [.. written.Keys, "Platform"];
+        string[] usedByAll = ["Diagnostics", "Checksums"];
+
+        var folders = Repository.Sources.Select(file => file.Split('/'))
+            .Where(path => path is ["src", "RaftKv", _, _, ..]).Select(path => path[2]);
+        Assert.Empty(folders.Except([.. written.Keys, "Compatibility"]));
+        Assert.Equal(
+            written.Select(row => Line(row.Key, row.Value)),
+            written.Keys.Select(folder => Line(
+                folder,
+                parts.Where(other => other != folder && (usedByAll.Contains(folder) || !usedByAll.Contains(other))
+                    && !Check(folder, $"RaftKv.{other}").IsSuccessful))));
+
+        static string Line(string folder, IEnumerable<string> uses) =>
+            $"{folder}: {string.Join(' ', uses.Distinct().Order(StringComparer.Ordinal))}";
+    }
+
+    [Fact]
+    public void The_engine_of_the_simulator_needs_nothing_of_the_store()
+    {
+        Assert.Equal(
+            ["RaftKv.Linearizability", "RaftKv.Platform", "RaftKv.Sim.Runtime"],
+            OwnReferences(typeof(Scenario).Assembly).Select(name => name.Name).Order(StringComparer.Ordinal));
+        Assert.Empty(OwnReferences(typeof(Scenario).Assembly).Select(Assembly.Load).SelectMany(OwnReferences));
+
+        static IEnumerable<AssemblyName> OwnReferences(Assembly assembly) => assembly.GetReferencedAssemblies()
+            .Where(name => name.Name!.StartsWith("RaftKv", StringComparison.Ordinal));
+    }
 
     [Fact]
     public void The_consensus_core_is_pure() =>
@@ -34,7 +55,6 @@ public sealed class DependencyTests
 
     [Theory]
     [InlineData("Consensus")]
-    [InlineData("Platform")]
     [InlineData("Storage")]
     [InlineData("KeyValue")]
     [InlineData("Server")]
@@ -68,12 +88,31 @@ public sealed class DependencyTests
     public void The_checker_depends_on_nothing() =>
         AssertReferencesNone(typeof(Linearizability.Checker).Assembly, "RaftKv", "Microsoft.Extensions", "Google");
 
+    /// <summary>The folders in ARCHITECTURE.md, each with those that it uses.</summary>
+    private static OrderedDictionary<string, string[]> ReadTable()
+    {
+        var table = new OrderedDictionary<string, string[]>();
+        foreach (var row in Repository.Read("ARCHITECTURE.md").Split('\n')
+            .SkipWhile(line => !Regex.IsMatch(line, @"^\| folder \|.*\| uses \|$")).Skip(2)
+            .TakeWhile(line => line.StartsWith('|')).Select(line => line.Split('|', StringSplitOptions.TrimEntries)))
+        {
+            string[] uses = row[^2].StartsWith("nothing else", StringComparison.Ordinal) ? []
+                : row[^2].Split(", ");
+            foreach (Match folder in Regex.Matches(row[1], @"\w+"))
+                table.Add(folder.Value, uses);
+        }
+
+        return table;
+    }
+
+    private static TestResult Check(string room, params string[] forbidden) => Types.InAssembly(_raftKv)
+        .That().ResideInNamespace($"RaftKv.{room}")
+        .ShouldNot().HaveDependencyOnAny(forbidden)
+        .GetResult();
+
     private static void AssertNoDependency(string room, params string[] forbidden)
     {
-        var result = Types.InAssembly(_raftKv)
-            .That().ResideInNamespace($"RaftKv.{room}")
-            .ShouldNot().HaveDependencyOnAny(forbidden)
-            .GetResult();
+        var result = Check(room, forbidden);
         Assert.True(result.IsSuccessful, "Offenders: " + string.Join(", ", result.FailingTypeNames ?? []));
     }
 

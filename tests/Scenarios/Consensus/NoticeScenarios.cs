@@ -70,7 +70,10 @@ public sealed class NoticeScenarios
         Assert.Matches(@"n\d steps down: no quorum answered for \d+ ms", Trace(drawn => drawn.WithRivals(75)));
         Assert.Matches(
             @"n\d got no answer from n\d for \d+ ms: .+",
-            Trace(drawn => drawn.WithRivals(0) with { CrashEvery = TimeSpan.FromMilliseconds(500) }));
+            Trace(drawn => drawn.WithRivals(0) with
+            {
+                Faults = drawn.WithRivals(0).Faults with { CrashEvery = TimeSpan.FromMilliseconds(500) },
+            }));
     }
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed partial class LessonTests
     private static string Draw(string file)
     {
         var path = Path.Combine(Repository.Root, "docs/learn", file);
-        var schedule = ScheduleFile.Read(path).Schedule;
+        var schedule = ScheduleFile.Read(path, ClusterScenario.Instance).Schedule;
         var result = Simulation.Run(schedule, TextWriter.Null);
         // Other delays may lead to the same moment.
         for (var noise = 1UL; IsRewriting && result.Violation is null && noise < 200; noise++)

@@ -58,7 +58,8 @@ public sealed class Kv4C
         Assert.All(lab.Disks, disk => Assert.InRange(
             disk.Volume.Files.Where(file => file.Key.StartsWith("snapshot", StringComparison.Ordinal))
                 .Max(file => file.Value.Length), 1, 500));
-    }, configuration => WithSnapshots(configuration) with { MaxHistoryBytes = 100 });
+    }, configuration => WithSnapshots(
+        configuration with { Storage = configuration.Storage with { MaxHistoryBytes = 100 } }));
 
     [Fact]
     public void TestSpeed4C() => KvLab.Run(3, SpeedTest.Run, WithSnapshots);
@@ -122,7 +123,15 @@ public sealed class Kv4C
         KvLab.Run(servers, (generic with { LongestLog = LongestLog }).Run, WithSnapshots, test: test);
 
     private static SeedConfiguration WithSnapshots(SeedConfiguration configuration) =>
-        configuration with { SnapshotEveryEntries = 10, SnapshotLogPercent = 0, TrailingEntries = 5 };
+        configuration with
+        {
+            Storage = configuration.Storage with
+            {
+                SnapshotEveryEntries = 10,
+                SnapshotLogPercent = 0,
+                TrailingEntries = 5,
+            },
+        };
 
     private static string Appended(int client, int n) =>
         string.Create(CultureInfo.InvariantCulture, $"x({client},{n})");

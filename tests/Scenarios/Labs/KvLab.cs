@@ -41,25 +41,31 @@ internal sealed class KvLab : Lab
         int spares = 0)
         : base(seed, servers + spares, network)
     {
-        var configuration = SeedConfiguration.Draw(World.Decisions.Stream(Concern.Configuration)) with
+        var drawn = SeedConfiguration.Draw(World.Decisions.Stream(Concern.Configuration));
+        var configuration = drawn with
         {
             Nodes = servers,
             // Their clients would be hosts between the servers, but the network of a lab numbers servers like hosts.
             SideGroups = 0,
-            FlushLatency = TimeSpan.FromMilliseconds(0.5),
-            ElectionTimeout = ElectionTimeout,
-            HeartbeatInterval = HeartbeatInterval,
-            PreVoters = -1,
-            QuorumCheckers = -1,
-            LeaseReads = false,
-            MaxAppendBytes = 64 * 1024,
-            MaxInflightAppends = 64,
-            MaxInflightBytes = 1 << 20,
-            MaxUncommittedBytes = 1 << 20,
-            SnapshotBytesPerSecond = 0,
-            SnapshotEveryEntries = 1_000_000,
-            Limits = new KvLimits(),
-            UnlikeServers = 0,
+            Faults = drawn.Faults with { FlushLatency = TimeSpan.FromMilliseconds(0.5), TimeScale = ElectionTimeout },
+            Raft = drawn.Raft with
+            {
+                HeartbeatInterval = HeartbeatInterval,
+                PreVoters = -1,
+                QuorumCheckers = -1,
+                LeaseReads = false,
+                MaxAppendBytes = 64 * 1024,
+                MaxInflightAppends = 64,
+                MaxInflightBytes = 1 << 20,
+                MaxUncommittedBytes = 1 << 20,
+                SnapshotBytesPerSecond = 0,
+            },
+            Storage = drawn.Storage with
+            {
+                SnapshotEveryEntries = 1_000_000,
+                Limits = new KvLimits(),
+                UnlikeServers = 0,
+            },
         };
         Configuration = configure?.Invoke(configuration) ?? configuration;
         _cluster = new SimCluster(World, Configuration);

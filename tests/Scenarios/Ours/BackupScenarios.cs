@@ -58,5 +58,8 @@ public sealed class BackupScenarios
 
         isOver = true;
         lab.Await("the writer", () => writing.IsDone, _patience);
-    }, configuration => configuration with { SnapshotEveryEntries = 50, TrailingEntries = 5 });
+    }, configuration => configuration with
+    {
+        Storage = configuration.Storage with { SnapshotEveryEntries = 50, TrailingEntries = 5 },
+    });
 }

@@ -41,10 +41,13 @@ public sealed class ChangesScenarios
         Assert.Equal(lab.StateOf(leader), lab.StateOf(lagging));
     }, configuration => configuration with
     {
-        SnapshotEveryEntries = 10,
-        TrailingEntries = 5,
-        SnapshotLogPercent = 0,
-        SnapshotChunkBytes = 100,
+        Storage = configuration.Storage with
+        {
+            SnapshotEveryEntries = 10,
+            TrailingEntries = 5,
+            SnapshotLogPercent = 0,
+            SnapshotChunkBytes = 100,
+        },
     });
 
     /// <summary>The newest file with a whole state.</summary>

@@ -126,7 +126,7 @@ public sealed class ClientScenarios
         lab.AwaitOneLeaderOfAll();
         Assert.InRange(TimeOfAPut(lab, first), TimeSpan.Zero, quiet * 10);
         Assert.Equal(Sessions + 1, SessionsOf(lab));
-    }, configuration => configuration with { SnapshotEveryEntries = 2000 });
+    }, configuration => configuration with { Storage = configuration.Storage with { SnapshotEveryEntries = 2000 } });
 
     [Fact]
     public void Clients_that_end_leave_no_session_behind() => KvLab.Run(3, lab =>
@@ -170,7 +170,10 @@ public sealed class ClientScenarios
         Assert.Equal("once", lab.Get(other, "k"));
         lab.Put(client, "k", "in a new session");
         Assert.Equal("in a new session", lab.Get(other, "k"));
-    }, configuration => configuration with { Limits = new KvLimits { SessionTimeout = TimeSpan.FromSeconds(2) } });
+    }, configuration => configuration with
+    {
+        Storage = configuration.Storage with { Limits = new KvLimits { SessionTimeout = TimeSpan.FromSeconds(2) } },
+    });
 
     [Fact]
     public void Members_with_different_limits() => KvLab.Run(3, lab =>
@@ -213,7 +216,8 @@ public sealed class ClientScenarios
         lab.Put(client, "other", "");
         lab.Await("equal states", () => Enumerable.Range(0, 3).All(server =>
             lab.AppliedBy(server) == lab.AppliedBy(0) && lab.StateOf(server) == lab.StateOf(0)), _recovery);
-    }, configuration => WithSnapshots(configuration) with { UnlikeServers = 1 << 2 });
+    }, configuration => WithSnapshots(
+        configuration with { Storage = configuration.Storage with { UnlikeServers = 1 << 2 } }));
 
     [Fact]
     public void Unknown_outcomes_stay_unknown_in_the_history() => KvLab.Run(3, lab =>
@@ -314,5 +318,5 @@ public sealed class ClientScenarios
     }
 
     private static SeedConfiguration WithSnapshots(SeedConfiguration configuration) =>
-        configuration with { SnapshotEveryEntries = 10, TrailingEntries = 5 };
+        configuration with { Storage = configuration.Storage with { SnapshotEveryEntries = 10, TrailingEntries = 5 } };
 }

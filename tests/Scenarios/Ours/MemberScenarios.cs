@@ -89,7 +89,10 @@ public sealed class MemberScenarios
         var gone = (lab.CheckOneLeader() + 1) % 3;
         lab.Crash(gone);
         lab.Put(client, "k", "with it");
-    }, configuration => configuration with { SnapshotEveryEntries = 10, TrailingEntries = 5 });
+    }, configuration => configuration with
+    {
+        Storage = configuration.Storage with { SnapshotEveryEntries = 10, TrailingEntries = 5 },
+    });
 
     /// <summary>Servers crash and partitions come and go, 0.3 to 1.8 s apart.</summary>
     /// <returns>An action that ends the faults.</returns>

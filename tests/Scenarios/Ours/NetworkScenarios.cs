@@ -39,7 +39,10 @@ public sealed class NetworkScenarios
         new Appends(lab, clients: 3, each: 50).AwaitOnceEach(_recovery);
         Assert.Empty(_duplicated.Except(twice));
     },
-    configuration => configuration with { SnapshotEveryEntries = 10, TrailingEntries = 5 },
+    configuration => configuration with
+    {
+        Storage = configuration.Storage with { SnapshotEveryEntries = 10, TrailingEntries = 5 },
+    },
     new NetworkOptions
     {
         Mode = DeliveryMode.Adversarial,

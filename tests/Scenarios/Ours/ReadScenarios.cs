@@ -176,5 +176,5 @@ public sealed class ReadScenarios
     }
 
     private static SeedConfiguration WithLeases(SeedConfiguration configuration) =>
-        configuration with { LeaseReads = true, ClockDriftPercent = 10 };
+        configuration with { Raft = configuration.Raft with { LeaseReads = true, ClockDriftPercent = 10 } };
 }

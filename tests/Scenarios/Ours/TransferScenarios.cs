@@ -49,7 +49,10 @@ public sealed class TransferScenarios
             Assert.Equal((TransferStatus.TimedOut, true), (status, lab.Leads(leader)));
         lab.Put(client, "k", "after");
         Assert.Equal("after", lab.Get(client, "k"));
-    }, configuration => configuration with { SnapshotEveryEntries = 10, TrailingEntries = 5 });
+    }, configuration => configuration with
+    {
+        Storage = configuration.Storage with { SnapshotEveryEntries = 10, TrailingEntries = 5 },
+    });
 
     [Fact]
     public void Leader_transfer_to_a_node_that_dies() => KvLab.Run(3, lab =>

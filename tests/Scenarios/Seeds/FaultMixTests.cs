@@ -19,23 +19,35 @@ public sealed class FaultMixTests
             new Decisions((ulong)seed).Stream(Concern.Configuration))).ToArray();
         Func<SeedConfiguration, bool>[] classes =
         [
-            each => each.PartitionEvery > default(TimeSpan), each => each.SlowLinkEvery > default(TimeSpan),
-            each => each.CrashEvery > default(TimeSpan), each => each.PauseEvery > default(TimeSpan),
-            each => each.DiskErrorEvery > default(TimeSpan), each => each.DiskLossAfter > default(TimeSpan),
-            each => each.DamagesLog,
-            each => each.DiskHangEvery > default(TimeSpan), each => each.OnlyDisksHang,
-            each => each.TransferEvery > default(TimeSpan), each => each.MembershipEvery > default(TimeSpan),
-            each => each.ReadProbeEvery > default(TimeSpan), each => each.LeaderFaultPercent > 0,
-            each => each.RivalPercent > 0, each => each.ClockFaults, each => each.LeaseReads,
-            each => each.HoldsReplies, each => each.StandsStill, each => each.LosesLinksForGood,
-            each => each.OperationTimeout > default(TimeSpan),
-            each => each.PreVoters == 0, each => each.QuorumCheckers == 0,
-            each => each.SideGroups > 0, each => each.Shards > 0,
+            each => each.Faults.PartitionEvery > default(TimeSpan),
+            each => each.ClusterFaults.SlowLinkEvery > default(TimeSpan),
+            each => each.Faults.CrashEvery > default(TimeSpan),
+            each => each.Faults.PauseEvery > default(TimeSpan),
+            each => each.Faults.DiskErrorEvery > default(TimeSpan),
+            each => each.ClusterFaults.DiskLossAfter > default(TimeSpan),
+            each => each.ClusterFaults.DamagesLog,
+            each => each.Faults.DiskHangEvery > default(TimeSpan),
+            each => each.ClusterFaults.OnlyDisksHang,
+            each => each.ClusterFaults.TransferEvery > default(TimeSpan),
+            each => each.ClusterFaults.MembershipEvery > default(TimeSpan),
+            each => each.Workload.ReadProbeEvery > default(TimeSpan),
+            each => each.ClusterFaults.LeaderFaultPercent > 0,
+            each => each.ClusterFaults.RivalPercent > 0,
+            each => each.Faults.ClockFaults,
+            each => each.Raft.LeaseReads,
+            each => each.ClusterFaults.HoldsReplies,
+            each => each.ClusterFaults.StandsStill,
+            each => each.ClusterFaults.LosesLinksForGood,
+            each => each.Workload.OperationTimeout > default(TimeSpan),
+            each => each.Raft.PreVoters == 0,
+            each => each.Raft.QuorumCheckers == 0,
+            each => each.SideGroups > 0,
+            each => each.Shards > 0,
         ];
 
         Assert.All(classes, takesPart => Assert.InRange(drawn.Count(takesPart), 5, 195));
-        Assert.Contains(drawn, each => each.Duration > TimeSpan.FromHours(1));
-        Assert.All(drawn.Where(each => each.LeaseReads), each => Assert.Equal(-1, each.QuorumCheckers));
+        Assert.Contains(drawn, each => each.Faults.Duration > TimeSpan.FromHours(1));
+        Assert.All(drawn.Where(each => each.Raft.LeaseReads), each => Assert.Equal(-1, each.Raft.QuorumCheckers));
     }
 
     [Theory]
@@ -56,25 +68,27 @@ public sealed class FaultMixTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_server_with_a_damaged_log_gets_new_data_from_the_others(ulong seed)
-    {
-        var reached = new SortedDictionary<Situation, int>();
-        RunWithLostDisk(seed, onlyDamage: true).Situations!.AddTo(reached);
-        Assert.Equal(1, reached[Situation.DamagedLogRepaired]);
-    }
+    public void A_server_with_a_damaged_log_gets_new_data_from_the_others(ulong seed) =>
+        Assert.True(RunWithLostDisk(seed, onlyDamage: true).HasReached(Situation.DamagedLogRepaired));
 
     private static SeedResult RunWithLostDisk(
         ulong seed, bool onlyDamage, int snapshotBytesPerSecond = 0, TextWriter? trace = null)
     {
-        var result = Simulation.Run(Schedule.Of(seed, choose => SeedConfiguration.HarshBenchmark(choose) with
+        var result = Simulation.Run(Clusters.ScheduleOf(seed, SeedConfiguration.HarshBenchmark, drawn => drawn with
         {
-            Duration = TimeSpan.FromSeconds(5),
-            DiskLossAfter = TimeSpan.FromMilliseconds(500),
-            DamagesLog = onlyDamage,
-            SnapshotBytesPerSecond = snapshotBytesPerSecond,
-            MembershipEvery = TimeSpan.Zero,
-            PreVoters = -1,
-            QuorumCheckers = -1,
+            Faults = drawn.Faults with { Duration = TimeSpan.FromSeconds(5) },
+            ClusterFaults = drawn.ClusterFaults with
+            {
+                DiskLossAfter = TimeSpan.FromMilliseconds(500),
+                DamagesLog = onlyDamage,
+                MembershipEvery = TimeSpan.Zero,
+            },
+            Raft = drawn.Raft with
+            {
+                SnapshotBytesPerSecond = snapshotBytesPerSecond,
+                PreVoters = -1,
+                QuorumCheckers = -1,
+            },
         }), trace);
         Assert.Equal((SeedVerdict.Passed, null), (result.Verdict, result.Violation));
         return result;
@@ -85,27 +99,35 @@ public sealed class FaultMixTests
 
     [Fact]
     public void A_hanging_disk_is_no_violation_while_clients_only_read() =>
-        AssertGoesOn(drawn => drawn with { Mix = new WorkloadMix { Gets = 100, Appends = 0 } });
+        AssertGoesOn(drawn => drawn with
+        {
+            Workload = drawn.Workload with { Mix = new WorkloadMix { Gets = 100, Appends = 0 } },
+        });
 
     [Fact]
     public void The_cluster_makes_progress_with_late_messages_and_a_hanging_disk() =>
         AssertGoesOn(drawn => drawn with
         {
-            Reorder = new Ratio(1, 2),
-            ElectionTimeout = TimeSpan.FromMilliseconds(150),
-            HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+            Faults = drawn.Faults with { Reorder = new Ratio(1, 2), TimeScale = TimeSpan.FromMilliseconds(150) },
+            Raft = drawn.Raft with { HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
         });
 
     [Fact]
     public void The_cluster_makes_progress_with_slow_followers_and_a_hanging_disk() =>
         AssertGoesOn(drawn => drawn with
         {
-            MaxAppendBytes = 1,
-            MaxInflightAppends = 1,
-            Latency = TimeSpan.FromMilliseconds(10),
-            FlushLatency = TimeSpan.FromMilliseconds(10),
-            ElectionTimeout = TimeSpan.FromMilliseconds(150),
-            HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+            Raft = drawn.Raft with
+            {
+                MaxAppendBytes = 1,
+                MaxInflightAppends = 1,
+                HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+            },
+            Faults = drawn.Faults with
+            {
+                Latency = TimeSpan.FromMilliseconds(10),
+                FlushLatency = TimeSpan.FromMilliseconds(10),
+                TimeScale = TimeSpan.FromMilliseconds(150),
+            },
         });
 
     [Theory]
@@ -116,12 +138,15 @@ public sealed class FaultMixTests
     {
         var trace = new StringWriter();
 
-        var result = Simulation.Run(Schedule.Of(seed, choose => SeedConfiguration.Draw(choose).WithRivals(75) with
+        var result = Simulation.Run(Clusters.ScheduleOf(seed, Rivals, drawn => drawn with
         {
             Nodes = 3,
-            Duration = TimeSpan.FromSeconds(10),
-            ElectionTimeout = TimeSpan.FromMilliseconds(200),
-            HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+            Faults = drawn.Faults with
+            {
+                Duration = TimeSpan.FromSeconds(10),
+                TimeScale = TimeSpan.FromMilliseconds(200),
+            },
+            Raft = drawn.Raft with { HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
         }), trace);
 
         Assert.Equal((SeedVerdict.Passed, null), (result.Verdict, result.Violation));
@@ -140,12 +165,11 @@ public sealed class FaultMixTests
         {
             var trace = new StringWriter();
 
-            var result = Simulation.Run(Schedule.Of(seed, choose =>
-                SeedConfiguration.Draw(choose).WithHeldReplies() with
-                {
-                    Nodes = 5,
-                    Duration = TimeSpan.FromSeconds(5),
-                }), trace);
+            var result = Simulation.Run(Clusters.ScheduleOf(seed, HeldReplies, drawn => drawn with
+            {
+                Nodes = 5,
+                Faults = drawn.Faults with { Duration = TimeSpan.FromSeconds(5) },
+            }), trace);
 
             Assert.Equal((SeedVerdict.Passed, null), (result.Verdict, result.Violation));
             var terms = new Dictionary<string, long>();
@@ -187,6 +211,10 @@ public sealed class FaultMixTests
 
         Assert.InRange(lost, 50, int.MaxValue);
     }
+
+    private static SeedConfiguration Rivals(IDecisions choose) => SeedConfiguration.Draw(choose).WithRivals(75);
+
+    private static SeedConfiguration HeldReplies(IDecisions choose) => SeedConfiguration.Draw(choose).WithHeldReplies();
 
     private static void AssertGoesOn(Func<SeedConfiguration, SeedConfiguration> change)
     {

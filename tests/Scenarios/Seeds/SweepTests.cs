@@ -19,7 +19,7 @@ public sealed class SweepTests
         var text = Environment.GetEnvironmentVariable("RAFTKV_SEEDS") ?? DefaultSeeds;
         Assert.True(SeedRange.TryParse(text, out var seeds), $"RAFTKV_SEEDS: '{text}' is not of the form A..B.");
 
-        var sweep = new Sweep(seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
+        var sweep = new Sweep(Clusters.Runner, seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
         sweep.Run(progress: null);
 
         if (sweep.NotPassed is not [var first, ..])
@@ -30,7 +30,7 @@ public sealed class SweepTests
             return;
         }
 
-        var page = Path.Combine(Repository.Root, ReportCommand.PageOf(first.Seed));
+        var page = Path.Combine(Repository.Root, FailureReport.PageOf(first.Seed));
         var isExplained = FailureReport.Write(
             Schedule.Of(first.Seed), page, reductionTime: FailureReport.AutomaticReductionTime);
         Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
@@ -38,5 +38,6 @@ public sealed class SweepTests
     }
 
     private static string Describe(SeedResult result) =>
-        $"seed {result.Seed} {result.Verdict}: {result.Violation}{Environment.NewLine}  {result.ReplayCommand}";
+        $"seed {result.Seed} {result.Verdict}: {result.Violation}{Environment.NewLine}  "
+        + $"{ClusterScenario.Instance.Command} replay {result.Seed}";
 }

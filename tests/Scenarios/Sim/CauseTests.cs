@@ -43,9 +43,5 @@ public sealed class CauseTests
             $"{found.Event.Before:P0} of the futures from event {found.Event.Number} on fail"));
     }
 
-    private static Schedule Brief(ulong seed)
-    {
-        var drawn = Schedule.Of(seed);
-        return drawn with { Configuration = drawn.Configuration with { Duration = TimeSpan.FromMilliseconds(500) } };
-    }
+    private static Schedule Brief(ulong seed) => Clusters.Brief(seed, TimeSpan.FromMilliseconds(500));
 }

@@ -50,9 +50,11 @@ public sealed class CommandLineTests
     public void A_report_that_cannot_be_written_does_not_hide_the_verdict()
     {
         using var output = new StringWriter();
-        var failed = new Sweep(new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result with { Seeds = 1, Failed = 1 };
+        var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
+        var failed = empty with { Seeds = 1, Failed = 1 };
 
-        var exitCode = SweepReport.Print(failed, json: false, output, () => throw new IOException("The disk is full."));
+        var exitCode = SweepReport.Print(
+            failed, json: false, output, _ => "", () => throw new IOException("The disk is full."));
 
         Assert.Equal(ExitCode.Violation, exitCode);
         Assert.Matches(@"The disk is full\.\s+FAILED: ", $"{output}");
@@ -61,7 +63,7 @@ public sealed class CommandLineTests
     [Fact]
     public void A_sweep_that_is_interrupted_finishes_its_seeds_and_reports_them()
     {
-        var sweep = new Sweep(new SeedRange(1, 1_000_000), 1, TimeSpan.MaxValue);
+        var sweep = new Sweep(Clusters.Runner, new SeedRange(1, 1_000_000), 1, TimeSpan.MaxValue);
         sweep.Run(progress => progress.Stop());
         Assert.True(sweep.Result.IsInterrupted);
         Assert.Equal(SeedVerdict.Undecided, sweep.Result.Verdict);
@@ -92,12 +94,11 @@ public sealed class CommandLineTests
     {
         using var trace = new StringWriter();
         // This configuration contains the lines that the test looks for.
-        Simulation.Run(Schedule.Of(42, choose => SeedConfiguration.HarshBenchmark(choose) with
+        Simulation.Run(Clusters.ScheduleOf(42, SeedConfiguration.HarshBenchmark, drawn => drawn with
         {
-            PartitionEvery = TimeSpan.FromSeconds(1),
-            Keys = 3,
-            MembershipEvery = TimeSpan.Zero,
-            Mix = new WorkloadMix { Gets = 40, Appends = 40 },
+            Faults = drawn.Faults with { PartitionEvery = TimeSpan.FromSeconds(1) },
+            Workload = drawn.Workload with { Keys = 3, Mix = new WorkloadMix { Gets = 40, Appends = 40 } },
+            ClusterFaults = drawn.ClusterFaults with { MembershipEvery = TimeSpan.Zero },
         }), trace);
         var lines = trace.ToString().Split(Environment.NewLine);
         Assert.DoesNotContain(lines, line => line.EndsWith(' '));

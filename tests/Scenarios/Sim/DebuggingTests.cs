@@ -29,11 +29,11 @@ public sealed class DebuggingTests
     public void The_first_difference_of_two_runs_is_shown_with_context()
     {
         using var output = new StringWriter { NewLine = "\n" };
-        Assert.Equal(ExitCode.Violation, DivergeCommand.Compare(["a", "b", "c"], ["a", "b", "d"], output));
+        Assert.True(TraceDifference.Print(["a", "b", "c"], ["a", "b", "d"], output));
         Assert.Equal("The runs differ at line 3:\n   a\n   b\n 1 c\n 2 d\n", $"{output}");
-        Assert.Equal(ExitCode.Violation, DivergeCommand.Compare(["a"], ["a", "b"], output));
-        Assert.Equal(ExitCode.Violation, DivergeCommand.Compare(["a", "b"], ["a"], output));
-        Assert.Equal(ExitCode.Good, DivergeCommand.Compare(["a"], ["a"], output));
+        Assert.True(TraceDifference.Print(["a"], ["a", "b"], output));
+        Assert.True(TraceDifference.Print(["a", "b"], ["a"], output));
+        Assert.False(TraceDifference.Print(["a"], ["a"], output));
     }
 
     private static string Debug(string commands, out SeedResult result)

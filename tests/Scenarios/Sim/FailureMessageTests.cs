@@ -9,7 +9,6 @@ using RaftKv.Scenarios.KeyValue;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Minimizing;
-using RaftKv.Sim.Reports;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using Xunit;
@@ -138,10 +137,9 @@ public sealed class FailureMessageTests
     public void Every_fault_of_the_network_is_named()
     {
         var often = new Ratio(1, 20);
-        var schedule = Schedule.Of(3);
-        schedule = schedule with
+        var schedule = Clusters.ScheduleOf(3, SeedConfiguration.Draw, drawn => drawn with
         {
-            Configuration = schedule.Configuration with
+            Faults = drawn.Faults with
             {
                 Delivery = DeliveryMode.Adversarial,
                 Drop = often,
@@ -149,7 +147,7 @@ public sealed class FailureMessageTests
                 Reorder = often,
                 Break = often,
             },
-        };
+        });
         var result = Simulation.Run(schedule, TextWriter.Null, recordsIncidents: true);
         var told = result.Trace.Where(line => line.Incident is not null).ToLookup(line => line.Incident!.Value);
         var faults = result.Incidents.Where(planned => planned.Incident.Concern == Concern.Network).ToArray();
@@ -157,7 +155,7 @@ public sealed class FailureMessageTests
         Assert.NotEmpty(faults);
         Assert.All(faults, planned => Assert.Matches(
             @"^a message from \w+ to \w+ (is lost|is late|arrives twice|breaks their connection)$",
-            IncidentText.Of(planned, told[planned.Incident])));
+            IncidentText.Of(planned, told[planned.Incident], result.Vocabulary)));
     }
 
     [Fact]
@@ -165,12 +163,13 @@ public sealed class FailureMessageTests
     {
         var schedule = Schedule.Of(3);
         var trace = Simulation.Run(
-            schedule with { Configuration = schedule.Configuration with { SideGroups = 1 } }, TextWriter.Null).Trace;
+            schedule with { Settings = schedule.Configuration with { SideGroups = 1 } }, TextWriter.Null).Trace;
 
         Assert.Contains(trace, line => IsElected(line, " in group 1"));
         Assert.Contains(trace, line => IsElected(line, ""));
-        Assert.DoesNotContain(GroupLines.Of(GroupId.First, trace), line => IsElected(line, " in group 1"));
-        Assert.DoesNotContain(GroupLines.Of(new GroupId(1), trace), line => IsElected(line, ""));
+        Assert.DoesNotContain(
+            trace, line => GroupLines.Concerns(GroupId.First, line) && IsElected(line, " in group 1"));
+        Assert.DoesNotContain(trace, line => GroupLines.Concerns(new GroupId(1), line) && IsElected(line, ""));
 
         static bool IsElected(TraceLine line, string group) =>
             line.Kind == TraceKind.Node && Regex.IsMatch(line.Text, $@"^n\d+{group} is Leader in term");

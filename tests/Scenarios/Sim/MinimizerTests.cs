@@ -98,7 +98,7 @@ public sealed class MinimizerTests
 
         Assert.Contains("LeaseReads True → False", minimizer.NeededSettings());
 
-        static bool ReadsByLease(SeedResult result) => result.Situations!.Reached.Contains(Situation.ReadByLease);
+        static bool ReadsByLease(SeedResult result) => result.HasReached(Situation.ReadByLease);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class MinimizerTests
             schedule = schedule with { Plan = original.Incidents };
             ScheduleFile.Of(schedule, original with { Property = "nothing" }, original.Trace).Write(path);
 
-            var read = ScheduleFile.Read(path);
+            var read = ScheduleFile.Read(path, ClusterScenario.Instance);
 
             Assert.Equal(schedule.Configuration, read.Schedule.Configuration);
             Assert.Equal(schedule.Plan, read.Schedule.Plan);

@@ -80,7 +80,7 @@ public sealed class SteeringTests
         using var folder = new TemporaryDirectory();
         using var output = new StringWriter();
         var file = folder.File("unreached.txt");
-        var plain = new Sweep(new SeedRange(1, 3), 1, TimeSpan.MaxValue);
+        var plain = new Sweep(Clusters.Runner, new SeedRange(1, 3), 1, TimeSpan.MaxValue);
         plain.Run(progress: null);
 
         var exitCode = SimCommandLine.Run(

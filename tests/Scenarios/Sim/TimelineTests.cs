@@ -15,8 +15,6 @@ namespace RaftKv.Scenarios.Sim;
 public sealed class TimelineTests
 {
     private static readonly SeedResult _result = Simulation.Run(Schedule.Of(3), TextWriter.Null);
-    private static readonly SeedConfiguration _brief =
-        Schedule.Of(3).Configuration with { Duration = TimeSpan.FromMilliseconds(300) };
 
     private readonly Timeline _timeline = Timeline.Of(_result);
 
@@ -44,10 +42,11 @@ public sealed class TimelineTests
                 MessageKind.InstallSnapshot or MessageKind.SnapshotReply => "snapshot",
                 _ => "beat",
             },
-            Timeline.KindOf($"{message}")));
-        Assert.Equal("beat", Timeline.KindOf($"{default(AppendEntries)}"));
-        Assert.Equal("vote", Timeline.KindOf($"term 3 #4 {default(VoteReply)}"));
-        Assert.Equal("append", Timeline.KindOf($"{new AppendReply(Accepted: true, new LogIndex(5), default)}"));
+            _result.Vocabulary.KindOf($"{message}")));
+        Assert.Equal("beat", _result.Vocabulary.KindOf($"{default(AppendEntries)}"));
+        Assert.Equal("vote", _result.Vocabulary.KindOf($"term 3 #4 {default(VoteReply)}"));
+        Assert.Equal(
+            "append", _result.Vocabulary.KindOf($"{new AppendReply(Accepted: true, new LogIndex(5), default)}"));
         var kinds = _timeline.Messages.Select(message => message.Kind).ToHashSet();
         Assert.Superset(new HashSet<string> { "append", "beat", "client", "vote" }, kinds);
         var page = TimelinePage.Of(_timeline);
@@ -106,7 +105,7 @@ public sealed class TimelineTests
         var page = Path.Combine(Path.GetTempPath(), $"report-{Environment.ProcessId}", "seed.html");
         try
         {
-            var brief = Schedule.Of(3) with { Configuration = _brief };
+            var brief = Clusters.Brief(3, TimeSpan.FromMilliseconds(300));
             var minimizer = Minimizer.Of(brief, HasLeader)!;
             minimizer.Run();
 
@@ -114,10 +113,12 @@ public sealed class TimelineTests
 
             Assert.Contains("What it takes", File.ReadAllText(page), StringComparison.Ordinal);
             // Every future elects a leader.
-            Assert.Contains(CauseCommand.NoDecidingEvent, File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains(CauseText.NoDecidingEvent, File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("<svg id='curve'", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.DoesNotContain("the unchanged seed", File.ReadAllText(page), StringComparison.Ordinal);
-            Assert.Equal(minimizer.Smallest.Plan, ScheduleFile.Read(Path.ChangeExtension(page, ".json")).Schedule.Plan);
+            Assert.Equal(
+                minimizer.Smallest.Plan,
+                ScheduleFile.Read(Path.ChangeExtension(page, ".json"), ClusterScenario.Instance).Schedule.Plan);
         }
         finally
         {
@@ -153,7 +154,7 @@ public sealed class TimelineTests
         var stop = _result.Trace.First(line => line.Kind == TraceKind.Node) with { Text = "n1 stops: a full disk" };
         var failure = stop with { TimeTicks = stop.TimeTicks + 1, Text = "n2 stops: election safety" };
 
-        Assert.Equal([Timeline.Describe(stop)], LastSteps.Of([stop, failure]));
+        Assert.Equal([Timeline.Describe(stop, _result.Vocabulary)], LastSteps.Of([stop, failure], _result.Vocabulary));
     }
 
     [Fact]

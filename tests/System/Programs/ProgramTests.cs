@@ -81,7 +81,7 @@ public sealed class ProgramTests
             var page = Path.Combine(folder, "failure.html");
             Assert.Contains(Seeds(1, 8), seed => FailureReport.Write(careless.ScheduleOf(seed), page));
 
-            var reduced = ScheduleFile.Read(Path.ChangeExtension(page, ".json"));
+            var reduced = ScheduleFile.Read(Path.ChangeExtension(page, ".json"), ClusterScenario.Instance);
             Assert.Contains("the power failed", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.InRange(reduced.Schedule.Plan!.Count, 1, 2);
             var result = Simulation.Run(reduced.Schedule);

@@ -1,0 +1,34 @@
+using System.CommandLine;
+using RaftKv.Sim.Reports;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary><c>report</c>: everything about one failure on one page.</summary>
+internal static class ReportCommand
+{
+    public static Command Create(Scenario scenario)
+    {
+        var run = ScheduleArgument.Create(scenario);
+        var output = new Option<string?>("--output", "-o")
+        {
+            Description = "Where to write the page (default: failures/seed-SEED.html).",
+            HelpName = "FILE",
+        };
+        var command = new Command("report", "Explain a failing seed on one page: smallest schedule, picture, cause.")
+        {
+            run, output,
+        };
+        command.SetAction(parsed =>
+        {
+            var schedule = parsed.GetRequiredValue(run);
+            var page = parsed.GetValue(output) ?? FailureReport.PageOf(schedule.Seed);
+            using var escapes = new EscapeDetector();
+            var isWritten = FailureReport.Write(schedule, page, escapes);
+            parsed.InvocationConfiguration.Output.WriteLine(
+                isWritten ? $"wrote {page}" : $"Seed {schedule.Seed} passes; there is nothing to report.");
+            return isWritten ? ExitCode.Violation : ExitCode.Good;
+        });
+        return command;
+    }
+}

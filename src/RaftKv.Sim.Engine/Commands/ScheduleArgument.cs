@@ -1,0 +1,50 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using RaftKv.Sim.Programs;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>The argument for the schedule to run: a seed, or a file that <c>minimize</c> has written.</summary>
+internal static class ScheduleArgument
+{
+    public static Argument<Schedule> Create(Scenario scenario) => new("SEED|FILE")
+    {
+        Description = "The seed to run, or a file written by minimize.",
+        CustomParser = result => Parse(result, scenario),
+    };
+
+    /// <summary>The option that ends the run at a moment of interest, as if it were a failure.</summary>
+    public static Option<string?> CreateUntil() => new("--until")
+    {
+        Description = "Treat the first trace line with this text as the failure.",
+        HelpName = "TEXT",
+    };
+
+    /// <summary>The schedule that a command line asks for.</summary>
+    public static Schedule Of(ParseResult parsed, Argument<Schedule> run, Option<string?> until)
+    {
+        var schedule = parsed.GetRequiredValue(run);
+        return schedule with { Until = parsed.GetValue(until) ?? schedule.Until };
+    }
+
+    private static Schedule? Parse(ArgumentResult result, Scenario scenario)
+    {
+        var text = result.Tokens[0].Value;
+        if (ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
+            return scenario.ScheduleOf(seed);
+        try
+        {
+            var schedule = ScheduleFile.Read(text, scenario).Schedule;
+            if (schedule.Scenario is ProgramScenario { Options.Missing: { } missing })
+                result.AddError($"'{text}' is a run of {missing}, and there is no such file. Build it first. "
+                    + "The path in the schedule is relative to the schedule's own folder.");
+            return schedule;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            result.AddError($"'{text}' is neither a seed nor a readable schedule: {failure.Message}");
+            return null;
+        }
+    }
+}

@@ -1,0 +1,151 @@
+using System.Diagnostics;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>
+/// Runs many seeds on several threads. Each thread runs one world at a time. The digest of the trace hashes does not
+/// depend on the order in which seeds finish.
+/// </summary>
+/// <param name="createRunner">Creates what runs the seeds of one thread.</param>
+/// <param name="range">The first and the last seed.</param>
+/// <param name="jobs">The number of threads.</param>
+/// <param name="timeLimit">The time after which no further seed begins.</param>
+/// <param name="stopAfter">The number of failures after which no further seed begins.</param>
+/// <param name="shard">The part of the range to run; null: all of it.</param>
+internal sealed class Sweep(
+    Func<ISeedRunner> createRunner,
+    SeedRange range,
+    int jobs,
+    TimeSpan timeLimit,
+    int stopAfter = int.MaxValue,
+    Shard? shard = null)
+{
+    private readonly Shard _shard = shard ?? Shard.Whole;
+    private readonly Lock _lock = new();
+    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly TimeSpan _cpuBefore = Environment.CpuUsage.TotalTime;
+    private readonly List<SeedResult> _notPassed = [];
+    private readonly OrderedDictionary<string, int> _situations = [];
+    private ulong _begun;
+    private TimeSpan _cpuElsewhere;
+
+    public int Finished { get; private set; }
+    public int Failed { get; private set; }
+    private int Undecided { get; set; }
+    private long Events { get; set; }
+    private long Operations { get; set; }
+    private long UnknownOperations { get; set; }
+    private long Elections { get; set; }
+    public TimeSpan SimulatedTime { get; private set; }
+    private UInt128 Digest { get; set; }
+    public TimeSpan Wall => Stopwatch.GetElapsedTime(_started);
+
+    /// <summary>The number of requested seeds that have not begun.</summary>
+    public ulong Unrun => range.IsEndless ? 0 : _shard.SeedsIn(range) - _begun;
+
+    /// <summary>True if <see cref="Stop"/> was called.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>The results of failed and undecided seeds, ordered by seed.</summary>
+    public IReadOnlyList<SeedResult> NotPassed => [.. _notPassed.OrderBy(result => result.Seed)];
+
+    /// <summary>The result so far.</summary>
+    public SweepResult Result => new()
+    {
+        Seeds = Finished,
+        Failed = Failed,
+        Undecided = Undecided,
+        Unrun = Unrun,
+        IsInterrupted = IsInterrupted,
+        Operations = Operations,
+        UnknownOperations = UnknownOperations,
+        Elections = Elections,
+        Events = Events,
+        SimSeconds = SimulatedTime.TotalSeconds,
+        CpuSeconds = Math.Round((Environment.CpuUsage.TotalTime - _cpuBefore + _cpuElsewhere).TotalSeconds, 3),
+        WallSeconds = Math.Round(Wall.TotalSeconds, 3),
+        Hash = SweepResult.HashOf(Digest),
+        Situations = new(_situations),
+        Range = range,
+        Shard = _shard,
+        Findings =
+        [
+            .. NotPassed.Select(result => new SweepResult.Finding(result.Seed, result.Verdict, result.Violation)),
+        ],
+    };
+
+    /// <summary>Runs all seeds, and calls <paramref name="progress"/> a few times a second.</summary>
+    public void Run(Action<Sweep>? progress)
+    {
+        var workers = Enumerable.Range(0, jobs).Select(_ => new Thread(Work, maxStackSize: 16 * 1024 * 1024)).ToArray();
+        foreach (var worker in workers)
+            worker.Start();
+        foreach (var worker in workers)
+        {
+            while (!worker.Join(TimeSpan.FromMilliseconds(250)))
+            {
+                lock (_lock)
+                    progress?.Invoke(this);
+            }
+        }
+    }
+
+    /// <summary>Ends the sweep when the running seeds have finished.</summary>
+    public void Stop()
+    {
+        lock (_lock)
+            IsInterrupted = true;
+    }
+
+    private void Work()
+    {
+        using var runner = createRunner();
+        while (TakeSeed() is { } seed)
+        {
+            var result = Run(seed, runner);
+            lock (_lock)
+                Add(result);
+        }
+    }
+
+    private static SeedResult Run(ulong seed, ISeedRunner runner)
+    {
+        try
+        {
+            return runner.Run(seed);
+        }
+        catch (Exception failure)
+        {
+            // A bug in the simulator itself also fails the seed, so that the report names the seed.
+            return SeedResult.Broken(seed, $"{failure}");
+        }
+    }
+
+    private ulong? TakeSeed()
+    {
+        lock (_lock)
+            return _begun < _shard.SeedsIn(range) && Wall < timeLimit && !IsInterrupted && Failed < stopAfter
+                ? _shard.Seed(range, _begun++)
+                : null;
+    }
+
+    private void Add(SeedResult result)
+    {
+        Finished++;
+        Events += result.Events;
+        Operations += result.Operations;
+        UnknownOperations += result.UnknownOperations;
+        Elections += result.Elections;
+        SimulatedTime += result.SimulatedTime;
+        foreach (var (name, isReached) in result.Situations)
+            _situations[name] = _situations.GetValueOrDefault(name) + (isReached ? 1 : 0);
+        _cpuElsewhere += result.CpuElsewhere;
+        Digest += result.TraceHash * (2 * (UInt128)result.Seed + 1);
+        if (result.Verdict == SeedVerdict.Failed)
+            Failed++;
+        if (result.Verdict == SeedVerdict.Undecided)
+            Undecided++;
+        if (result.Verdict != SeedVerdict.Passed)
+            _notPassed.Add(result);
+    }
+}

@@ -1,0 +1,181 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.Reports;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary><c>sweep</c>: runs many seeds and reports the failures.</summary>
+internal static class SweepCommand
+{
+    private const ulong DefaultSeeds = 1000;
+
+    /// <summary>The most failed seeds that a line of progress names.</summary>
+    private const int NamedSeeds = 5;
+
+    /// <param name="scenario">The scenario.</param>
+    /// <param name="findProgram">
+    /// Finds the same system as compiled programs for <c>--program</c>, or writes why it cannot; null: there is no such
+    /// option.
+    /// </param>
+    public static Command Create(Scenario scenario, Func<TextWriter, ProgramOptions?>? findProgram)
+    {
+        var seeds = new Option<string?>("--seeds")
+        {
+            Description = $"The first and the last seed. Default: 1..{DefaultSeeds}; "
+                + "with --time-limit, all seeds from 1 on until the time is over. A.. has no last seed.",
+            HelpName = "A..B",
+        };
+        var shard = new Option<string?>("--shard")
+        {
+            Description = "Run part I of N only, with I from 0 to N-1. 'merge' adds up the results of all parts.",
+            HelpName = "I/N",
+        };
+        var jobs = new Option<int>("--jobs")
+        {
+            Description = "The number of seeds that run at once. Default: the number of processors.",
+            HelpName = "N",
+            DefaultValueFactory = _ => Environment.ProcessorCount,
+            CustomParser = NumberOption.Parser("--jobs", 1, 256),
+        };
+        var timeLimit = new Option<double>("--time-limit")
+        {
+            Description = "Start no further seeds after this time.",
+            HelpName = "SECONDS",
+            CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
+        };
+        var stopAfter = new Option<int>("--stop-after")
+        {
+            Description = "Start no further seeds after this many failures.",
+            HelpName = "N",
+            DefaultValueFactory = _ => int.MaxValue,
+            CustomParser = NumberOption.Parser("--stop-after", 1, int.MaxValue),
+        };
+        var reports = new Option<int>("--reports")
+        {
+            Description = "Explain the first N failures in failures/seed-SEED.html. Default: 1.",
+            HelpName = "N",
+            DefaultValueFactory = _ => 1,
+            CustomParser = NumberOption.Parser("--reports", 0, 1000),
+        };
+        var program = new Option<bool>("--program")
+        {
+            Description = "Run the real server program, with its sockets, files and command line. "
+                + "This covers more code and is much slower.",
+        };
+        var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
+        seeds.Validators.Add(result =>
+        {
+            if (result.GetValueOrDefault<string?>() is { } text && !SeedRange.TryParse(text, out _))
+                result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
+        });
+
+        shard.Validators.Add(result =>
+        {
+            if (result.GetValueOrDefault<string?>() is { } text && !Shard.TryParse(text, out _))
+                result.AddError($"--shard: '{text}' is not of the form I/N with I from 0 to N-1.");
+        });
+
+        var command = new Command("sweep", "Run many seeds and report those that violate a property.")
+        {
+            seeds, shard, jobs, timeLimit, stopAfter, reports, json,
+        };
+        if (findProgram is not null)
+            command.Add(program);
+        command.SetAction(parsed =>
+        {
+            TimeSpan? limit = parsed.GetResult(timeLimit) is null
+                ? null
+                : TimeSpan.FromSeconds(parsed.GetValue(timeLimit));
+            var range = parsed.GetValue(seeds) is { } text && SeedRange.TryParse(text, out var given) ? given
+                : limit is null ? new SeedRange(1, DefaultSeeds)
+                : SeedRange.Endless;
+            Shard? part = parsed.GetValue(shard) is { } name && Shard.TryParse(name, out var one) ? one : null;
+            var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+            var swept = scenario;
+            Func<ISeedRunner> createRunner = () => new LocalRunner(scenario.ScheduleOf);
+            if (findProgram is not null && parsed.GetValue(program))
+            {
+                if (findProgram(error) is not { } programs)
+                    return ExitCode.WrongUsage;
+                swept = new ProgramScenario(programs, scenario.Command);
+                createRunner = WorkerProcess.Factory(programs, error.WriteLine);
+            }
+
+            var sweep = new Sweep(
+                createRunner, range, parsed.GetValue(jobs), limit ?? TimeSpan.MaxValue, parsed.GetValue(stopAfter),
+                part);
+            return Run(
+                sweep, swept.ScheduleOf, parsed.GetValue(reports), parsed.GetValue(json), output, swept != scenario);
+        });
+        return command;
+    }
+
+    /// <summary>Runs a sweep and reports its result.</summary>
+    /// <param name="sweep">The sweep.</param>
+    /// <param name="scheduleOf">Returns the schedule of a seed.</param>
+    /// <param name="reports">The number of failures to explain.</param>
+    /// <param name="json">Whether to print the result as JSON in the last line.</param>
+    /// <param name="output">Receives the report.</param>
+    /// <param name="replaysFromFiles">True if <c>replay SEED</c> would run another schedule.</param>
+    public static int Run(
+        Sweep sweep, Func<ulong, Schedule> scheduleOf, int reports, bool json, TextWriter output, bool replaysFromFiles)
+    {
+        var isTerminal = ScenarioCommandLine.IsTerminal(output);
+        using (new Interruption(sweep.Stop))
+            sweep.Run(isTerminal ? ShowProgress : ReportProgress(output));
+        if (isTerminal)
+            Console.Write("\r\u001b[K");
+        if (replaysFromFiles)
+        {
+            foreach (var result in sweep.NotPassed)
+                ScheduleFile.Of(scheduleOf(result.Seed), result, []).Write(FileOf(result.Seed));
+        }
+
+        // Variants, which replay from files, need not reach what their seeds have reached.
+        return SweepReport.Print(sweep.Result, json, output, ReplayCommand, Explain, listsUnreached: !replaysFromFiles);
+
+        string ReplayCommand(ulong seed) =>
+            $"{scheduleOf(seed).Scenario.Command} replay {(replaysFromFiles ? FileOf(seed) : seed)}";
+
+        void Explain()
+        {
+            foreach (var result in sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).Take(reports))
+            {
+                var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
+                if (FailureReport.Write(schedule, page, reductionTime: FailureReport.AutomaticReductionTime))
+                    output.WriteLine($"{page} explains seed {result.Seed}.");
+            }
+        }
+    }
+
+    /// <summary>The file for the schedule of a failing seed.</summary>
+    private static string FileOf(ulong seed) => Path.ChangeExtension(FailureReport.PageOf(seed), ".json");
+
+    private static void ShowProgress(Sweep sweep) => Console.Write($"\r{Progress(sweep)}\u001b[K");
+
+    /// <summary>Prints a line every half a minute, for logs.</summary>
+    private static Action<Sweep> ReportProgress(TextWriter output)
+    {
+        var next = TimeSpan.FromSeconds(30);
+        return sweep =>
+        {
+            if (sweep.Wall < next)
+                return;
+            next = sweep.Wall + TimeSpan.FromSeconds(30);
+            output.WriteLine(Progress(sweep));
+        };
+    }
+
+    private static string Progress(Sweep sweep) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{SweepReport.Count(sweep.Finished, "seed")}, {sweep.Failed} failed{Names(sweep)}, "
+            + $"{sweep.SimulatedTime.TotalSeconds:F0} simulated seconds, {sweep.Wall.TotalSeconds:F0} s");
+
+    private static string Names(Sweep sweep)
+    {
+        var failed = sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed)
+            .Select(result => result.Seed);
+        return sweep.Failed == 0 ? "" : $" ({string.Join(' ', failed.Take(NamedSeeds))})";
+    }
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>Prints the result of a sweep.</summary>
+internal static partial class SweepReport
+{
+    /// <summary>Prints the failures and a paragraph, and on request the result as JSON in the last line.</summary>
+    /// <returns>An <see cref="ExitCode"/>.</returns>
+    public static int Print(
+        SweepResult result, bool json, TextWriter output, Func<ulong, string> replayCommand, Action? explain = null,
+        bool listsUnreached = true)
+    {
+        foreach (var finding in result.Findings)
+        {
+            var verdict = finding.Verdict.ToString().ToLowerInvariant();
+            output.WriteLine($"seed {finding.Seed} {verdict}: {finding.Violation}");
+            output.WriteLine($"  {replayCommand(finding.Seed)}");
+        }
+
+        try
+        {
+            explain?.Invoke();
+        }
+        catch (Exception problem)
+        {
+            // The verdict matters more than its explanation.
+            output.WriteLine($"The report could not be written: {problem.Message}");
+        }
+
+        output.WriteLine(Paragraph(result));
+        if (result.Verdict == SeedVerdict.Passed && listsUnreached
+            && NeverReached(result) is { Length: > 0 } situations)
+            output.WriteLine($"No seed reached these situations: {string.Join(", ", situations)}.");
+        if (json)
+            output.WriteLine(result.ToJson());
+        return result.Verdict switch
+        {
+            SeedVerdict.Passed => ExitCode.Good,
+            SeedVerdict.Failed => ExitCode.Violation,
+            _ => ExitCode.Undecided,
+        };
+    }
+
+    /// <summary>The result as a paragraph.</summary>
+    public static string Paragraph(SweepResult sweep)
+    {
+        var cpu = Math.Max(sweep.CpuSeconds, 1e-9);
+        // The simulator cannot count these for most programs.
+        var counted = sweep is { Operations: 0, Elections: 0 } ? ""
+            : $"{Count(sweep.Operations, "operation")} ({sweep.UnknownOperations} of unknown outcome)"
+                + $"{Elections(sweep.Elections)} and ";
+        return string.Create(CultureInfo.InvariantCulture,
+            $"{Outcome(sweep)} {(sweep.Seeds == 1 ? "It" : "They")} simulated {sweep.SimSeconds:F0} s with "
+            + $"{counted}{Count(sweep.Events, "event")}, "
+            + $"in {sweep.WallSeconds:F1} s of wall time and {cpu:F1} s of CPU: "
+            + $"{Count(Math.Round(sweep.SimSeconds / cpu), "simulated second")} and "
+            + $"{Count(Math.Round(sweep.Seeds / cpu), "schedule")} per CPU-second. Digest {sweep.Hash}.");
+    }
+
+    /// <summary>The elections as a further item of a list; nothing for a scenario without elections.</summary>
+    public static string Elections(long count) => count == 0 ? "" : $", {Count(count, "election")}";
+
+    /// <summary>A situation in words.</summary>
+    public static string NameOf(string situation) => Words().Replace(situation, " $0").Trim().ToLowerInvariant();
+
+    private static string[] NeverReached(SweepResult sweep) =>
+        [.. sweep.Situations.Where(each => each.Value == 0).Select(each => NameOf(each.Key))];
+
+    [GeneratedRegex("[A-Z]|[0-9]+")]
+    private static partial Regex Words();
+
+    private static string Outcome(SweepResult sweep) => sweep switch
+    {
+        { Failed: > 0 } =>
+            $"FAILED: {sweep.Failed} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Failed, "violate")} a property.",
+        { Undecided: > 0 } =>
+            $"UNDECIDED: {Count(sweep.Undecided, "history")} of {sweep.Seeds} {Verb(sweep.Undecided, "exceed")} "
+            + "the checker's budget.",
+        { IsInterrupted: true } =>
+            $"UNDECIDED: interrupted; {Count(sweep.Unrun, "seed")} did not run, the other {sweep.Seeds} passed.",
+        { Unrun: > 0 } =>
+            $"UNDECIDED: {Count(sweep.Unrun, "seed")} did not run within the time limit; the other {sweep.Seeds} "
+            + "passed.",
+        _ => $"PASSED: {Count(sweep.Seeds, "seed")}, no property violated.",
+    };
+
+    private static string Verb(int number, string verb) => number == 1 ? $"{verb}s" : verb;
+
+    /// <summary>Returns a number with its noun: <c>1 seed</c>, <c>2 seeds</c>, <c>2 histories</c>.</summary>
+    public static string Count<T>(T number, string noun)
+        where T : IFormattable
+    {
+        var text = number.ToString(null, CultureInfo.InvariantCulture);
+        var plural = noun.EndsWith('y') ? $"{noun[..^1]}ies" : $"{noun}s";
+        return $"{text} {(text == "1" ? noun : plural)}";
+    }
+}

@@ -1,0 +1,113 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>
+/// The result of a sweep or of one of its shards, as <c>sweep --json</c> prints it. The results of all shards add up to
+/// the result of the whole sweep.
+/// </summary>
+internal sealed record SweepResult
+{
+    private static readonly JsonSerializerOptions _json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
+    };
+
+    /// <summary>The verdict. It is also undecided if some of the requested seeds have not run.</summary>
+    public SeedVerdict Verdict => this switch
+    {
+        { Failed: > 0 } => SeedVerdict.Failed,
+        { Undecided: > 0 } or { Unrun: > 0 } or { IsInterrupted: true } => SeedVerdict.Undecided,
+        _ => SeedVerdict.Passed,
+    };
+
+    /// <summary>How many seeds ran.</summary>
+    public required long Seeds { get; init; }
+
+    public required int Failed { get; init; }
+    public required int Undecided { get; init; }
+
+    /// <summary>How many of the requested seeds did not run.</summary>
+    public required ulong Unrun { get; init; }
+
+    public required bool IsInterrupted { get; init; }
+    public required long Operations { get; init; }
+    public required long UnknownOperations { get; init; }
+    public required long Elections { get; init; }
+    public required long Events { get; init; }
+    public required double SimSeconds { get; init; }
+    public required double CpuSeconds { get; init; }
+    public required double WallSeconds { get; init; }
+
+    /// <summary>The same whenever the same code runs the same seeds, in any order and on any machine.</summary>
+    public required string Hash { get; init; }
+
+    /// <summary>How many seeds reached each rare situation. Empty if the seeds did not look for them.</summary>
+    public OrderedDictionary<string, int> Situations { get; init; } = [];
+
+    /// <summary>The first and the last seed of the whole sweep.</summary>
+    public required SeedRange Range { get; init; }
+
+    public required Shard Shard { get; init; }
+
+    /// <summary>The seeds that did not pass, in order.</summary>
+    public required IReadOnlyList<Finding> Findings { get; init; }
+
+    public static string HashOf(UInt128 digest) => digest.ToString("x32", CultureInfo.InvariantCulture);
+
+    /// <summary>Finds the results in the output of several sweeps. Other lines are ignored.</summary>
+    /// <exception cref="JsonException">A line begins like a result, but is not one.</exception>
+    public static IEnumerable<SweepResult> In(IEnumerable<string> lines) => lines
+        .Where(line => line.StartsWith("{\"verdict\"", StringComparison.Ordinal))
+        .Select(line => JsonSerializer.Deserialize<SweepResult>(line, _json)!);
+
+    /// <summary>Adds up the shards of one sweep. A missing shard counts as seeds that did not run.</summary>
+    /// <exception cref="InvalidDataException">The results are not different shards of one sweep.</exception>
+    public static SweepResult Merge(IReadOnlyList<SweepResult> shards)
+    {
+        if (shards.Count == 0)
+            throw new InvalidDataException("there is no result of 'sweep --json'");
+        var first = shards[0];
+        if (shards.FirstOrDefault(shard => shard.Range != first.Range || shard.Shard.Count != first.Shard.Count)
+            is { } other)
+            throw new InvalidDataException(
+                $"shard {first.Shard} of seeds {first.Range} and shard {other.Shard} of seeds {other.Range} belong to "
+                + "different sweeps");
+        if (shards.GroupBy(shard => shard.Shard).FirstOrDefault(group => group.Count() > 1) is { } repeated)
+            throw new InvalidDataException($"shard {repeated.Key} occurs {repeated.Count()} times");
+        var missing = Enumerable.Range(0, first.Shard.Count).Select(index => first.Shard with { Index = index })
+            .Except(shards.Select(shard => shard.Shard));
+        return new SweepResult
+        {
+            Seeds = shards.Sum(shard => shard.Seeds),
+            Failed = shards.Sum(shard => shard.Failed),
+            Undecided = shards.Sum(shard => shard.Undecided),
+            Unrun = shards.Select(shard => shard.Unrun).Concat(missing.Select(shard => shard.SeedsIn(first.Range)))
+                .Aggregate(0UL, (sum, unrun) => sum + unrun),
+            IsInterrupted = shards.Any(shard => shard.IsInterrupted),
+            Operations = shards.Sum(shard => shard.Operations),
+            UnknownOperations = shards.Sum(shard => shard.UnknownOperations),
+            Elections = shards.Sum(shard => shard.Elections),
+            Events = shards.Sum(shard => shard.Events),
+            // Ticks have 7 digits. With fewer, the shards would not add up.
+            SimSeconds = Math.Round(shards.Sum(shard => shard.SimSeconds), 7),
+            CpuSeconds = Math.Round(shards.Sum(shard => shard.CpuSeconds), 3),
+            WallSeconds = shards.Max(shard => shard.WallSeconds),
+            Hash = HashOf(shards.Aggregate(UInt128.Zero, (sum, shard) => unchecked(
+                sum + UInt128.Parse(shard.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture)))),
+            Situations = new(shards.SelectMany(shard => shard.Situations).GroupBy(pair => pair.Key)
+                .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
+            Range = first.Range,
+            Shard = Shard.Whole,
+            Findings = [.. shards.SelectMany(shard => shard.Findings).OrderBy(finding => finding.Seed)],
+        };
+    }
+
+    public string ToJson() => JsonSerializer.Serialize(this, _json);
+
+    /// <summary>A seed that did not pass.</summary>
+    internal sealed record Finding(ulong Seed, SeedVerdict Verdict, string? Violation);
+}

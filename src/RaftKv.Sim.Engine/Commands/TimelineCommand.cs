@@ -1,0 +1,42 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftKv.Sim.Timelines;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary><c>timeline</c>: draws a picture of one run.</summary>
+internal static class TimelineCommand
+{
+    public static Command Create(Scenario scenario)
+    {
+        var run = ScheduleArgument.Create(scenario);
+        var until = ScheduleArgument.CreateUntil();
+        var output = new Option<string?>("--output", "-o")
+        {
+            Description = "The file to write. Default: seed-SEED.html. A name ending in .mmd gives a Mermaid diagram.",
+            HelpName = "FILE",
+        };
+        var command = new Command("timeline", "Draw a run as an HTML page that opens at the failure.")
+        {
+            run, until, output,
+        };
+        command.SetAction(parsed => Draw(
+            ScheduleArgument.Of(parsed, run, until), parsed.GetValue(output), parsed.InvocationConfiguration.Output));
+        return command;
+    }
+
+    private static int Draw(Schedule schedule, string? path, TextWriter output)
+    {
+        path ??= string.Create(CultureInfo.InvariantCulture, $"seed-{schedule.Seed}.html");
+        using var escapes = new EscapeDetector();
+        var result = schedule.Run(TextWriter.Null, escapes);
+        var timeline = Timeline.Of(result);
+        File.WriteAllText(
+            path,
+            path.EndsWith(".mmd", StringComparison.Ordinal) ? Mermaid.Of(timeline) : TimelinePage.Of(timeline));
+        output.WriteLine($"seed {result.Seed}: {result.Violation ?? "every property held"}");
+        output.WriteLine($"wrote {path}");
+        return ExitCode.Good;
+    }
+}

@@ -1,0 +1,19 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Makes the clocks of hosts run up to twice as fast or half as fast, and sets their wall clocks forward or back.
+/// </summary>
+internal sealed class HostClockFaults(SimWorld world, IReadOnlyList<SimNode> hosts, FaultSettings settings)
+    : RepeatingFaults(world, settings.ClockFaults ? TimeSpan.FromSeconds(2) : TimeSpan.Zero, Concern.Clock, -1)
+{
+    protected override void Strike()
+    {
+        var clock = hosts[Choose.Choose("victim", hosts.Count)].Time;
+        if (Choose.Choose("rate or jump", 2) == 0)
+            clock.SetRate(50 + Choose.Choose("rate", 151), 100);
+        else
+            clock.JumpWall(TimeSpan.FromSeconds(Choose.Choose("jump", 7201) - 3600));
+    }
+}

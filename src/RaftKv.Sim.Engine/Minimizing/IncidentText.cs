@@ -1,0 +1,36 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Minimizing;
+
+/// <summary>Describes an incident with the trace lines that belong to it.</summary>
+internal static class IncidentText
+{
+    private const int MaxParts = 4;
+
+    public static string Of(PlannedIncident planned, IEnumerable<TraceLine> lines, Vocabulary vocabulary)
+    {
+        var parts = lines.Where(line => line.Kind
+                is not (TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection))
+            .Select(line => Words(line, planned.AtTicks)).Distinct().ToArray();
+        return parts.Length == 0
+            ? vocabulary.DescribeSilent(planned.Incident)
+            : string.Join("; ", parts.Take(MaxParts)) + (parts.Length > MaxParts ? "; …" : "");
+    }
+
+    private static string Words(TraceLine line, long beganTicks)
+    {
+        var what = line.Kind switch
+        {
+            TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>
+                line.Text,
+            TraceKind.Pause => $"{line.Node} stands still",
+            TraceKind.Resume => $"{line.Node} goes on",
+            TraceKind.Lose => $"{line.Node}: lost {line.Text}",
+            TraceKind.Start => $"{line.Node} starts",
+            TraceKind.Crash => $"{line.Node}: {line.Text}",
+            _ => $"{line.Node}: {line.Kind.ToString().ToLowerInvariant()} {line.Text}".TrimEnd(),
+        };
+        var later = TimeSpan.FromMilliseconds((line.TimeTicks - beganTicks) / TimeSpan.TicksPerMillisecond);
+        return later == TimeSpan.Zero ? what : $"{Seconds.Duration(later)} later {what}";
+    }
+}

@@ -1,0 +1,164 @@
+using System.IO.Hashing;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.Reports;
+using RaftKv.Sim.Runtime;
+
+namespace RaftKv.Sim;
+
+/// <summary>
+/// Runs a compiled .NET program on simulated hosts, from a test of any framework. The program needs no changes.
+/// </summary>
+public sealed class ProgramTest
+{
+    private readonly ProgramOptions _options;
+
+    private ProgramTest(ProgramOptions options) => _options = options;
+
+    /// <summary>Tests the program that has a certain type, such as its class <c>Program</c>.</summary>
+    /// <typeparam name="TProgram">Any type of the program.</typeparam>
+    /// <param name="nodes">The number of hosts that run the program: node1, node2, …</param>
+    public static ProgramTest Of<TProgram>(int nodes = 3) => Of(typeof(TProgram).Assembly.Location, nodes);
+
+    /// <summary>Tests a program.</summary>
+    /// <param name="program">The path of its main assembly.</param>
+    /// <param name="nodes">The number of hosts that run the program: node1, node2, …</param>
+    public static ProgramTest Of(string program, int nodes = 3) =>
+        new(new ProgramOptions { Program = Path.GetFullPath(program), Nodes = nodes });
+
+    /// <summary>Sets the program's arguments.</summary>
+    /// <param name="arguments">
+    /// The arguments. {i} becomes the number of the node (0 for a client), {n} the number of nodes.
+    /// </param>
+    public ProgramTest WithArguments(string arguments) => new(_options with { Arguments = arguments });
+
+    /// <summary>Sets the faults that may occur. Without this call, it is <see cref="FaultKinds.All"/>.</summary>
+    public ProgramTest With(FaultKinds faults) => new(_options with { Faults = faults });
+
+    /// <summary>Sets the time for which faults occur. Without this call, it is 20 seconds.</summary>
+    public ProgramTest During(TimeSpan duration) => new(_options with { Duration = duration });
+
+    /// <summary>
+    /// Adds a client, which runs on a host of its own. The seed fails if it throws an exception.
+    /// </summary>
+    /// <param name="client">
+    /// Ordinary code, with <see cref="HttpClient"/> or sockets. It runs in another process, so it must be static and
+    /// cannot use variables of the test.
+    /// </param>
+    /// <exception cref="ArgumentException">The client uses variables of the test.</exception>
+    public ProgramTest Client(Func<Task> client) => new(_options with
+    {
+        ClientMethod = NameOf(client),
+        Client = client.Method.Module.Assembly.Location,
+    });
+
+    /// <summary>
+    /// Adds a program as the client, which runs on a host of its own. The seed ends with it, and fails unless its exit
+    /// code is 0.
+    /// </summary>
+    /// <param name="program">The path of its main assembly.</param>
+    /// <param name="arguments">Its arguments.</param>
+    public ProgramTest Client(string program, string arguments = "") => new(_options with
+    {
+        Client = Path.GetFullPath(program),
+        ClientMethod = null,
+        ClientArguments = arguments,
+    });
+
+    /// <summary>Demands that a condition is never false, during the faults or after them.</summary>
+    /// <param name="name">The name in reports, such as "no order is lost".</param>
+    /// <param name="condition">
+    /// Static code, like the client's. It runs again and again in the client's process, so it can read the
+    /// client's static fields and ask the nodes. After a network error or a time-out it runs again. Any other exception
+    /// fails the seed.
+    /// </param>
+    /// <exception cref="ArgumentException">The name is taken, or the condition uses variables of the test.</exception>
+    /// <exception cref="InvalidOperationException">There is no client from the condition's assembly yet.</exception>
+    public ProgramTest Always(string name, Func<Task<bool>> condition) => With(PropertyKind.Always, name, condition);
+
+    /// <summary>
+    /// Demands that a condition is true at least once in at least one seed. This shows that the test reaches the case
+    /// that it is about.
+    /// </summary>
+    /// <inheritdoc cref="Always"/>
+    public ProgramTest Sometimes(string name, Func<Task<bool>> condition) =>
+        With(PropertyKind.Sometimes, name, condition);
+
+    /// <summary>
+    /// Demands that a condition becomes true after the client has ended, and within a minute after the last fault.
+    /// </summary>
+    /// <inheritdoc cref="Always"/>
+    public ProgramTest Eventually(string name, Func<Task<bool>> condition) =>
+        With(PropertyKind.Eventually, name, condition);
+
+    /// <summary>Runs seeds until one fails.</summary>
+    /// <param name="firstSeed">The first seed.</param>
+    /// <param name="lastSeed">The last seed.</param>
+    /// <exception cref="ProgramTestException">
+    /// A seed has failed, or a condition of <see cref="Sometimes"/> was never true.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">A program is missing, or a setting is wrong.</exception>
+    public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
+        if (_options.Problem is { } problem)
+            throw new InvalidOperationException(problem);
+        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), _options);
+        var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
+            .Select(property => property.Name).ToList();
+        for (var seed = firstSeed; seed <= lastSeed && seed >= firstSeed; seed++)
+        {
+            var result = worker.Run(seed);
+            unreached.RemoveAll(result.ReachedProperties.Contains);
+            if (result.Verdict == SeedVerdict.Passed)
+                continue;
+            // Several tests may fail at the same seed.
+            var test = XxHash32.HashToUInt32(JsonSerializer.SerializeToUtf8Bytes(_options));
+            var file = Path.GetFullPath(Path.ChangeExtension(FailureReport.PageOf(seed), $".{test:x8}.json"));
+            ScheduleFile.Of(_options.ScheduleOf(seed), result, []).Write(file);
+            throw new ProgramTestException(
+                seed, $"seed {seed} failed: {result.Violation}\n  raftkv-sim replay {ThisProgram.Quote(file)} --trace");
+        }
+
+        if (unreached is [var name, ..])
+            throw new ProgramTestException(
+                null, $"{name}: the condition was never true in seeds {firstSeed} to {lastSeed}");
+    }
+
+    private ProgramTest With(PropertyKind kind, string name, Func<Task<bool>> condition)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var property = new ProgramProperty(kind, name, NameOf(condition));
+        if (_options.Properties.Any(other => other.Name == name))
+            throw new ArgumentException($"There is already a property \"{name}\".", nameof(name));
+        if (_options.Client != condition.Method.Module.Assembly.Location)
+            throw new InvalidOperationException(
+                $"The condition of \"{name}\" runs in the client's process. Call Client first, with code from the same "
+                + "assembly.");
+        return new(_options with { Properties = [.. _options.Properties, property] });
+    }
+
+    private static MethodName NameOf(Delegate code, [CallerArgumentExpression(nameof(code))] string parameter = "")
+    {
+        ArgumentNullException.ThrowIfNull(code, parameter);
+        var (method, type) = (code.Method, code.Method.DeclaringType!);
+        // The compiler puts lambdas without variables into a class that has no fields.
+        if (!method.IsStatic && type.GetFields(
+            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Length > 0)
+            throw new ArgumentException(
+                $"The {parameter} runs in another process and cannot use variables of the test. Make it a static "
+                + "lambda: static async () => …", parameter);
+        return new MethodName(type.FullName!, method.Name);
+    }
+}
+
+/// <summary>A <see cref="ProgramTest"/> has failed.</summary>
+/// <param name="seed">The seed that failed, if a single one did.</param>
+/// <param name="message">The violated property, and the command that runs the seed again.</param>
+public sealed class ProgramTestException(ulong? seed, string message) : Exception(message)
+{
+    /// <summary>The seed; null if no seed has reached a condition of <see cref="ProgramTest.Sometimes"/>.</summary>
+    public ulong? Seed { get; } = seed;
+}

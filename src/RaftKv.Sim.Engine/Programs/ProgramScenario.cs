@@ -1,0 +1,35 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>Compiled programs on simulated hosts. They need the private runtime, so a worker runs them.</summary>
+/// <param name="options">The programs.</param>
+/// <param name="command">The command that replays their schedules.</param>
+internal sealed class ProgramScenario(ProgramOptions options, string command = "raftkv-sim")
+    : Scenario<ScenarioSettings>
+{
+    /// <summary>The name in schedule files.</summary>
+    public const string FileName = "programs";
+
+    public ProgramOptions Options => options;
+
+    /// <summary>The loaded programs. Only a worker has them.</summary>
+    public (ProgramCode Program, ProgramCode? Client) Code { get; init; }
+
+    internal override string Name => FileName;
+
+    internal override string Command => command;
+
+    internal override NetworkOptions NetworkOf(FaultSettings faults) =>
+        new() { Mode = faults.Delivery, Conditions = new LinkConditions { Break = faults.Break } };
+
+    internal override SeedResult Execute(
+        Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents,
+        Action<SimWorld>? prepare) => WorkerProcess.Of(options).Run(schedule, trace, recordsIncidents);
+
+    protected override ScenarioSettings Draw(IDecisions choose) =>
+        new() { Faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration } };
+
+    protected override void Run(ScenarioRun run, ScenarioSettings settings) =>
+        new ProgramSimulation(options, run, settings.Faults, Code.Program, Code.Client).Run();
+}

@@ -1,0 +1,210 @@
+using RaftKv.Diagnostics;
+using RaftKv.Linearizability;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>
+/// Runs programs on simulated hosts for one seed. While faults occur, a client may use them. Then everything is
+/// repaired, and the client must come to its end.
+/// </summary>
+internal sealed class ProgramSimulation
+{
+    /// <summary>The time that the client has after everything was repaired.</summary>
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
+
+    private readonly ProgramOptions _options;
+    private readonly ScenarioRun _run;
+    private readonly FaultSettings _faults;
+    private readonly SimWorld _world;
+    private readonly List<ProgramHost> _hosts = [];
+    private readonly PropertyChecks? _checks;
+    private bool _isClientDone;
+    private int _operations;
+    private int _unknownOperations;
+
+    public ProgramSimulation(
+        ProgramOptions options, ScenarioRun run, FaultSettings faults, ProgramCode program, ProgramCode? client)
+    {
+        (_options, _run, _faults, _world) = (options, run, faults, run.World);
+        _world.Scheduler.Carriers = ProgramProcess.Carriers;
+        for (var node = 1; node <= options.Nodes; node++)
+            ExpectSuccess(AddHost($"node{node}", program, options.ArgumentsOf(node)), "programs succeed");
+        if (client is not null)
+        {
+            _checks = new PropertyChecks(options.Properties, client, Fail);
+            var host = AddHost("client", client, options.ArgumentsOf(0));
+            (host.Ended, host.Checks) = (ClientEnded, _checks);
+        }
+
+        run.Servers = [.. _world.Nodes.Take(options.Nodes)];
+        run.CompleteResult = result => result with
+        {
+            Operations = _operations,
+            UnknownOperations = _unknownOperations,
+            ReachedProperties = [.. _checks?.Reached ?? []],
+        };
+    }
+
+    public void Run()
+    {
+        if (_options.SetupArguments is null || SetUp())
+            RunPrograms();
+        End();
+    }
+
+    private IEnumerable<ProgramHost> Targets()
+    {
+        var names = _options.Targets?.Split(',');
+        return names is null
+            ? _hosts.Take(_options.Nodes)
+            : _hosts.Where(host => names.Contains(host.Node.Name));
+    }
+
+    private ProgramHost AddHost(string name, ProgramCode code, string[] arguments)
+    {
+        var host = new ProgramHost(_world, name, code, arguments);
+        host.Files.Volume.Faults.MeanLatency = _faults.FlushLatency;
+        host.SwitchesThreads = _faults.SwitchesThreads;
+        host.MustEndAfterFailedFlush = _options.MustEndAfterFailedFlush;
+        _hosts.Add(host);
+        return host;
+    }
+
+    /// <summary>Runs the program of each node once with other arguments, before there are any faults.</summary>
+    /// <returns>Whether all have succeeded.</returns>
+    private bool SetUp()
+    {
+        var nodes = _hosts.Take(_options.Nodes).ToArray();
+        for (var node = 1; node <= nodes.Length; node++)
+        {
+            var host = nodes[node - 1];
+            host.Arguments = _options.SetupOf(node);
+            ExpectSuccess(host, "the setup succeeds");
+            host.Node.Start();
+        }
+
+        if (!_world.RunUntil(() => Array.TrueForAll(nodes, host => host.HasEnded), _patience))
+            Fail("the setup succeeds", $"it has not ended after {Seconds.Duration(_patience)}");
+        for (var node = 1; node <= nodes.Length; node++)
+        {
+            var host = nodes[node - 1];
+            (host.Arguments, host.HasEnded) = (_options.ArgumentsOf(node), false);
+            ExpectSuccess(host, "programs succeed");
+        }
+
+        return _world.Failure is null;
+    }
+
+    private void ExpectSuccess(ProgramHost host, string property) => host.Ended = code =>
+    {
+        if (code != 0)
+            Fail(property, $"{host.Node} has ended with exit code {code}; its last output: {host.LastOutput}");
+    };
+
+    private void RunPrograms()
+    {
+        foreach (var host in _hosts)
+            host.Node.Start();
+        _run.Inject(_run.GeneralFaults([.. Targets().Select(host => host.Node)]));
+        _world.RunUntil(() => _isClientDone, _faults.Duration);
+        _checks?.IsRepaired = true;
+        _run.Repair(_world.Nodes, staysDown: node => _hosts[node.Index].HasEnded);
+        if (_options.Client is null)
+            _world.RunFor(_faults.Duration / 4);
+        else if (!_world.RunUntil(() => _isClientDone, _patience))
+            FailForLackOfProgress();
+        try
+        {
+            if (_options.History is { } history && _world.Failure is null)
+                CheckHistory(history);
+        }
+        catch (MalformedHistoryException malformed)
+        {
+            Fail("the client writes a history", malformed.Message);
+        }
+    }
+
+    private void FailForLackOfProgress()
+    {
+        var when = $"{Seconds.Duration(_patience)} after everything was repaired";
+        if (_checks!.Unsettled.FirstOrDefault() is ({ } property, var why))
+            Fail(property, $"{when}, {why}");
+        else
+            Fail("progress after the faults",
+                $"the client has not ended {when}; its last output: {_hosts[^1].LastOutput}");
+    }
+
+    /// <summary>Checks a history that the client has written to its disk.</summary>
+    private void CheckHistory(string path)
+    {
+        if (_hosts[^1].Files.Find(path) is not { } file)
+        {
+            Fail("the client writes a history", $"there is no file {path} on its disk");
+            return;
+        }
+
+        var bytes = new byte[file.Length];
+        file.Read(0, bytes);
+        var history = HistoryReader.Read(new MemoryStream(bytes), path);
+        _operations = history.Operations.Count;
+        _unknownOperations = history.Operations.Count(operation => !operation.Outcome.IsKnown);
+        var budget = HistoryBudget.Budget;
+        switch (Checker.Check(history.Model, history.Operations, budget).Verdict)
+        {
+            case Verdict.Illegal:
+                Fail("linearizability", Checker.Explain(history.Model, history.Operations, budget)?.Sentence
+                    ?? "no order of the operations explains the answers");
+                break;
+            case not Verdict.Linearizable:
+                _run.Undecided = HistoryBudget.Exceeded;
+                break;
+        }
+
+        if (_options.MaxLatency is { } limit && _faults.IsCalm)
+            CheckDurations(history.Operations, limit);
+    }
+
+    /// <summary>
+    /// Checks that no operation has waited for a time-out. Retries hide lost bytes and lost wake-ups from all other
+    /// checks.
+    /// </summary>
+    private void CheckDurations<TInput, TOutput>(IReadOnlyList<Operation<TInput, TOutput>> history, long limit)
+    {
+        // Operations before the first answer wait for the nodes to start.
+        var ready = history.Where(each => each.Outcome.IsKnown).Select(each => each.Return).DefaultIfEmpty().Min();
+        foreach (var operation in history.Where(each => each.Call >= ready))
+        {
+            long? time = operation.Outcome.IsKnown ? operation.Return - operation.Call : null;
+            if (time is null || time > limit)
+                Fail("operations are fast without faults",
+                    $"an operation of client {operation.Client} began at {operation.Call} and "
+                    + $"{(time is null ? "got no answer" : $"took {time}")}; the limit is {limit} units");
+        }
+    }
+
+    /// <summary>Ends all processes, and the code that is still blocked in them.</summary>
+    private void End()
+    {
+        foreach (var host in _hosts)
+            host.Node.Crash(isPowerLoss: false);
+        foreach (var process in _hosts.SelectMany(host => host.Processes))
+            process.Unwind();
+        LockHooks.Reset();
+        HandleHooks.Reset();
+        ThreadHooks.Reset();
+    }
+
+    private void ClientEnded(int code)
+    {
+        _isClientDone = true;
+        if (code != 0)
+            Fail("the client succeeds",
+                $"it has ended with exit code {code}; its last output: {_hosts[^1].LastOutput}");
+        else if (!_checks!.IsComplete)
+            Fail("the client succeeds", "it has called Environment.Exit before its properties were checked");
+    }
+
+    private void Fail(string property, string details) =>
+        _world.Scheduler.Fail(null, new InvariantViolationException(property, details));
+}

@@ -1,0 +1,116 @@
+using System.Diagnostics;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Loader;
+using System.Text.Json;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>
+/// A process on the private runtime that runs schedules for another process. It reads a <see cref="WorkerRequest"/>
+/// from each line of its input, and writes the <see cref="SeedResult"/> as a line of JSON.
+/// </summary>
+internal static class ProgramWorker
+{
+    private const int Stuck = 1;
+    private const int Interrupt = 2;
+    private const nint DefaultAction = 0;
+    private const nint Ignore = 1;
+
+    /// <summary>The classes whose public methods are hooks.</summary>
+    public static Type[] HookClasses =>
+    [
+        typeof(PoolHooks), typeof(ThreadHooks), typeof(LockHooks), typeof(HandleHooks), typeof(ClockCalls),
+        typeof(FileCalls), typeof(FileStateCalls), typeof(SocketCalls), typeof(SocketOptionCalls), typeof(HostCalls),
+        typeof(ProcessCalls), typeof(LibraryCalls),
+    ];
+
+    /// <summary>
+    /// The framework's types whose static constructors draw random numbers or read the clock. The first program that
+    /// uses such a type would get other random numbers than in the next run.
+    /// </summary>
+    public static string[] TypesWithChance =>
+    [
+        "System.ComponentModel.ReflectTypeDescriptionProvider, System.ComponentModel.TypeConverter",
+        "System.ComponentModel.TypeDescriptor, System.ComponentModel.TypeConverter",
+        "System.Diagnostics.Activity, System.Diagnostics.DiagnosticSource",
+        "System.Marvin, System.Text.Json",
+        "System.Text.RegularExpressions.RegexCache, System.Text.RegularExpressions",
+        .. TypesWithCounters,
+    ];
+
+    /// <summary>
+    /// The types that number the connections and requests of ASP.NET Core, from the real time on. The numbers appear in
+    /// log messages, so each seed starts them at 0.
+    /// </summary>
+    private static string[] TypesWithCounters =>
+    [
+        "Microsoft.AspNetCore.Connections.CorrelationIdGenerator, "
+            + "Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets",
+        "Microsoft.AspNetCore.Http.Features.HttpRequestIdentifierFeature, Microsoft.AspNetCore.Http",
+    ];
+
+    public static void Run(WorkerSettings settings, TextReader requests, TextWriter results)
+    {
+        var counters = TypesWithCounters.Select(name => Type.GetType(name)).OfType<Type>()
+            .SelectMany(type => type.GetFields(BindingFlags.Static | BindingFlags.NonPublic))
+            .Where(field => field.FieldType == typeof(long)).ToList();
+        Install();
+        _ = new Watchdog(ProgramProcess.Carriers, problem =>
+        {
+            // The seed has no result, but the process that asked for it gets the reason.
+            using (var error = new StreamWriter(Console.OpenStandardError()))
+                error.WriteLine(problem);
+            Environment.Exit(Stuck);
+        });
+        var options = settings.Options;
+        var program = new ProgramCode(options.Program, settings.ProgramCopy);
+        var client = options.Client is null ? null : new ProgramCode(
+            options.Client, settings.ClientCopy!, options.ClientMethod);
+        var scenario = new ProgramScenario(options) { Code = (program, client) };
+        while (requests.ReadLine() is { } line)
+        {
+            var cpuBefore = Environment.CpuUsage.TotalTime;
+            var request = JsonSerializer.Deserialize<WorkerRequest>(line, WorkerRequest.Json)!;
+            // The terminal sends Ctrl+C to this process, too. Its parent decides whether the seed may finish, and then
+            // closes the input. But a seed in a debugger may never finish.
+            _ = Signal(Interrupt, request.BreakAt is null ? Ignore : DefaultAction);
+            while (request.BreakAt is not null && !Debugger.IsAttached)
+                Thread.Sleep(100);
+            counters.ForEach(counter => counter.SetValue(null, 0L));
+            var result = Run(scenario, request);
+            results.WriteLine(JsonSerializer.Serialize(
+                result with { CpuElsewhere = Environment.CpuUsage.TotalTime - cpuBefore }, WorkerRequest.Json));
+            results.Flush();
+        }
+    }
+
+    /// <summary>An exception ends the worker, because the programs' threads may still be in its world.</summary>
+    private static SeedResult Run(ProgramScenario scenario, WorkerRequest request)
+    {
+        using var finalizers = new FinalizerPause();
+        var run = new ScenarioRun(request.ScheduleOf(scenario), request.RecordsTrace, request.RecordsIncidents, null);
+        if (request.BreakAt is { } moment)
+            run.World.After(moment, Debugger.Break);
+        scenario.Play(run, request.Settings);
+        return run.Result();
+    }
+
+    /// <summary>Not <see cref="PosixSignalRegistration"/>, whose calls the hooks take for those of a program.</summary>
+    [DllImport("libc", EntryPoint = "signal")]
+    private static extern nint Signal(int signal, nint action);
+
+    private static void Install()
+    {
+        var writer = new ConsoleWriter();
+        Console.SetOut(writer);
+        Console.SetError(writer);
+        // The runtime prepares some things when they are first used. That must not happen inside a program.
+        _ = TimeZoneInfo.Local;
+        foreach (var type in TypesWithChance.Select(name => Type.GetType(name)).OfType<Type>())
+            RuntimeHelpers.RunClassConstructor(type.TypeHandle);
+        AssemblyLoadContext.Default.Resolving += (_, name) => ProgramProcess.Current.Host.Code.Load(name);
+        HookTable.Fill(HookClasses);
+    }
+}

@@ -1,0 +1,37 @@
+using System.Text.Json;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>
+/// A <see cref="Schedule"/> without its scenario, which the <see cref="ProgramWorker"/> knows already. The worker
+/// answers with a <see cref="SeedResult"/>.
+/// </summary>
+internal sealed record WorkerRequest(
+    ulong Seed, ScenarioSettings Settings, IReadOnlyList<PlannedIncident>? Plan, ulong Noise, string? Until,
+    Branch? Branch)
+{
+    /// <summary>Requests and answers have one line each.</summary>
+    public static JsonSerializerOptions Json { get; } = new(ScheduleFile.Json) { WriteIndented = false };
+
+    /// <summary>Whether the answer has the trace.</summary>
+    public bool RecordsTrace { get; init; }
+
+    /// <summary>Whether the answer has the incidents.</summary>
+    public bool RecordsIncidents { get; init; }
+
+    /// <summary>If not null, the worker waits for a debugger, and stops in it at this virtual time.</summary>
+    public TimeSpan? BreakAt { get; init; }
+
+    public static WorkerRequest Of(Schedule schedule) =>
+        new(schedule.Seed, schedule.Settings, schedule.Plan, schedule.Noise, schedule.Until, schedule.Branch);
+
+    public Schedule ScheduleOf(Scenario scenario) =>
+        new(scenario, Seed, Settings, Plan, Noise, Until) { Branch = Branch };
+}
+
+/// <summary>The programs of a worker, and the copies that were made of them.</summary>
+/// <param name="Options">The programs.</param>
+/// <param name="ProgramCopy">The folder of the program's <see cref="Runtime.ProgramCopy"/>.</param>
+/// <param name="ClientCopy">The folder of the client's copy; null: there is no client.</param>
+internal sealed record WorkerSettings(ProgramOptions Options, string ProgramCopy, string? ClientCopy);

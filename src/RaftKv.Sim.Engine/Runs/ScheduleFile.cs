@@ -1,0 +1,155 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using RaftKv.Sim.Compatibility;
+using RaftKv.Sim.Minimizing;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>A schedule as a JSON file. People can read it, and regression tests can use it.</summary>
+internal sealed record ScheduleFile
+{
+    private const string ThisFormat = "raftkv-schedule-2";
+
+    /// <summary>How schedules are written.</summary>
+    internal static readonly JsonSerializerOptions Json = new()
+    {
+        WriteIndented = true,
+        IgnoreReadOnlyProperties = true,
+        RespectNullableAnnotations = true,
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+        Converters = { new JsonStringEnumConverter(), new RatioConverter() },
+    };
+
+    public required string Format { get; init; }
+
+    /// <summary>The name of the scenario.</summary>
+    public required string Scenario { get; init; }
+
+    /// <summary>The property that this schedule violated when it was written.</summary>
+    public required string Violates { get; init; }
+
+    /// <summary>The trace hash of that run. The same program always gives the same hash.</summary>
+    public required string TraceHash { get; init; }
+
+    public required ulong Seed { get; init; }
+    public required ulong Noise { get; init; }
+
+    /// <summary>The text of the trace line that ends the run; null: a violation does.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Until { get; init; }
+
+    /// <summary>The compiled programs that run on the hosts; null for other scenarios.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ProgramOptions? Programs { get; init; }
+
+    /// <summary>The incidents that take place; null: all that the seed draws.</summary>
+    public required IReadOnlyList<Line>? Incidents { get; init; }
+
+    /// <summary>The settings. Only the scenario knows their type.</summary>
+    public required JsonObject Settings { get; init; }
+
+    /// <summary>The schedule to run.</summary>
+    [JsonIgnore]
+    public Schedule Schedule { get; private init; } = null!;
+
+    /// <summary>Creates the file for a schedule and its failure.</summary>
+    public static ScheduleFile Of(Schedule schedule, SeedResult failure, IEnumerable<TraceLine> trace)
+    {
+        var told = trace.Where(line => line.Incident is not null).ToLookup(line => line.Incident!.Value);
+        return new ScheduleFile
+        {
+            Format = ThisFormat,
+            Scenario = schedule.Scenario.Name,
+            Violates = failure.Property ?? "",
+            TraceHash = failure.TraceHash.ToString("x32", CultureInfo.InvariantCulture),
+            Seed = schedule.Seed,
+            Noise = schedule.Noise,
+            Until = schedule.Until,
+            Programs = (schedule.Scenario as ProgramScenario)?.Options,
+            Incidents = schedule.Plan?.Select(planned => new Line(
+                (decimal)planned.AtTicks / TimeSpan.TicksPerSecond,
+                IncidentText.Of(planned, told[planned.Incident], schedule.Scenario.Vocabulary),
+                planned.Incident.Concern, planned.Incident.Lane, planned.Incident.Number)).ToArray(),
+            Settings = (JsonObject)JsonSerializer.SerializeToNode(
+                schedule.Settings, schedule.Scenario.SettingsType, Json)!,
+            Schedule = schedule,
+        };
+    }
+
+    /// <summary>Reads a file with a schedule of a scenario, or of compiled programs.</summary>
+    /// <exception cref="InvalidDataException">The file is something else.</exception>
+    public static ScheduleFile Read(string path, Scenario scenario)
+    {
+        try
+        {
+            var content = JsonNode.Parse(File.ReadAllText(path), null, new() { AllowDuplicateProperties = false })
+                as JsonObject ?? throw new InvalidDataException($"{path} holds no schedule.");
+            var format = content["format"]?.ToString() ?? throw new JsonException("It names no format.");
+            if (format == FirstScheduleFormat.Name)
+                FirstScheduleFormat.Convert(content, scenario.SettingsType);
+            else if (format != ThisFormat)
+                throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
+            var read = content.Deserialize<ScheduleFile>(Json)!;
+            var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each, FolderOf(path)));
+            if (programs is not null)
+                scenario = new ProgramScenario(programs, scenario.Command);
+            if (read.Scenario != scenario.Name)
+                throw new InvalidDataException(
+                    $"{path} is a schedule of the scenario '{read.Scenario}', but this program runs "
+                    + $"'{scenario.Name}'. Give it to the program that wrote it.");
+            return read with { Format = ThisFormat, Programs = programs, Schedule = read.ScheduleOf(scenario) };
+        }
+        catch (JsonException malformed)
+        {
+            throw new InvalidDataException($"{path} is not a schedule of this version: {malformed.Message}", malformed);
+        }
+    }
+
+    /// <summary>Writes the file, and creates its folder if there is none.</summary>
+    public void Write(string path)
+    {
+        var folder = Directory.CreateDirectory(FolderOf(path)).FullName;
+        // Paths are relative to the file, so that it replays from any folder and in any clone.
+        var portable = this with { Programs = Programs?.WithPaths(each => Path.GetRelativePath(folder, each)) };
+        File.WriteAllText(path, JsonSerializer.Serialize(portable, Json) + "\n");
+    }
+
+    private Schedule ScheduleOf(Scenario scenario) => new(
+        scenario, Seed, (ScenarioSettings)Settings.Deserialize(scenario.SettingsType, Json)!,
+        Incidents?.Select(line => line is null ? throw new JsonException("An incident is null.") : new PlannedIncident(
+            new Incident(line.Concern, line.Lane, line.Number), (long)(line.At * TimeSpan.TicksPerSecond))).ToArray(),
+        Noise, Until);
+
+    private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
+
+    /// <summary>One incident of a file.</summary>
+    /// <param name="At">The time, in seconds since the start.</param>
+    /// <param name="What">A description for the reader. It has no effect.</param>
+    /// <param name="Concern">See <see cref="Incident"/>.</param>
+    /// <param name="Lane">See <see cref="Incident"/>.</param>
+    /// <param name="Number">See <see cref="Incident"/>.</param>
+    internal sealed record Line(decimal At, string What, Concern Concern, int Lane, int Number);
+
+    private sealed class RatioConverter : JsonConverter<Ratio>
+    {
+        public override Ratio Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            var parts = (reader.GetString() ?? "").Split('/');
+            return parts.Length == 2
+                && int.TryParse(parts[0], CultureInfo.InvariantCulture, out var numerator)
+                && int.TryParse(parts[1], CultureInfo.InvariantCulture, out var denominator)
+                && denominator > 0 && numerator >= 0 && numerator <= denominator
+                ? new Ratio(numerator, denominator)
+                : throw new JsonException("A ratio such as \"1/20\" is expected.");
+        }
+
+        public override void Write(Utf8JsonWriter writer, Ratio value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString());
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text.Json.Serialization;
+using RaftKv.Linearizability;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>The verdict on a seed.</summary>
+internal enum SeedVerdict
+{
+    /// <summary>Every property held.</summary>
+    Passed,
+
+    /// <summary>A property was violated.</summary>
+    Failed,
+
+    /// <summary>The checker's budget was not enough to judge the history.</summary>
+    Undecided,
+}
+
+/// <summary>The result of one seed.</summary>
+internal sealed record SeedResult
+{
+    public required ulong Seed { get; init; }
+    public required SeedVerdict Verdict { get; init; }
+
+    /// <summary>The message of the violated property; null if none was violated.</summary>
+    public string? Violation { get; init; }
+
+    /// <summary>The name of the violated property; null if none was violated.</summary>
+    public string? Property { get; init; }
+
+    /// <summary>The exception that nothing has handled, with its stack; null if the seed has no such failure.</summary>
+    public string? Exception { get; init; }
+
+    /// <summary>The time of the violation; null if there was none, or if it was found after the run.</summary>
+    public long? FailedAtTicks { get; init; }
+
+    /// <summary>A hash of all events. A seed has the same hash on every machine.</summary>
+    public required UInt128 TraceHash { get; init; }
+
+    public long Events { get; init; }
+    public long Messages { get; init; }
+    public int Operations { get; init; }
+    public int UnknownOperations { get; init; }
+
+    /// <summary>The leaders that were elected, if the scenario counts them.</summary>
+    public int Elections { get; init; }
+
+    public TimeSpan SimulatedTime { get; init; }
+
+    /// <summary>The names of the scenario's rare situations, and whether this run has reached each.</summary>
+    public OrderedDictionary<string, bool> Situations { get; init; } = [];
+
+    /// <summary>The properties of a <see cref="ProgramTest"/> whose condition was true at least once.</summary>
+    public IReadOnlyList<string> ReachedProperties { get; init; } = [];
+
+    /// <summary>The trace, if it was recorded.</summary>
+    public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];
+
+    /// <summary>
+    /// The smallest set of operations that contradict each other, if the history is not linearizable and the trace was
+    /// recorded.
+    /// </summary>
+    [JsonIgnore]
+    public IReadOnlyList<Operation<KvInput, KvOutput>> Contradiction { get; init; } = [];
+
+    /// <summary>The states of the nodes, oldest first, if the trace was recorded.</summary>
+    public IReadOnlyList<StateChange> States { get; init; } = [];
+
+    /// <summary>The names of the hosts that are no clients.</summary>
+    public IReadOnlyList<string> Servers { get; init; } = [];
+
+    /// <summary>Interprets the trace.</summary>
+    [JsonIgnore]
+    public Vocabulary Vocabulary { get; init; } = Vocabulary.General;
+
+    /// <summary>Chooses the lines about the part of the system that violated the property.</summary>
+    [JsonIgnore]
+    public Func<TraceLine, bool> ConcernsFailure { get; init; } = _ => true;
+
+    /// <summary>The logs of this part's servers at the end, if the trace was recorded.</summary>
+    public IReadOnlyList<string> Logs { get; init; } = [];
+
+    /// <summary>The incidents that repeat the run, if they were recorded.</summary>
+    public IReadOnlyList<PlannedIncident> Incidents { get; init; } = [];
+
+    /// <summary>The result of a seed on which the simulator itself failed.</summary>
+    public static SeedResult Broken(ulong seed, string problem) => new()
+    {
+        Seed = seed,
+        Verdict = SeedVerdict.Failed,
+        Violation = $"the simulator failed: {problem}",
+        TraceHash = default,
+    };
+
+    /// <summary>The CPU time that another process has spent on this seed.</summary>
+    public TimeSpan CpuElsewhere { get; init; }
+}

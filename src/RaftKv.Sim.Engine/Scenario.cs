@@ -1,0 +1,126 @@
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>A system that the simulator can test. Derive from <see cref="Scenario{TSettings}"/>.</summary>
+public abstract class Scenario
+{
+    private protected Scenario()
+    {
+    }
+
+    /// <summary>The name in schedule files.</summary>
+    internal virtual string Name => GetType().Name;
+
+    /// <summary>The command that replays this scenario's schedules, without its arguments.</summary>
+    internal virtual string Command => ThisProgram.Command;
+
+    /// <summary>Interprets this scenario's trace for pictures and reports.</summary>
+    internal virtual Vocabulary Vocabulary => Vocabulary.General;
+
+    internal abstract Type SettingsType { get; }
+
+    /// <summary>The steps of <see cref="Scenario{TSettings}.Simplifications"/>.</summary>
+    internal abstract IEnumerable<Func<ScenarioSettings, ScenarioSettings>> SimplifyingSteps { get; }
+
+    /// <summary>
+    /// Runs one command of the simulator on this scenario, such as <c>sweep</c>, <c>replay</c>, <c>minimize</c>,
+    /// <c>timeline</c> or <c>report</c>. <c>--help</c> lists all. Call this from the main method, or from a test.
+    /// </summary>
+    /// <param name="arguments">The command and its options; none: <c>sweep</c>.</param>
+    /// <param name="output">Receives the results; null: the console.</param>
+    /// <param name="error">Receives complaints about the arguments; null: the console.</param>
+    /// <returns>The exit code. 0: every property held. 1: one was violated. 2: wrong usage. 3: undecided.</returns>
+    public int RunCommandLine(string[] arguments, TextWriter? output = null, TextWriter? error = null)
+    {
+        ArgumentNullException.ThrowIfNull(arguments);
+        var root = ScenarioCommandLine.Create(this, $"Simulates {Name} under random faults.");
+        return ScenarioCommandLine.Run(root, arguments, output, error);
+    }
+
+    /// <summary>The schedule that a sweep runs for a seed.</summary>
+    internal Schedule ScheduleOf(ulong seed) =>
+        new(this, seed, DrawSettings(new Decisions(seed).Stream(Concern.Configuration)));
+
+    /// <summary>The network of a run, before any fault.</summary>
+    internal virtual NetworkOptions NetworkOf(FaultSettings faults) => new()
+    {
+        Mode = faults.Delivery,
+        Conditions = new LinkConditions
+        {
+            LatencyLeast = faults.Latency / 2,
+            JitterMean = faults.Latency / 2,
+            Straggler = faults.Reorder,
+            Break = faults.Break,
+            Drop = faults.Drop,
+            Duplicate = faults.Duplicate,
+            Reorder = faults.Reorder,
+        },
+    };
+
+    /// <summary>Runs a schedule on the current thread. The arguments are those of <see cref="Schedule.Run"/>.</summary>
+    internal virtual SeedResult Execute(
+        Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents, Action<SimWorld>? prepare)
+    {
+        var run = new ScenarioRun(schedule, trace is not null, recordsIncidents, escapes);
+        prepare?.Invoke(run.World);
+        try
+        {
+            Play(run, schedule.Settings);
+        }
+        catch (Exception failure)
+        {
+            run.World.Scheduler.Fail(null, failure);
+        }
+
+        if (trace is not null)
+        {
+            foreach (var line in schedule.Settings.Describe())
+                trace.WriteLine(line);
+            run.World.Trace.WriteTo(trace);
+        }
+
+        return run.Result();
+    }
+
+    internal abstract void Play(ScenarioRun run, ScenarioSettings settings);
+
+    private protected abstract ScenarioSettings DrawSettings(IDecisions choose);
+}
+
+/// <summary>
+/// A system that the simulator can test: its hosts, its workload and its properties. Several threads use one scenario
+/// at once, so the state of a run belongs into local variables of <see cref="Run"/>.
+/// </summary>
+/// <typeparam name="TSettings">
+/// The settings of a run: <see cref="ScenarioSettings"/>, or a record that derives from it. Schedule files store its
+/// public properties as JSON.
+/// </typeparam>
+public abstract class Scenario<TSettings> : Scenario
+    where TSettings : ScenarioSettings
+{
+    /// <summary>
+    /// Changes that each make one setting simpler, such as one client fewer. <c>minimize</c> keeps those under which
+    /// the run still fails. It simplifies the faults by itself.
+    /// </summary>
+    protected virtual IEnumerable<Func<TSettings, TSettings>> Simplifications => [];
+
+    internal sealed override Type SettingsType => typeof(TSettings);
+
+    internal sealed override IEnumerable<Func<ScenarioSettings, ScenarioSettings>> SimplifyingSteps =>
+        Simplifications.Select(step => (Func<ScenarioSettings, ScenarioSettings>)(old => step((TSettings)old)));
+
+    /// <summary>Draws the settings of a seed.</summary>
+    /// <param name="choose">The seed's random choices.</param>
+    protected abstract TSettings Draw(IDecisions choose);
+
+    /// <summary>Adds hosts to an empty world, runs it and checks the result. An exception fails the seed.</summary>
+    /// <param name="run">The world, with its faults and its workload.</param>
+    /// <param name="settings">The settings from <see cref="Draw"/>, or simpler ones.</param>
+    protected abstract void Run(ScenarioRun run, TSettings settings);
+
+    internal sealed override void Play(ScenarioRun run, ScenarioSettings settings) => Run(run, (TSettings)settings);
+
+    private protected sealed override ScenarioSettings DrawSettings(IDecisions choose) => Draw(choose);
+}

@@ -1,0 +1,45 @@
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>The settings that a seed draws before its world starts. Derive a record to add your own.</summary>
+public record ScenarioSettings
+{
+    /// <summary>The faults that may occur.</summary>
+    [JsonPropertyOrder(-1)]
+    public required FaultSettings Faults { get; init; }
+
+    /// <summary>Whether a property's type is a record that only groups other settings.</summary>
+    internal static bool IsGroup(Type type) => type.IsClass
+        && type.GetMethod(nameof(ToString), Type.EmptyTypes)!.IsDefined(typeof(CompilerGeneratedAttribute));
+
+    /// <summary>Returns one line for each setting.</summary>
+    internal IEnumerable<string> Describe() => Values().Select(setting => $"{setting.Name,-22} {setting.Text}");
+
+    /// <summary>Describes the settings that differ in others of the same type: <c>Nodes 3 → 2</c>.</summary>
+    internal IEnumerable<string> ChangesTo(ScenarioSettings other) =>
+        from pair in Values().Zip(other.Values())
+        where pair.First != pair.Second
+        select $"{pair.First.Name} {pair.First.Text} → {pair.Second.Text}";
+
+    private static IEnumerable<(string Name, object? Value)> PropertiesOf(object record) => record.GetType()
+        .GetProperties(BindingFlags.Instance | BindingFlags.Public)
+        .Select(property => (property.Name, property.GetValue(record)));
+
+    private static string Text(object? value) => value switch
+    {
+        TimeSpan time => Seconds.Duration(time),
+        not null when IsGroup(value.GetType()) =>
+            string.Join(", ", PropertiesOf(value).Select(each => $"{each.Name} {Text(each.Value)}")),
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
+    };
+
+    private IEnumerable<(string Name, string Text)> Values() =>
+        from property in PropertiesOf(this)
+        from setting in property.Value is { } value && IsGroup(value.GetType()) ? PropertiesOf(value) : [property]
+        select (setting.Name, Text(setting.Value));
+}

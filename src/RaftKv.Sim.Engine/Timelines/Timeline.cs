@@ -1,0 +1,149 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Timelines;
+
+/// <summary>
+/// The content of the picture of a run: a lane for each host, the events on it, and the messages between lanes. All
+/// times are in microseconds since the start.
+/// </summary>
+internal sealed partial record Timeline
+{
+    public required string Title { get; init; }
+    public string? Violation { get; init; }
+
+    /// <summary>The time of the violation, or the end of the run.</summary>
+    public required long End { get; init; }
+
+    public required IReadOnlyList<string> Lanes { get; init; }
+
+    /// <summary>The kinds of messages between servers.</summary>
+    public IReadOnlyList<MessageKindName> Legend => Vocabulary.MessageKinds;
+
+    public required IReadOnlyList<Message> Messages { get; init; }
+    public required IReadOnlyList<State> States { get; init; }
+    public required IReadOnlyList<Span> Spans { get; init; }
+    public required IReadOnlyList<Operation> Operations { get; init; }
+    public required IReadOnlyList<Note> Notes { get; init; }
+
+    /// <summary>The flushes and other events of the disks.</summary>
+    public required IReadOnlyList<Note> Flushes { get; init; }
+
+    /// <summary>The text around the picture. The first section is above it.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<Section> Sections { get; init; } = [];
+
+    /// <summary>Interprets the texts.</summary>
+    [JsonIgnore]
+    public Vocabulary Vocabulary { get; init; } = Vocabulary.General;
+
+    /// <summary>Creates a timeline from the trace of a run.</summary>
+    public static Timeline Of(SeedResult result)
+    {
+        // Leave out the repairs that follow the failure.
+        var lines = result.Trace.TakeWhile(line => line.Kind != TraceKind.Failure).ToArray();
+        string[] hosts = [.. lines.Select(line => line.Node).OfType<string>().Distinct()
+            .OrderBy(name => result.Servers.Contains(name) ? 0 : 1).ThenBy(name => name.Length)
+            .ThenBy(name => name, StringComparer.Ordinal)];
+        var end = lines.Length == 0 ? 0 : Micros(lines[^1].TimeTicks);
+        return new Timeline
+        {
+            Title = $"Seed {result.Seed}",
+            Violation = result.Violation,
+            End = end,
+            Lanes = hosts,
+            Vocabulary = result.Vocabulary,
+            Messages =
+                [.. lines.Where(line => line.Kind == TraceKind.Deliver).Select(line => Delivered(line, hosts, result))],
+            States =
+            [
+                .. result.States.Where(change => Micros(change.TimeTicks) <= end && hosts.Contains(change.Node))
+                    .Select(change => new State(
+                        Array.IndexOf(hosts, change.Node), Micros(change.TimeTicks), change.State.Role,
+                        change.State.Term, change.State.Commit, $"{change.State}", change.State.Log)),
+            ],
+            Spans = [.. TimelineSpans.Of(lines, hosts, end)],
+            Operations = [.. TimelineOperations.Of(lines, hosts, end, result.Contradiction)],
+            Notes =
+            [
+                .. lines.Where(line => line.Kind is TraceKind.Fault or TraceKind.Membership or TraceKind.Clock
+                        or TraceKind.Lose or TraceKind.Node or TraceKind.Output or TraceKind.Exit)
+                    .Select(NoteOf),
+            ],
+            Flushes = [.. lines.Where(line => line.Kind == TraceKind.Disk).Select(NoteOf)],
+        };
+
+        Note NoteOf(TraceLine line) => new(Lane(hosts, line), Micros(line.TimeTicks), Words(line, result.Vocabulary));
+    }
+
+    /// <summary>Describes an event in the words of the list below the picture.</summary>
+    internal static string Describe(in TraceLine line, Vocabulary vocabulary) => string.Create(
+        CultureInfo.InvariantCulture, $"{Micros(line.TimeTicks) / 1e6,10:F6} s  {Words(line, vocabulary)}");
+
+    private static string Words(in TraceLine line, Vocabulary vocabulary)
+    {
+        if (line.Kind == TraceKind.Deliver)
+        {
+            var (sender, text) = Content(line, vocabulary);
+            return $"{sender} → {line.Node}  {text}";
+        }
+
+        // These texts begin with the name of the server.
+        if (line.Node is null || line.Text.StartsWith($"{line.Node} ", StringComparison.Ordinal))
+            return line.Text;
+        return line.Kind is TraceKind.State or TraceKind.Client or TraceKind.Crash
+            ? $"{line.Node}  {line.Text}"
+            : $"{line.Node}  {line.Kind.ToString().ToLowerInvariant()}: {line.Text}";
+    }
+
+    internal static long Micros(long ticks) => ticks / TimeSpan.TicksPerMicrosecond;
+
+    private static int Lane(string[] hosts, in TraceLine line) => Array.IndexOf(hosts, line.Node);
+
+    /// <remarks>The text begins with "from HOST, 42 bytes".</remarks>
+    private static (string Sender, string Text) Content(in TraceLine line, Vocabulary vocabulary)
+    {
+        var comma = line.Text.IndexOf(", ", StringComparison.Ordinal);
+        var text = Size().Replace(line.Text[(comma + 2)..], "");
+        return (line.Text["from ".Length..comma], vocabulary.WithoutAddress(text));
+    }
+
+    private static Message Delivered(in TraceLine line, string[] hosts, SeedResult result)
+    {
+        var (sender, text) = Content(line, result.Vocabulary);
+        var isBetweenServers = result.Servers.Contains(sender) && result.Servers.Contains(line.Node);
+        return new Message(
+            Array.IndexOf(hosts, sender), Lane(hosts, line), Micros(line.SentTicks), Micros(line.TimeTicks),
+            isBetweenServers ? result.Vocabulary.KindOf(text) : "client", text);
+    }
+
+    /// <summary>The size of a message, unless nothing else describes it.</summary>
+    [GeneratedRegex(@"^\d+ bytes (?=.)")]
+    private static partial Regex Size();
+
+    /// <summary>A heading, a sentence and some lines.</summary>
+    internal sealed record Section(string Title, string Text, IReadOnlyList<string> Lines)
+    {
+        /// <summary>An SVG element between the sentence and the lines.</summary>
+        public string Picture { get; init; } = "";
+    }
+
+    /// <summary>A message that arrived. The page draws each kind in its own colour.</summary>
+    internal sealed record Message(int From, int To, long Sent, long Arrived, string Kind, string Text);
+
+    /// <summary>A change of a node's <see cref="NodeState"/>.</summary>
+    internal sealed record State(
+        int Lane, long At, string Role, long Term, long Commit, string Text,
+        [property: JsonIgnore] IReadOnlyList<NodeLogEntry> Log);
+
+    /// <summary>A period during which a host, or the network (lane -1), had a fault.</summary>
+    internal sealed record Span(int Lane, long From, long To, string What, string Text);
+
+    /// <summary>An operation of a client.</summary>
+    internal sealed record Operation(int Lane, long From, long To, string Text, string Outcome, bool IsWrong);
+
+    /// <summary>An event without a duration.</summary>
+    internal sealed record Note(int Lane, long At, string Text);
+}

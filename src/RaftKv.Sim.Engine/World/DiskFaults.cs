@@ -1,0 +1,61 @@
+namespace RaftKv.Sim.World;
+
+/// <summary>The faults and the speed of a disk. By default, it has no faults and is infinitely fast.</summary>
+internal sealed class DiskFaults
+{
+    /// <summary>
+    /// Mean duration of an operation that a caller awaits. The distribution is close to exponential. 0: no time.
+    /// </summary>
+    public TimeSpan MeanLatency { get; set; }
+
+    /// <summary>The disk hangs until this virtual time, in ticks of 100 ns.</summary>
+    public long HangsUntilTicks { get; set; }
+
+    /// <summary>The time until which the flushes of files hang. Earlier writes still reach the page cache.</summary>
+    public long FlushesHangUntilTicks { get; set; }
+
+    /// <summary>The size of the disk: the largest total length of all files, in bytes.</summary>
+    public long CapacityBytes { get; set; } = long.MaxValue;
+
+    /// <summary>The next write stores only half of its bytes. The following flush reports the error.</summary>
+    public bool NextWriteFails { get; set; }
+
+    /// <summary>The next read fails.</summary>
+    public bool NextReadFails { get; set; }
+
+    /// <summary>The next flush of a file fails and drops the data.</summary>
+    public bool NextFlushFails { get; set; }
+
+    /// <summary>
+    /// The next operation on the directory fails and changes nothing: list, open, rename, delete or flush.
+    /// </summary>
+    public bool NextNameOperationFails { get; set; }
+
+    /// <summary>
+    /// The file system is mounted read-only, as Linux does after an error. Then write, open, rename and delete fail.
+    /// Open fails, too, because files are always opened for writing.
+    /// </summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>
+    /// Called after an awaited operation has taken effect, before its caller continues. Tests crash the node at this
+    /// moment.
+    /// </summary>
+    public Action? Operated { get; set; }
+
+    /// <summary>Called when the disk has reported an error to the process.</summary>
+    public Action? Reported { get; set; }
+
+    /// <summary>
+    /// True if the present process has read wrong bytes without an error. It must notice that, and report it by itself.
+    /// </summary>
+    public bool HasReturnedWrongBytes { get; set; }
+
+    /// <summary>Ends all faults.</summary>
+    public void Repair()
+    {
+        CapacityBytes = long.MaxValue;
+        HangsUntilTicks = FlushesHangUntilTicks = 0;
+        NextWriteFails = NextReadFails = NextFlushFails = NextNameOperationFails = IsReadOnly = false;
+    }
+}

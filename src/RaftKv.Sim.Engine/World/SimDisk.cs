@@ -1,0 +1,149 @@
+using RaftKv.Platform;
+
+namespace RaftKv.Sim.World;
+
+/// <summary>
+/// The access of one process to a <see cref="SimVolume"/>. Operations run one after another. An awaited operation has a
+/// random duration and takes effect at its end. A write takes no time, but it waits for earlier operations.
+/// </summary>
+/// <param name="scheduler">The scheduler of the world.</param>
+/// <param name="loop">The loop of the process.</param>
+/// <param name="volume">The files.</param>
+/// <param name="decisions">Draws the durations.</param>
+internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volume, IDecisions decisions)
+    : SimEvent, IDisk
+{
+    private readonly Queue<Operation> _queue = [];
+    private readonly Stack<DiskCompletion> _completions = [];
+    private Operation _running;
+    private bool _isBusy;
+    private bool _isStopped;
+
+    public async ValueTask<IReadOnlyList<string>> ListAsync()
+    {
+        IReadOnlyList<string> names = [];
+        await WaitForNames("list", isChange: false, () => names = [.. volume.Files.Keys]);
+        return names;
+    }
+
+    public async ValueTask<IDiskFile> OpenAsync(string name)
+    {
+        SimFile? file = null;
+        await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name));
+        return new SimDiskFile(this, volume, file!);
+    }
+
+    public ValueTask RenameAsync(string from, string to) =>
+        WaitForNames($"rename {from}", isChange: true, () => volume.Rename(from, to));
+
+    public ValueTask DeleteAsync(string name) =>
+        WaitForNames($"delete {name}", isChange: true, () => volume.Delete(name));
+
+    public ValueTask FlushDirectoryAsync() => WaitForNames("flush the directory", isChange: false, () =>
+    {
+        Tell("flush", "the directory", 0);
+        volume.FlushDirectory();
+    });
+
+    /// <summary>Drops all pending operations, because the process has ended.</summary>
+    public void Stop()
+    {
+        _isStopped = true;
+        _queue.Clear();
+    }
+
+    /// <summary>Completes the running operation and starts the next ones.</summary>
+    public override void Fire(long argument)
+    {
+        if (_isStopped)
+            return;
+        _isBusy = false;
+        Finish(_running);
+        volume.Faults.Operated?.Invoke();
+        while (!_isBusy && !_isStopped && _queue.TryDequeue(out var next))
+            Start(next);
+    }
+
+    /// <summary>Adds a line to the trace.</summary>
+    internal void Tell(string what, string name, int sectors) =>
+        scheduler.Record(loop, TraceKind.Disk, sectors, 0, $"{what} {name}, {sectors} sectors");
+
+    /// <summary>True if no operation is running.</summary>
+    internal bool IsFree => !_isBusy && !_isStopped;
+
+    /// <summary>Queues an operation that takes no time.</summary>
+    internal void Do(Action effect) => Enqueue(new Operation(effect, null));
+
+    /// <summary>Queues an operation that takes time and may fail.</summary>
+    internal ValueTask WaitFor(Action effect, bool isFlush = false)
+    {
+        if (!_completions.TryPop(out var completion))
+            completion = new DiskCompletion(_completions);
+        var outcome = completion.Outcome;
+        Enqueue(new Operation(effect, completion, isFlush));
+        return outcome;
+    }
+
+    private ValueTask WaitForNames(string what, bool isChange, Action effect) => WaitFor(() =>
+    {
+        if (isChange && volume.Faults.IsReadOnly)
+            throw InjectedFaultException.DiskError($"Cannot {what}: the disk is read-only");
+        if (volume.Faults.NextNameOperationFails)
+        {
+            volume.Faults.NextNameOperationFails = false;
+            throw InjectedFaultException.DiskError($"Cannot {what}: the disk has an error");
+        }
+
+        effect();
+    });
+
+    private void Enqueue(in Operation operation)
+    {
+        if (_isStopped)
+            return;
+        if (_isBusy)
+            _queue.Enqueue(operation);
+        else
+            Start(operation);
+    }
+
+    private void Start(in Operation operation)
+    {
+        var latency = operation.Completion is null ? TimeSpan.Zero : Latency(operation.IsFlush);
+        if (latency == TimeSpan.Zero)
+        {
+            Finish(operation);
+            return;
+        }
+
+        (_running, _isBusy) = (operation, true);
+        // The disk also works while the process is paused, so this is an event of the world and not of the loop.
+        scheduler.After(latency, null, this);
+    }
+
+    private TimeSpan Latency(bool isFlush)
+    {
+        var latency = decisions.Exponential("disk latency", volume.Faults.MeanLatency);
+        var until = Math.Max(volume.Faults.HangsUntilTicks, isFlush ? volume.Faults.FlushesHangUntilTicks : 0);
+        var hang = new TimeSpan(Math.Max(0, until - scheduler.NowTicks));
+        return latency > hang ? latency : hang;
+    }
+
+    private void Finish(in Operation operation)
+    {
+        IOException? failure = null;
+        try
+        {
+            operation.Effect();
+        }
+        catch (IOException thrown) when (operation.Completion is not null)
+        {
+            failure = thrown;
+            volume.Faults.Reported?.Invoke();
+        }
+
+        operation.Completion?.Complete(failure);
+    }
+
+    private readonly record struct Operation(Action Effect, DiskCompletion? Completion, bool IsFlush = false);
+}

@@ -1,0 +1,105 @@
+using RaftKv.Platform;
+
+namespace RaftKv.Sim.World;
+
+/// <summary>The handle of a process for a <see cref="SimFile"/>.</summary>
+internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) : IDiskFile
+{
+    private IOException? _writeFailure;
+    private Action? _flush;
+
+    public long Length { get; private set; } = file.Length;
+
+    public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
+    {
+        var bytes = 0;
+        await disk.WaitFor(() =>
+        {
+            if (volume.Faults.NextReadFails)
+            {
+                volume.Faults.NextReadFails = false;
+                throw InjectedFaultException.DiskError($"{file.Name}: the disk could not read");
+            }
+
+            bytes = file.Read(offset, destination.Span);
+        });
+        return bytes;
+    }
+
+    public void Write(long offset, ReadOnlyMemory<byte> data)
+    {
+        Length = Math.Max(Length, offset + data.Length);
+        if (disk.IsFree)
+            Store(offset, data.Span);
+        else
+            StoreLater(offset, data);
+    }
+
+    public void SetLength(long length)
+    {
+        Length = length;
+        disk.Do(() =>
+        {
+            if (CanStore(length))
+                file.SetLength(length);
+        });
+    }
+
+    public ValueTask FlushAsync() => disk.WaitFor(_flush ??= Flush, isFlush: true);
+
+    public void Dispose()
+    {
+    }
+
+    private void StoreLater(long offset, ReadOnlyMemory<byte> data) => disk.Do(() => Store(offset, data.Span));
+
+    private void Store(long offset, ReadOnlySpan<byte> data)
+    {
+        if (!CanStore(offset + data.Length))
+            return;
+        if (volume.Faults.NextWriteFails)
+        {
+            volume.Faults.NextWriteFails = false;
+            _writeFailure = InjectedFaultException.DiskError($"{file.Name}: the disk could not write");
+            data = data[..(data.Length / 2)];
+        }
+
+        file.Write(offset, data);
+    }
+
+    private bool CanStore(long length)
+    {
+        if (volume.Faults.IsReadOnly)
+        {
+            _writeFailure = InjectedFaultException.DiskError($"{file.Name}: the disk is read-only");
+            return false;
+        }
+
+        var growth = length - file.Length;
+        if (growth <= 0 || growth <= volume.Faults.CapacityBytes - volume.UsedBytes)
+            return true;
+        _writeFailure = InjectedFaultException.DiskError($"{file.Name}: no space is left on the disk");
+        return false;
+    }
+
+    private void Flush()
+    {
+        var failure = _writeFailure;
+        _writeFailure = null;
+        if (volume.Faults.NextFlushFails)
+        {
+            volume.Faults.NextFlushFails = false;
+            failure = InjectedFaultException.DiskError($"{file.Name}: the disk could not flush");
+            disk.Tell("fail to flush", file.Name, file.UnflushedSectors);
+            file.FailFlush();
+        }
+        else
+        {
+            disk.Tell("flush", file.Name, file.UnflushedSectors);
+            file.Flush();
+        }
+
+        if (failure is not null)
+            throw failure;
+    }
+}

@@ -1,0 +1,77 @@
+using System.Globalization;
+
+namespace RaftKv.Sim.World;
+
+/// <summary>Records the events of a world: always as a hash, and on request also as text.</summary>
+/// <remarks>
+/// The text does not depend on the culture and has no object hashes or stack traces, so it is the same on every
+/// machine.
+/// </remarks>
+internal sealed class Trace
+{
+    /// <summary>Explains the columns. <c>docs/simulation.md</c> has the same text, and a test compares them.</summary>
+    private const string Legend = """
+            1.2345678  n2        deliver     from n1, 63 bytes n1->n2 term 1 #4 votes
+            |          |         |           details; of a message: sender, receiver, term, request number and content
+            |          |         what happened; "node" is a line from a node's log
+            |          where: a node (n), a client (c; audit reads everything at the end) or the world (-)
+            simulated seconds since the start
+        Events without a visible effect have no line.
+        """;
+
+    private Queue<TraceLine>? _lines;
+    private readonly int _maxLines;
+    private long _dropped;
+
+    /// <param name="record">Whether to keep the lines. The hash is always computed.</param>
+    /// <param name="maxLines">The maximum number of lines. The oldest are dropped first.</param>
+    public Trace(bool record = false, int maxLines = 1_000_000)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxLines);
+        _lines = record ? new Queue<TraceLine>() : null;
+        _maxLines = maxLines;
+    }
+
+    public TraceHash Hash { get; } = new();
+
+    public bool IsRecording => _lines is not null;
+
+    /// <summary>The incident to which new lines belong; null: none.</summary>
+    public Incident? Incident { get; set; }
+
+    /// <summary>The states of the nodes for the picture, oldest first; null: they are not recorded.</summary>
+    public List<StateChange>? States { get; set; }
+
+    /// <summary>The recorded lines, oldest first.</summary>
+    public IReadOnlyCollection<TraceLine> Lines => _lines is null ? [] : _lines;
+
+    /// <summary>Writes the legend, the number of dropped lines, and the lines.</summary>
+    public void WriteTo(TextWriter writer)
+    {
+        writer.WriteLine(Legend);
+        if (_dropped > 0)
+            writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"The first {_dropped} lines are not kept."));
+        foreach (var line in Lines)
+            writer.WriteLine(line);
+    }
+
+    /// <summary>Removes the lines and states after a time.</summary>
+    public void CutAfter(long timeTicks)
+    {
+        _lines = _lines is null ? null : new(_lines.TakeWhile(line => line.TimeTicks <= timeTicks));
+        States?.RemoveAll(change => change.TimeTicks > timeTicks);
+    }
+
+    public void Add(in TraceLine line)
+    {
+        if (_lines is null)
+            return;
+        if (_lines.Count == _maxLines)
+        {
+            _lines.Dequeue();
+            _dropped++;
+        }
+
+        _lines.Enqueue(line with { Incident = line.Incident ?? Incident });
+    }
+}

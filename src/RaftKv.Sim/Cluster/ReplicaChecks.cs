@@ -1,0 +1,100 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>Reports what one incarnation of a server does to the checks and to the trace.</summary>
+/// <param name="checks">The checks over all servers.</param>
+/// <param name="scheduler">The scheduler of the server's world.</param>
+/// <param name="state">Returns the present state of the state machine.</param>
+internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<ReplicaState> state) : ReplicaObserver
+{
+    private Raft? _raft;
+    private (Role Role, Term Term, LogIndex Commit) _traced;
+    private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm)? _shown;
+
+    /// <summary>The server's group, for the trace.</summary>
+    public GroupId Group { get; init; }
+
+    /// <summary>Called after each entry that the server applies.</summary>
+    public Action? OnApplied { get; init; }
+
+    /// <inheritdoc cref="Started(Raft)"/>
+    public void Started(KvServer server)
+    {
+        // A value may turn out to be unreadable in the middle of a turn, when the log has already changed.
+        server.Replica.Failed += failure =>
+        {
+            if (failure is IOException)
+                TurnEnded();
+        };
+        Started(server.Replica.Raft);
+    }
+
+    /// <summary>Call this when the server has recovered, before it does anything else.</summary>
+    public void Started(Raft raft)
+    {
+        _raft = raft;
+        checks.Started(raft, state());
+        TurnEnded();
+    }
+
+    /// <summary>
+    /// Call this when the server has stopped and its node goes on. It may have stopped in the middle of a turn, which
+    /// then ends after the server has started again.
+    /// </summary>
+    public void Stopped()
+    {
+        TurnEnded();
+        _raft = null;
+    }
+
+    public override void Sending(in Message message) => checks.Sending(_raft!, message);
+
+    public override void Applied(in LogEntry entry)
+    {
+        checks.Applied(_raft!, entry, state());
+        OnApplied?.Invoke();
+    }
+
+    public override void Restored(SnapshotId snapshot) => checks.Restored(_raft!, snapshot.Index, state());
+
+    /// <summary>No simulated server forges messages, so a refused message shows a bug.</summary>
+    public override void Refused(Notice refusal) =>
+        throw new InvariantViolationException("messages make sense", $"{_raft!.Id} refused {refusal}");
+
+    public override void ReadDecided(in ReadResult read)
+    {
+        if (read.ByLease)
+            checks.Situations.Reach(Situation.ReadByLease);
+        if (read.Status == ReadStatus.Ready)
+            scheduler.Record(scheduler.Current, TraceKind.Read, read.Index.Value, read.ByLease ? 1 : 0,
+                $"served by {(read.ByLease ? "lease" : "ReadIndex")} once index {read.Index} is applied");
+    }
+
+    public override void TurnEnded()
+    {
+        if (_raft is null)
+            return;
+        checks.Observe(_raft);
+        if (scheduler is { Trace.States: { } states, Current: { } loop }
+            && (_raft.Role, _raft.Term, _raft.CommitIndex, _raft.LastIndex, _raft.Log.LastTerm) is var shape
+            && shape != _shown)
+        {
+            _shown = shape;
+            states.Add(new StateChange(scheduler.NowTicks, loop.Name, RaftState.Of(_raft), (int)Group.Value));
+        }
+
+        var now = (_raft.Role, _raft.Term, _raft.CommitIndex);
+        if (now == _traced)
+            return;
+        _traced = now;
+        scheduler.Record(scheduler.Current, TraceKind.State, ((long)_raft.Role << 56) | _raft.Term.Value,
+            _raft.CommitIndex.Value,
+            $"{(Group == GroupId.First ? "" : $"{Group}: ")}{_raft.Role} in term {_raft.Term}, "
+            + $"commit {_raft.CommitIndex}, last {_raft.LastIndex}, durable {_raft.DurableIndex}");
+    }
+}

@@ -1,0 +1,50 @@
+namespace RaftKv.Sim;
+
+/// <summary>The faults that only a Raft cluster has. By default there are none.</summary>
+internal sealed record ClusterFaultSettings
+{
+    /// <summary>Mean time between slow links; zero: none.</summary>
+    public TimeSpan SlowLinkEvery { get; init; }
+
+    /// <summary>True if there are no other faults. Then the cluster must make progress while a disk hangs.</summary>
+    public bool OnlyDisksHang { get; init; }
+
+    /// <summary>Mean time until one server loses its disk for good; zero: never.</summary>
+    public TimeSpan DiskLossAfter { get; init; }
+
+    /// <summary>Whether that disk only has a damaged log then.</summary>
+    public bool DamagesLog { get; init; }
+
+    /// <summary>
+    /// The percentage of leaders that a fault hits moments after their election. It hits the others later. 0: no leader
+    /// faults.
+    /// </summary>
+    public int LeaderFaultPercent { get; init; }
+
+    /// <summary>
+    /// The percentage of leaders that are cut off right after their election, until the next one is; 0: none.
+    /// </summary>
+    public int RivalPercent { get; init; }
+
+    /// <summary>
+    /// True if replies to a leader are held back until it leads again. There are no other faults.
+    /// </summary>
+    public bool HoldsReplies { get; init; }
+
+    /// <summary>
+    /// True if all machines stand still for weeks. Soon after that, a count of milliseconds in 32 bits overflows.
+    /// </summary>
+    public bool StandsStill { get; init; }
+
+    /// <summary>
+    /// True if some links stay down after the other faults. A majority of the servers is connected, and must serve
+    /// clients.
+    /// </summary>
+    public bool LosesLinksForGood { get; init; }
+
+    /// <summary>Mean time between transfers of leadership and orderly shutdowns; zero: none.</summary>
+    public TimeSpan TransferEvery { get; init; }
+
+    /// <summary>Mean time between changes of membership; zero: none.</summary>
+    public TimeSpan MembershipEvery { get; init; }
+}

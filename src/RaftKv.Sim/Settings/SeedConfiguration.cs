@@ -1,0 +1,25 @@
+namespace RaftKv.Sim;
+
+/// <summary>
+/// The settings that a seed draws before its world starts. They follow swarm testing (Groce et al., ISSTA 2012): each
+/// class of faults is switched off in about half of the seeds, because many faults in some seeds find more bugs than a
+/// few faults in every seed.
+/// </summary>
+internal sealed partial record SeedConfiguration : ScenarioSettings
+{
+    public required int Nodes { get; init; }
+
+    /// <summary>Other groups on the same servers; see <see cref="SideGroup"/>.</summary>
+    public int SideGroups { get; init; }
+
+    /// <summary>The number of shards of another store on the same servers; see <see cref="SideShards"/>.</summary>
+    public int Shards { get; init; }
+
+    public required ClusterFaultSettings ClusterFaults { get; init; }
+    public required WorkloadSettings Workload { get; init; }
+    public required RaftSettings Raft { get; init; }
+    public required StorageSettings Storage { get; init; }
+
+    /// <summary>The election time-out of the servers. It also sets the length of faults.</summary>
+    public TimeSpan ElectionTimeout => Faults.TimeScale;
+}

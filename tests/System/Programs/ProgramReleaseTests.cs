@@ -1,0 +1,32 @@
+using RaftKv.Scenarios.Releases;
+using RaftKv.Sim;
+using RaftKv.Sim.Programs;
+using Xunit;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>Compiled programs in the samples of <see cref="SimulatorReleaseTests"/>.</summary>
+public sealed class ProgramReleaseTests
+{
+    private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "Programs.dll");
+
+    [Fact]
+    public void A_saved_schedule_of_a_program_replays()
+    {
+        var file = ScheduleFile.Read(SimulatorReleaseTests.PathOf("program.json"), ClusterScenario.Instance);
+        // The file names the Release build.
+        var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
+
+        var result = (file.Schedule with { Scenario = scenario }).Run();
+
+        Assert.Equal(file.Violates, result.Property);
+        Assert.Contains("node2 went back", result.Violation, StringComparison.Ordinal);
+        // The framework's code is part of a program's run, so another runtime may have another hash.
+        if (Environment.Version == new Version(10, 0, 12))
+            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+    }
+
+    [Fact]
+    public void A_test_binary_of_the_release_finds_the_same_seed() =>
+        Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));
+}
