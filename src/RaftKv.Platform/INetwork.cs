@@ -37,8 +37,8 @@ public interface IConnection : IDisposable
     /// <summary>The name in the peer's certificate; <see langword="null"/> if it has none.</summary>
     string? PeerName => null;
 
-    /// <summary>Bytes that wait to be sent because the peer reads too slowly.</summary>
-    int UnsentBytes { get; }
+    /// <summary>Bytes that wait to be sent because the peer reads too slowly; 0 if that is unknown.</summary>
+    int UnsentBytes => 0;
 
     /// <summary>Starts receiving. Called once, right after accept or connect.</summary>
     void Start(IConnectionHandler handler);

@@ -145,13 +145,6 @@ public sealed class StoredDataTests
     private SimDisk DiskOf(NodePlatform platform, SimVolume volume) =>
         new(_world.Scheduler, (SimLoop)platform.Loop, volume, _world.Choose);
 
-    /// <summary>Runs on one simulated host, which has the addresses of all stored members.</summary>
-    private void Run(Func<NodePlatform, Task> test)
-    {
-        Task? running = null;
-        _world.AddNode("127.0.0.1", platform => running = test(platform)).Start();
-        var hasEnded = _world.RunUntil(() => running is { IsCompleted: true }, TimeSpan.FromMinutes(5));
-        Assert.True(hasEnded && _world.Failure is null, $"{_world.Failure}");
-        running!.GetAwaiter().GetResult();
-    }
+    /// <summary>The host has the addresses of all stored members.</summary>
+    private void Run(Func<NodePlatform, Task> test) => _world.RunOn("127.0.0.1", test);
 }

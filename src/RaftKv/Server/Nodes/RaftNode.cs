@@ -145,7 +145,7 @@ public sealed class RaftNode : IDisposable
             _options.StoredAs(group, options.Raft.Id), options.FirstStart);
         Replica<TResult>? replica = null;
         var name = group == GroupId.First ? $"{_options.Id}" : $"{_options.Id} in {group}";
-        replica = await Replica.StartAsync(
+        replica = await ReplicaStart.RunAsync(
             name, options, recovered, _platform, machine, _turnMemory,
             (in Message message) => Links.Send(group, message, replica!.Raft.Configuration), observer);
         replica.Notices.WhyUnreachable = Links.WhyUnreachable;
@@ -254,8 +254,9 @@ public sealed class RaftNode : IDisposable
             await _disk.MeasureAsync();
             var storage = await NodeStorage.OpenAsync(
                 _openDisk, _options.Storage, new(_options.ClusterId, _options.Id), isNew);
+            var log = _platform.Logging.CreateLogger("RaftKv.Storage");
             if (storage.WasConverted)
-                UpgradeLog.Converted(_platform.Logging.CreateLogger("RaftKv.Storage"));
+                UpgradeLog.Converted(log);
             return storage;
         }
     }

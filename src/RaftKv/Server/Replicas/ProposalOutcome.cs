@@ -7,5 +7,5 @@ namespace RaftKv.Server;
 /// <param name="Result">The state machine's result, for <see cref="ProposalStatus.Applied"/>.</param>
 /// <param name="Leader">The leader if known, for <see cref="ProposalStatus.NotLeader"/>.</param>
 /// <param name="Reason">Why a change of membership was not appended, as text for the user.</param>
-public readonly record struct ProposalOutcome<TResult>(
+public readonly partial record struct ProposalOutcome<TResult>(
     ProposalStatus Status, TResult? Result, NodeId Leader, string? Reason = null);

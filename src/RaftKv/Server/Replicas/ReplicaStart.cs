@@ -5,11 +5,11 @@ using RaftKv.Storage;
 namespace RaftKv.Server;
 
 /// <summary>Starts replicas.</summary>
-internal static class Replica
+internal static class ReplicaStart
 {
     /// <summary>Restores the state machine from the group's data and starts to participate.</summary>
     /// <exception cref="IOException">The disk cannot be read or is damaged.</exception>
-    public static async Task<Replica<TResult>> StartAsync<TResult>(
+    public static async Task<Replica<TResult>> RunAsync<TResult>(
         string name, ReplicaOptions options, Recovered recovered, NodePlatform platform, IStateMachine<TResult> machine,
         TurnMemory memory, SendToPeer send, ReplicaObserver? observer = null)
     {
