@@ -100,6 +100,13 @@ public abstract class Scenario
 public abstract class Scenario<TSettings> : Scenario
     where TSettings : ScenarioSettings
 {
+#pragma warning disable RS0022 // The base class has no protected members that this could expose.
+    /// <summary>Creates the scenario.</summary>
+    protected Scenario()
+    {
+    }
+#pragma warning restore RS0022
+
     /// <summary>
     /// Changes that each make one setting simpler, such as one client fewer. <c>minimize</c> keeps those under which
     /// the run still fails. It simplifies the faults by itself.

@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using RaftKv.Sim;
 using RaftKv.Sim.World;
 
+#pragma warning disable RS0041 // The compiler generates members of records without nullable annotations.
+
 // Programs that were compiled against an earlier release look for these types in this assembly.
 [assembly: TypeForwardedTo(typeof(DeliveryMode))]
 [assembly: TypeForwardedTo(typeof(EscapeDetector))]

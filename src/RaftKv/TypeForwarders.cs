@@ -3,6 +3,8 @@ using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 
+#pragma warning disable RS0041 // The compiler generates members of records without nullable annotations.
+
 // Programs that were compiled against an earlier release look for these types in this assembly.
 [assembly: TypeForwardedTo(typeof(ConnectResult))]
 [assembly: TypeForwardedTo(typeof(IConnection))]
