@@ -50,6 +50,7 @@ public sealed class EtcdServer : IDisposable
             {
                 Endpoints = [node.Address],
                 ClusterId = node.ClusterId,
+                Founding = () => server.Node.Founding,
                 // Patroni demotes a database if a member takes longer to say that it has no leader.
                 OperationTimeout = TimeSpan.FromSeconds(5),
                 Reads = new ReadOptions { Servers = [node.Address] },
@@ -58,7 +59,7 @@ public sealed class EtcdServer : IDisposable
             node.Address,
             server.ExecuteAsync);
         var stopping = new CancellationTokenSource();
-        var identity = new ClusterIdentity(node.ClusterId, node.Replica.Raft.Id);
+        var identity = new ClusterIdentity(node.ClusterId, server);
         var store = new Store(server, clerk, platform, identity, node.Address);
         var members = new OtherMembers(server, platform, node.ClusterId, options.Url);
         var users = new UserDirectory(EtcdUsers.RulesOf(server, platform), store, members);

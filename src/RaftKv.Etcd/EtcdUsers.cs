@@ -20,7 +20,7 @@ public static class EtcdUsers
     internal static UserRules RulesOf(KvServer server, NodePlatform platform)
     {
         if (server.Node.Access is not ClerkAccess access)
-            server.Node.Access = access = new ClerkAccess(server, platform.Time);
+            server.Node.Access = access = new ClerkAccess(server, platform);
         return access.Rules;
     }
 }

@@ -2,26 +2,53 @@ using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 using RaftKv.Consensus;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>
-/// The ids of the cluster and its members for etcd's clients: 64 bits, not zero, and always the same. They are hashes
-/// of the cluster's name and the node's id.
+/// The ids of the cluster and its members for etcd's clients: 64 bits and not zero. They are hashes of the cluster's
+/// name and the node's id. A restored or recovered cluster has another id than the one whose data it has.
 /// </summary>
-/// <param name="clusterId">The cluster's name.</param>
-/// <param name="self">This node.</param>
-internal sealed class ClusterIdentity(string clusterId, NodeId self)
+internal sealed class ClusterIdentity
 {
-    /// <summary>The id of the cluster.</summary>
-    public ulong Cluster { get; } = Hash(clusterId, 0);
+    private readonly string _name;
+    private ulong _cluster;
+    private bool _isKnown;
+
+    /// <summary>Call this on the node's loop.</summary>
+    /// <param name="name">The cluster's name.</param>
+    /// <param name="server">This member's server.</param>
+    public ClusterIdentity(string name, KvServer server)
+    {
+        (_name, _cluster, Self) = (name, Hash(name, 0), Hash(name, server.Replica.Raft.Id.Value));
+        Learn(server);
+        if (_isKnown)
+            return;
+        // A blank node learns its cluster with its first data.
+        server.StateMachine.Applied += (_, _, _) => Learn(server);
+        server.StateMachine.Restored += () => Learn(server);
+    }
+
+    /// <summary>The id of the cluster. Any thread may read it.</summary>
+    public ulong Cluster => Volatile.Read(ref _cluster);
 
     /// <summary>The id of this member.</summary>
-    public ulong Self { get; } = Hash(clusterId, self.Value);
+    public ulong Self { get; }
 
     /// <summary>The id of a node; 0 for <see cref="NodeId.None"/>.</summary>
-    public ulong Of(NodeId node) => node == NodeId.None ? 0 : Hash(clusterId, node.Value);
+    public ulong Of(NodeId node) => node == NodeId.None ? 0 : Hash(_name, node.Value);
 
-    private static ulong Hash(string clusterId, int node) => XxHash3.HashToUInt64(
-        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{clusterId}/{node}"))) | 1;
+    private static ulong Hash(string name, int node) => XxHash3.HashToUInt64(
+        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{name}/{node}"))) | 1;
+
+    private void Learn(KvServer server)
+    {
+        if (_isKnown)
+            return;
+        var members = server.Replica.Raft.Configuration;
+        _isKnown = members.Members.Count > 0;
+        if (members.IsRestored)
+            Volatile.Write(ref _cluster, members.Founding);
+    }
 }

@@ -1,5 +1,6 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
@@ -8,10 +9,10 @@ namespace RaftKv.Etcd.Users;
 /// Applies the users and roles to clients that speak RaftKv's own protocol. The name in the client's certificate is its
 /// user.
 /// </summary>
-internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientAccess
+internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : IClientAccess
 {
     /// <summary>The users and roles.</summary>
-    public UserRules Rules { get; } = new(server, time);
+    public UserRules Rules { get; } = new(server, platform);
 
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request) =>
@@ -19,6 +20,10 @@ internal sealed class ClerkAccess(KvServer server, TimeProvider time) : IClientA
 
     /// <inheritdoc/>
     public bool? PermitsAdministration(string? client) => Permits(client, access => access.Administrate());
+
+    /// <inheritdoc/>
+    public bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
+        key == UserRules.Key && StoredUsers.IsValid(value);
 
     private bool? Permits(string? client, Action<Access> check)
     {

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
@@ -49,13 +47,12 @@ internal sealed class UserDirectory
         while (true)
         {
             var before = (await _store.ExecuteAsync(KvRequest.Get(UserRules.Key), cancellationToken)).Value;
-            var users = before is { } bytes
-                ? UserStore.Parser.ParseFrom(bytes.Span)
-                : new UserStore { Revision = 1, Secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(32)) };
+            // The leader replaces an unreadable value within a second.
+            var users = StoredUsers.Parse(before.GetValueOrDefault().Span)
+                ?? throw EtcdException.Of(GrpcStatus.Unavailable, "request timed out");
             change(users);
-            users.Revision++;
             var result = await _store.ExecuteAsync(
-                KvRequest.CompareAndSwap(UserRules.Key, before, users.ToByteArray()), cancellationToken);
+                KvRequest.CompareAndSwap(UserRules.Key, before, StoredUsers.NextValue(users)), cancellationToken);
             if (!result.Succeeded)
                 continue;
             await _store.OnLoopAsync(async _ =>

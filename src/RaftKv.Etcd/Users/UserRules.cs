@@ -1,34 +1,40 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
 
 /// <summary>
-/// The users and roles as this member knows them. They are one value of the replicated store, behind a key that etcd's
-/// clients cannot reach.
+/// The users and roles as this member knows them. They are one value of the replicated store, behind a key that clients
+/// cannot write.
 /// </summary>
-internal sealed class UserRules
+internal sealed partial class UserRules
 {
     /// <summary>The key.</summary>
     public static readonly KvKey Key = new("\0raftkv/users"u8);
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _repairPause = TimeSpan.FromSeconds(1);
 
-    private static readonly KvCommand _read = new(KvRequest.Get(Key), default, new RequestId(1), new RequestId(1))
+    private static readonly KvCommand _read = Command(KvRequest.Get(Key)) with
     {
         Consistency = ReadConsistency.ReadIndex,
     };
 
+    private readonly KvServer _server;
+    private readonly NodePlatform _platform;
     private byte[] _bytes = [];
     private volatile UserStore? _current;
 
     /// <summary>Reads the users, and again whenever they change. Call it on the node's loop.</summary>
     /// <param name="server">This member's server.</param>
-    /// <param name="time">The node's clock.</param>
-    public UserRules(KvServer server, TimeProvider time)
+    /// <param name="platform">The node's platform.</param>
+    public UserRules(KvServer server, NodePlatform platform)
     {
+        (_server, _platform) = (server, platform);
         var machine = server.StateMachine;
         machine.Applied += (_, command, _) =>
         {
@@ -45,7 +51,7 @@ internal sealed class UserRules
         };
         // The parser is loaded while the process can still open files.
         _ = UserStore.Parser.ParseFrom(_bytes);
-        BeginAsync(server, time);
+        BeginAsync(server, platform.Time);
     }
 
     /// <summary>
@@ -53,6 +59,9 @@ internal sealed class UserRules
     /// Before that, a user who has no permission any more could still have one here. Do not change them.
     /// </summary>
     public UserStore? Current => _current;
+
+    private static KvCommand Command(KvRequest request, ClientId client = default) =>
+        new(request, client, new RequestId(1), new RequestId(1));
 
     private async void BeginAsync(KvServer server, TimeProvider time)
     {
@@ -69,6 +78,45 @@ internal sealed class UserRules
         if (_current is not null && bytes.Span.SequenceEqual(_bytes))
             return;
         _bytes = bytes.ToArray();
-        _current = UserStore.Parser.ParseFrom(_bytes);
+        _current = StoredUsers.Parse(_bytes) ?? InsteadOfUnreadable(machine);
     }
+
+    /// <summary>Keeps the earlier users in force. If they are unknown, nobody has any permission.</summary>
+    private UserStore InsteadOfUnreadable(KvStateMachine machine)
+    {
+        var log = _platform.Logging.CreateLogger("RaftKv.Etcd");
+        if (StoredUsers.FindLastReadable(machine) is not { } earlier)
+        {
+            LogLost(log);
+            return new UserStore { Enabled = true };
+        }
+
+        LogOverwritten(log);
+        RepairAsync(_bytes, earlier);
+        return earlier;
+    }
+
+    /// <summary>Lets the leader write the earlier users back, because the history forgets them one day.</summary>
+    private async void RepairAsync(byte[] unreadable, UserStore earlier)
+    {
+        while (true)
+        {
+            await Task.Delay(_repairPause, _platform.Time);
+            if (_server.Replica.IsStopped || _bytes != unreadable)
+                return;
+            if ((await _server.ExecuteAsync(Command(KvRequest.OpenSession))).Result.Session is not { } session)
+                continue;
+            var swap = KvRequest.CompareAndSwap(Key, unreadable, StoredUsers.NextValue(earlier.Clone()));
+            await _server.ExecuteAsync(Command(swap, session.Client));
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "a client has overwritten the users with other data; the earlier users stay")]
+    private static partial void LogOverwritten(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "a client has overwritten the users with other data, so nobody has any permission. Restore a backup, or "
+        + "delete the key '\\0raftkv/users' with a node's certificate, which turns authentication off")]
+    private static partial void LogLost(ILogger logger);
 }

@@ -7,7 +7,8 @@ namespace RaftKv.Hosting.Disk;
 /// <summary>A private directory of the file system. Only one process can use it at a time.</summary>
 internal sealed class FileDisk : IDisk, IDisposable
 {
-    private const string LockFileName = "lock";
+    /// <summary>The name of the file that locks the directory.</summary>
+    public const string LockFileName = "lock";
 
     /// <summary>A starting node deletes files with this suffix.</summary>
     private const string TemporaryFileSuffix = ".tmp";

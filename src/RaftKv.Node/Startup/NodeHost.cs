@@ -3,7 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Hosting;
-using RaftKv.Hosting.Disk;
+using RaftKv.Maintenance;
 using RaftKv.Node.Http;
 using RaftKv.Server;
 using RaftKv.Sharding;
@@ -44,34 +44,14 @@ internal sealed class NodeHost : IDisposable
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
-    /// <param name="options">The node's options.</param>
-    /// <param name="backup">
-    /// A backup whose keys and values the cluster gets; <see langword="null"/>: the cluster is empty.
-    /// </param>
     /// <exception cref="UsageException">The directory has data already.</exception>
-    /// <exception cref="IOException">The directory cannot be used, or the backup is damaged.</exception>
-    public static async Task InitAsync(NodeOptions options, string? backup = null)
+    /// <exception cref="IOException">The directory cannot be used.</exception>
+    public static Task InitAsync(NodeOptions options) => DataDirectory.CreateAsync(options.DataDirectory, (_, disk) =>
     {
-        var directory = options.DataDirectory;
-        if (Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any())
-            throw new UsageException($"DataDirectory {directory} is not empty. Give an empty one.");
-        if (backup is not null && options.Shards > 0)
-            throw new UsageException("A backup becomes a store without shards. Set Shards to 0.");
-        using var machine = new LocalMachine("init", directory);
-        await machine.RunAsync(async platform =>
-        {
-            var server = options.ToServerOptions();
-            var (self, founders) = (server.Replica.Raft.Id, options.Founders());
-            if (backup is null)
-                await RaftNode.FoundAsync(
-                    server.ClusterId, self, founders, server.Storage, platform.Disk, options.Shards);
-            else
-                await ClusterBackup.RestoreAsync(
-                    PlainFiles.Of(backup, out var name), name, server.ClusterId, self, founders, server.Storage,
-                    platform.Disk);
-            return true;
-        });
-    }
+        var server = options.ToServerOptions();
+        return RaftNode.FoundAsync(
+            server.ClusterId, server.Replica.Raft.Id, options.Founders(), server.Storage, disk, options.Shards);
+    });
 
     /// <summary>Runs a node until it is told to stop or stops because of a fault.</summary>
     /// <param name="options">Its options.</param>
@@ -140,7 +120,7 @@ internal sealed class NodeHost : IDisposable
     {
         try
         {
-            if (!Directory.EnumerateFileSystemEntries(directory).Any())
+            if (DataDirectory.IsEmpty(directory))
                 throw new UsageException($"DataDirectory {directory} is empty. {WhatIfLost} {HowToBegin}");
         }
         catch (DirectoryNotFoundException)
@@ -154,6 +134,7 @@ internal sealed class NodeHost : IDisposable
         try
         {
             _handles = new FileHandleWatch(_machine.Platform.Time, reason => NodeLog.StoppedBy(log, reason));
+            await UseStoredShardsAsync(joins, log);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             _server = await StartServerAsync(options, log);
             _server.Replica.Failed += fault => _ended.TrySetResult(fault);
@@ -182,6 +163,19 @@ internal sealed class NodeHost : IDisposable
         health.Configured = _options.Founders().Members;
         health.Certificate = () => _certificates?.Expiry;
         health.Add(NodeHealth.Ports, () => _machine.Refusal);
+    }
+
+    private async Task UseStoredShardsAsync(bool joins, ILogger log)
+    {
+        var wanted = _options.Shards;
+        _options.Shards = await StoreLayout.OpenAsync(
+            _options.ToServerOptions(joins, _machine.CreateScratchFile), wanted, _machine.Platform.Disk);
+        if (wanted > 0 && wanted != _options.Shards)
+            NodeLog.OtherShards(log, wanted, _options.Shards);
+        if (_options is { Shards: > 0, EtcdPort: > 0 })
+            throw new ForeignStorageException(
+                nameof(NodeOptions.EtcdPort),
+                $"the store has {_options.Shards} shards, and etcd's API needs one group. Leave out EtcdPort.");
     }
 
     private async Task StartShardsAsync(KvServer controller, KvServerOptions options)

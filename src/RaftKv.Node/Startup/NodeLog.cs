@@ -24,6 +24,9 @@ internal static partial class NodeLog
     [LoggerMessage(EventId = 20, Message = "{Expiry}")]
     public static partial void Certificate(ILogger logger, LogLevel level, string expiry);
 
+    [LoggerMessage(7, LogLevel.Warning, "Shards is {Wanted}, but the store keeps its {Stored} shards")]
+    public static partial void OtherShards(ILogger logger, int wanted, int stored);
+
     [LoggerMessage(4, LogLevel.Critical, "stopped because of a fault")]
     public static partial void Fault(ILogger logger, Exception fault);
 }

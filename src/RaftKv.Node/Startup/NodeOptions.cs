@@ -75,7 +75,7 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(1, 1_000_000)]
     public int EtcdMaxConnections { get; set; } = 1024;
 
-    [Description("Number of shards of a new store, each with its own leader. The same on all nodes, and for ever. "
+    [Description("Number of shards of a new store, each with its own leader. The data directory stores it. "
         + "0: the store has no shards.")]
     [Range(0, ShardMap.MaxShards)]
     public int Shards { get; set; }

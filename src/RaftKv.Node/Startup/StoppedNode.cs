@@ -1,50 +1,76 @@
-using RaftKv.Consensus;
 using RaftKv.Hosting;
-using RaftKv.KeyValue;
-using RaftKv.Server;
+using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Threading;
+using RaftKv.Maintenance;
 
 namespace RaftKv.Node.Startup;
 
-/// <summary>The data directory of a stopped node. It is locked, so the node cannot start meanwhile.</summary>
+/// <summary>
+/// The data directories of a stopped node and of other survivors, for <see cref="StoreRecovery"/>. They are locked, so
+/// no node can start meanwhile.
+/// </summary>
 internal sealed class StoppedNode : IDisposable
 {
-    private readonly KvServerOptions _options;
+    private readonly NodeOptions _options;
     private readonly LocalMachine _machine;
+    private readonly List<(string Path, FileDisk Disk)> _survivors = [];
 
-    private StoppedNode(KvServerOptions options, LocalMachine machine) => (_options, _machine) = (options, machine);
-
-    /// <summary>Locks the directory.</summary>
+    /// <summary>Locks the node's directory.</summary>
     /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
     /// <exception cref="IOException">The node is running, or its directory cannot be used.</exception>
-    public static StoppedNode Open(NodeOptions options)
+    public StoppedNode(NodeOptions options)
     {
-        var directory = options.DataDirectory;
-        if (!Directory.Exists(directory))
-            throw new UsageException($"DataDirectory {directory} does not exist.");
-        if (!Directory.EnumerateFileSystemEntries(directory).Any())
-            throw new UsageException($"DataDirectory {directory} is empty.");
-        var machine = new LocalMachine($"node{options.Id}", directory);
-        return new StoppedNode(options.ToServerOptions(createScratchFile: machine.CreateScratchFile), machine);
+        RequireData(nameof(NodeOptions.DataDirectory), options.DataDirectory);
+        (_options, _machine) = (options, new LocalMachine($"node{options.Id}", options.DataDirectory));
     }
 
-    /// <summary>Reads where the node's log ends, who the members are, and which entries cannot be read.</summary>
-    public Task<StoredMembers> ReadAsync() => _machine.RunAsync(platform => StoredMembers.ReadAsync(
-        _options.ClusterId, _options.Replica.Raft.Id, _options.Storage, platform.Disk,
-        new KvStateMachine(_options.KeyValue).WhyUnreadable));
-
-    /// <summary>Makes the node the only member of a new cluster; see <see cref="ClusterRecovery"/>.</summary>
-    public Task RecoverAsync() => _machine.RunAsync(async platform =>
+    /// <summary>Locks the directory of another node.</summary>
+    /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
+    /// <exception cref="IOException">The node is running, or its directory cannot be used.</exception>
+    public void AddSurvivor(string directory)
     {
-        var self = new Member(_options.Replica.Raft.Id, _options.Address, MemberRole.Voter);
-        using var recovery = await ClusterRecovery.OpenAsync(
-            _options.ClusterId, self, _options.Storage, platform.Disk, platform.Entropy);
-        if (recovery.Groups.Count > 1)
-            throw new UsageException(
-                "This node has several groups. Recover it with ClusterRecovery, in the program that runs them.");
-        await recovery.AddAsync(GroupId.First, new KvStateMachine(_options.KeyValue));
-        await recovery.CompleteAsync();
-        return true;
-    });
+        RequireData("--from", directory);
+        _survivors.Add((directory, new FileDisk(directory, (LoopThread)_machine.Platform.Loop)));
+    }
 
-    public void Dispose() => _machine.Dispose();
+    /// <summary>Reads the data, and recovers it if the caller agrees.</summary>
+    /// <param name="revisionBump">How far the revision moves ahead.</param>
+    /// <param name="agrees">Looks at what was found.</param>
+    /// <returns>Whether the node is now the only member of a new cluster.</returns>
+    public Task<bool> RecoverAsync(long revisionBump, Func<StoreRecovery, bool> agrees) =>
+        _machine.RunAsync(async platform =>
+        {
+            var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
+            using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, platform.Disk);
+            foreach (var (path, disk) in _survivors)
+            {
+                try
+                {
+                    await recovery.AddSurvivorAsync(disk);
+                }
+                catch (IOException failure)
+                {
+                    throw new IOException($"--from {path}: {failure.Message}", failure);
+                }
+            }
+
+            if (!agrees(recovery))
+                return false;
+            await recovery.CompleteAsync(platform.Entropy, revisionBump);
+            return true;
+        });
+
+    public void Dispose()
+    {
+        _machine.Dispose();
+        _survivors.ForEach(survivor => survivor.Disk.Dispose());
+    }
+
+    private static void RequireData(string option, string directory)
+    {
+        if (!Directory.Exists(directory))
+            throw new UsageException($"{option} {directory} does not exist.");
+        if (DataDirectory.IsEmpty(directory))
+            throw new UsageException($"{option} {directory} is empty.");
+    }
 }

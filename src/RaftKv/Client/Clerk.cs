@@ -124,5 +124,6 @@ public sealed partial class Clerk : IAsyncDisposable
         Open);
 
     private static RpcChannel Open(NodePlatform platform, string address, ClerkOptions options) => new(
-        platform, new RpcIdentity(options.ClusterId, NodeId.None), address, NodeId.None, options.Rpc, options.Group);
+        platform, new RpcIdentity(options.ClusterId, NodeId.None) { Founding = options.Founding?.Invoke() ?? 0 },
+        address, NodeId.None, options.Rpc, options.Group);
 }

@@ -14,6 +14,12 @@ public sealed record ClerkOptions
     /// <summary>The cluster's name. Servers of other clusters refuse the Clerk.</summary>
     public required string ClusterId { get; init; }
 
+    /// <summary>
+    /// For a Clerk inside a node: returns the node's <see cref="Configuration.Founding"/>, so that other clusters of
+    /// the same name refuse the Clerk, too. It is called on the loop. Default: the name alone counts.
+    /// </summary>
+    public Func<ulong>? Founding { get; init; }
+
     /// <summary>The group that has the store. Default: the first one.</summary>
     public GroupId Group { get; init; }
 

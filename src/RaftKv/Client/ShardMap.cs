@@ -61,7 +61,7 @@ public sealed record ShardMap(
         try
         {
             var map = JsonSerializer.Deserialize(json.Span, ShardMapJson.Default.ShardMap);
-            return map is { Nodes.Count: > 0, Shards.Count: > 0 and <= MaxShards } ? map : null;
+            return map is { Nodes.Count: > 0, Shards.Count: > 0 and <= MaxShards } && map.IsConsistent() ? map : null;
         }
         catch (JsonException)
         {
@@ -70,6 +70,12 @@ public sealed record ShardMap(
     }
 
     internal byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, ShardMapJson.Default.ShardMap);
+
+    // JSON can have a null at any place.
+    private bool IsConsistent() =>
+        Nodes.All(node => node is { Id: > 0 and < ReplicaId.Limit } && !string.IsNullOrWhiteSpace(node.Address))
+        && Nodes.DistinctBy(node => node.Id).Count() == Nodes.Count
+        && Shards.All(nodes => nodes is { Count: > 0 });
 }
 
 /// <summary>Reads and writes a map as JSON.</summary>

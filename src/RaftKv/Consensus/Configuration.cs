@@ -9,6 +9,10 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>The largest number of members.</summary>
     public const int MaxMembers = 64;
 
+    /// <summary>The highest 24 bits of the fingerprint of a restored cluster.</summary>
+    private const ulong RestoredMark = 0x9E_3B_D5;
+    private const int MarkShift = 40;
+
     private readonly Member[] _members;
     private readonly NodeId[] _voters;
     private readonly NodeId[] _oldVoters;
@@ -57,12 +61,21 @@ public sealed class Configuration : IEquatable<Configuration>
     /// </summary>
     public ulong Founding { get; }
 
+    /// <summary>
+    /// Whether the cluster was made from another cluster's data, by a restore or a recovery. <see cref="Founding"/>
+    /// has a mark then, which releases before 0.2.0 did not set.
+    /// </summary>
+    public bool IsRestored => Founding >> MarkShift == RestoredMark;
+
     /// <summary>Whether a quorum needs two majorities.</summary>
     public bool IsJoint { get; }
 
     /// <summary>Creates a configuration of these voters, without addresses.</summary>
     public static Configuration Of(params IEnumerable<NodeId> voters) =>
         new(voters.Select(voter => new Member(voter, "", MemberRole.Voter)));
+
+    /// <summary>Makes the fingerprint of a restored or recovered cluster from a hash or a random number.</summary>
+    internal static ulong RestoredFounding(ulong bits) => (RestoredMark << MarkShift) | (bits % (1UL << MarkShift));
 
     /// <summary>Finds a member; <see langword="null"/> if there is none with this id.</summary>
     public Member? Find(NodeId id)

@@ -15,13 +15,20 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// </summary>
     public ulong Founding { get; init; }
 
+    /// <summary>Whether this side is a server of a store with shards.</summary>
+    public bool IsSharded { get; init; }
+
     /// <summary>The protocol versions that this side supports.</summary>
     public ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
     /// <summary>
     /// Creates the hello for the server <paramref name="expected"/>, or for any server with <see cref="NodeId.None"/>.
     /// </summary>
-    public Hello Introduce(NodeId expected) => new(Versions, ClusterId, Node, expected, Address, Founding);
+    public Hello Introduce(NodeId expected) =>
+        new(Versions, ClusterId, Node, expected, Address, Founding) { IsSharded = IsSharded };
+
+    /// <summary>Whether two fingerprints prove that their owners belong to different clusters.</summary>
+    public static bool AreForeign(ulong one, ulong other) => one != 0 && other != 0 && one != other;
 
     /// <summary>Why a server with this identity refuses a dialler; <see langword="null"/> if it does not.</summary>
     public Refusal? WhyRefuse(Hello hello)
@@ -33,9 +40,12 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
             return new Refusal(
                 $"{Node} does not belong to cluster '{hello.ClusterId}'",
                 $"the dialler asks for cluster '{hello.ClusterId}', {Node} belongs to '{ClusterId}'");
-        if (Founding != 0 && hello.Founding != 0 && hello.Founding != Founding)
+        if (AreForeign(Founding, hello.Founding))
             return new Refusal(
-                $"{Node} belongs to another cluster '{ClusterId}', founded with other members or addresses");
+                $"{Node} belongs to another cluster '{ClusterId}', founded with other members or addresses, or "
+                + "restored or recovered");
+        if (hello.IsSharded && !IsSharded)
+            return new Refusal($"the store of {hello.From} has shards, but {Node} was set up without Shards");
         if (hello.Expected != NodeId.None && hello.Expected != Node)
             return new Refusal($"this is {Node}, not {hello.Expected}");
         return hello.From == Node ? new Refusal($"{Node} is this server's own id") : null;

@@ -190,6 +190,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         (FrameKind.Hello, null) => HandleHello(frame),
         (FrameKind.Hello, _) => null,
         (_, null) => $"the dialler sent a {frame.Kind} before its hello",
+        // The server may have welcomed the dialler before it knew its own cluster. The next hello gets the refusal.
+        (_, { Founding: not 0 } peer) when RpcIdentity.AreForeign(_server.Founding(), peer.Founding) =>
+            $"the dialler belongs to another cluster '{peer.ClusterId}'",
         (FrameKind.Request, _) => HandleRequest(frame),
         (FrameKind.PeerMessage, { From.Value: > 0 } peer) => _server.Find(frame.Route)?.OnMessage(frame, peer),
         _ => $"the dialler sent an unexpected {frame.Kind}",

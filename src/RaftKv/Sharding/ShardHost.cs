@@ -20,15 +20,19 @@ public sealed class ShardHost : IDisposable
     private readonly TimeSpan _interval;
     private readonly List<ShardReplica> _replicas = [];
     private ReadOnlyMemory<byte> _bytes;
+    private int _shards;
     private bool _isStopped;
 
     private ShardHost(KvServer controller, ShardHostOptions options)
     {
         (_controller, _options, _interval) = (controller, options, options.Replica.Raft.ElectionTimeout);
+        _shards = options.Shards;
         var node = controller.Node.Options;
         _clerk = new Clerk(Node.Platform, new ClerkOptions
         {
             ClusterId = node.ClusterId,
+            // Otherwise the members of another cluster could tell this node that it has lost its shards.
+            Founding = () => Node.Founding,
             Group = controller.Group,
             Endpoints = [.. options.Others.Append(node.Address).Distinct()],
             AttemptTimeout = _interval,
@@ -37,6 +41,7 @@ public sealed class ShardHost : IDisposable
         });
         // The map can be longer than the values that clients may write.
         controller.Limits = new KvLimits();
+        controller.WhyForbidden = WhyForbidden;
         Node.Rpc.Register(new Route(ServiceId.KeyValue, controller.Group), new MapService(this));
         controller.ServeAs(ShardMap.ControllerOf(controller.Group));
         // A node that has joined is no member of the controller, and a shard on its way here does not count yet.
@@ -146,6 +151,7 @@ public sealed class ShardHost : IDisposable
             try
             {
                 await ReadMapAsync();
+                await CorrectLayoutAsync();
             }
             catch (ClerkException)
             {
@@ -182,6 +188,32 @@ public sealed class ShardHost : IDisposable
             Learn(ShardMap.Decode(bytes));
     }
 
+    /// <summary>Stores the map's number of shards if the node has joined with another one.</summary>
+    private async Task CorrectLayoutAsync()
+    {
+        if (Map is null || Map.Shards.Count == _shards || _controller.Group != GroupId.First)
+            return;
+        _shards = Map.Shards.Count;
+        try
+        {
+            await LayoutFile.WriteAsync(Node.Disk, _shards);
+        }
+        catch (Exception fault) when (fault is IOException or ObjectDisposedException)
+        {
+            Fail(fault);
+        }
+    }
+
+    /// <summary>Allows no write but a new map with the same number of shards, on which all keys depend.</summary>
+    private string? WhyForbidden(KvRequest request) => request.Operation switch
+    {
+        KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.Compact => null,
+        KvOperation.Put or KvOperation.CompareAndSwap when request.Key == ShardMap.Key && request.Lease == 0
+            && ShardMap.Decode(request.Value)?.Shards.Count == _shards => null,
+        _ when request.IsReadOnly => null,
+        _ => $"this group has nothing but the map of the {_shards} shards; change it with `client shards`",
+    };
+
     private void Learn(ShardMap? map)
     {
         if (map is null || map.Version <= Map?.Version)
@@ -198,7 +230,9 @@ public sealed class ShardHost : IDisposable
         ShardNode[] nodes =
             [.. raft.Configuration.Members.Select(member => new ShardNode(member.Id.Value, member.Address))];
         int[] ids = [.. nodes.Select(node => node.Id)];
-        var map = new ShardMap(1, nodes, [.. Enumerable.Repeat(ids, _options.Shards)]);
+        // A restored controller begins at a later revision, so that clients prefer its maps to the old cluster's.
+        var version = Math.Max(1, _controller.StateMachine.Revision);
+        var map = new ShardMap(version, nodes, [.. Enumerable.Repeat(ids, _options.Shards)]);
         await using var controller = _clerk.For(ShardMap.ControllerOf(_controller.Group));
         await controller.CompareAndSwapAsync(ShardMap.Key, null, map.Encode());
     }

@@ -46,25 +46,43 @@ internal sealed class NodeStorage : IDisposable
     /// <param name="options">Sizes of files and pieces.</param>
     /// <param name="identity">The owner of the directory.</param>
     /// <param name="isNew">Whether the directory may be empty.</param>
+    /// <param name="mayBeUnfinished">Whether the caller is <see cref="NewStorage"/>.</param>
     /// <exception cref="CorruptStorageException">Durable data is damaged or missing.</exception>
     /// <exception cref="ForeignStorageException">The directory belongs to another node.</exception>
     /// <exception cref="MissingStorageException">The directory is empty, but the node must have data.</exception>
     /// <exception cref="ArgumentException">An option or the identity is out of range.</exception>
     public static async Task<NodeStorage> OpenAsync(
-        IDisk disk, StorageOptions options, StorageIdentity identity, bool isNew)
+        IDisk disk, StorageOptions options, StorageIdentity identity, bool isNew, bool mayBeUnfinished = false)
     {
         options.Validate();
         identity.Validate();
         var open = new OpenDisk(disk);
         try
         {
-            return await RecoverAsync(open, options, identity, isNew);
+            return await RecoverAsync(open, options, identity, isNew, mayBeUnfinished);
         }
         catch
         {
             open.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Whether a group that is not open has entries or a snapshot.</summary>
+    public bool HasEntries(GroupId id) =>
+        _recovered.TryGetValue(id, out var group) && group.Log.Durable.LastIndex > LogIndex.Zero;
+
+    /// <summary>The entries of a group that is not open.</summary>
+    public IReadOnlyList<LogEntry> EntriesOf(GroupId id) => _recovered[id].Entries;
+
+    /// <summary>Opens the snapshot of a group that is not open. The caller must close it.</summary>
+    /// <exception cref="CorruptStorageException">The snapshot is missing or damaged.</exception>
+    public async Task<SnapshotFile> OpenSnapshotAsync(GroupId id)
+    {
+        var snapshot = _recovered[id].Log.Durable.Snapshot;
+        return await SnapshotFile.OpenAsync(_disk, id, snapshot.Index, _snapshots.GetValueOrDefault(id) ?? [])
+            ?? throw CorruptStorageException.Missing(
+                SnapshotHeader.FileName(id, snapshot), "the log refers to this snapshot");
     }
 
     /// <summary>Opens the data of a group, or creates it.</summary>
@@ -192,9 +210,11 @@ internal sealed class NodeStorage : IDisposable
     public void Dispose() => _disk.Dispose();
 
     private static async Task<NodeStorage> RecoverAsync(
-        OpenDisk open, StorageOptions options, StorageIdentity identity, bool isNew)
+        OpenDisk open, StorageOptions options, StorageIdentity identity, bool isNew, bool mayBeUnfinished)
     {
         var names = await open.ListAsync();
+        if (!mayBeUnfinished)
+            NewStorage.RequireFinished(names);
         await TemporaryFiles.DeleteAsync(open, names);
         // A crash may have come between a rename and its flush. Make the names durable before relying on them.
         await open.FlushDirectoryAsync();
@@ -222,7 +242,7 @@ internal sealed class NodeStorage : IDisposable
         catch (FirstReleaseLogException)
         {
             await FirstReleaseStorage.ConvertAsync(open, options, identity, segments);
-            var converted = await RecoverAsync(open, options, identity, isNew);
+            var converted = await RecoverAsync(open, options, identity, isNew, mayBeUnfinished);
             converted.WasConverted = true;
             return converted;
         }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using RaftKv.Checksums;
 using RaftKv.Consensus;
+using RaftKv.Platform;
 
 namespace RaftKv.Storage;
 
@@ -89,6 +90,17 @@ internal sealed record SegmentHeader(
         checksum = Crc32C.Append(0, bytes.AsSpan(12));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), checksum);
         return bytes;
+    }
+
+    /// <summary>Reads the first sector of the oldest segment; <see langword="null"/> if there is none.</summary>
+    public static async Task<(string Name, byte[] Sector)?> ReadFirstAsync(IDisk disk)
+    {
+        if ((await disk.ListAsync()).FirstOrDefault(name => TryParseName(name, out _)) is not { } first)
+            return null;
+        using var file = await disk.OpenAsync(first);
+        var sector = new byte[SectorBytes];
+        await file.ReadAsync(0, sector);
+        return (first, sector);
     }
 
     /// <summary>Reads the owner of a segment. The header is not verified yet.</summary>

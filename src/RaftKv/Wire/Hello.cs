@@ -23,6 +23,9 @@ internal sealed record Hello(
     private static readonly MessageParser<Protocol.HelloReply> _reply =
         Protocol.HelloReply.Parser.WithDiscardUnknownFields(true);
 
+    /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
+    public bool IsSharded { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -34,6 +37,7 @@ internal sealed record Hello(
             ExpectedNodeId = Expected.Value,
             Address = Address,
             Founding = Founding,
+            Sharded = IsSharded,
         });
 
     /// <summary>Decodes the body of a frame.</summary>
@@ -56,7 +60,10 @@ internal sealed record Hello(
         else
             hello = new Hello(
                 new(oldest, newest), parsed.ClusterId, new(parsed.NodeId), new(parsed.ExpectedNodeId), parsed.Address,
-                parsed.Founding);
+                parsed.Founding)
+            {
+                IsSharded = parsed.Sharded,
+            };
         return hello is not null;
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
 
@@ -19,60 +20,102 @@ internal static class RecoverCommand
         {
             Description = "Make the new cluster. Without this flag, only show what it would contain.",
         };
+        var from = new Option<string[]>("--from")
+        {
+            Description = "The data directory of another stopped node. The newest copy of each shard is taken. "
+                + "Repeat the flag for each survivor.",
+            HelpName = "DIR",
+        };
+        var withoutShards = new Option<bool>("--accept-missing-shards")
+        {
+            Description = "Go on although no survivor has some shards. They are empty in the new cluster.",
+        };
+        var bump = SnapshotCommand.RevisionBump();
         var command = new Command(
             "recover", "Make a new cluster from one node's data after a majority is lost for good.");
         var flags = new NodeFlags();
-        flags.AddTo(command, consent);
+        flags.AddTo(command, consent, from, withoutShards, bump);
         command.SetAction(async (parsed, _) =>
         {
             var (options, output) = (flags.Load(parsed), parsed.InvocationConfiguration.Output);
-            using var node = StoppedNode.Open(options);
-            var found = await node.ReadAsync();
-            foreach (var line in Describe(options, found))
-                await output.WriteLineAsync(line);
-            if (!parsed.GetValue(consent))
+            using var node = new StoppedNode(options);
+            foreach (var directory in parsed.GetValue(from) ?? [])
+                node.AddSurvivor(directory);
+            var advice = "";
+            await node.RecoverAsync(parsed.GetValue(bump), found =>
             {
-                await output.WriteLineAsync(
-                    """
-
-                    Nothing has changed. If other nodes survived too, run this command for each of them, and choose the
-                    one whose last entry has the highest term. If the terms are equal, choose the node with the highest
-                    entry number. Copy its directory, then run the command again with --accept-data-loss.
-                    """);
-                return ExitCode.Good;
-            }
-
-            await node.RecoverAsync();
-            await output.WriteLineAsync(
-                $"""
-
-                Node {options.Id} is now the only member of a new cluster. Start it with `serve`, and add new nodes with
-                ids from {found.Configuration.HighestId.Value + 1} on. Never start an old node with its old data again.
-                """);
+                if (found.Copies.Count == 0)
+                    throw new IOException($"Node {options.Id} has no data of a cluster: there is nothing to recover.");
+                foreach (var line in Describe(options, found))
+                    output.WriteLine(line);
+                var agrees = parsed.GetValue(consent);
+                if (agrees && found.MissingShards.Count > 0 && !parsed.GetValue(withoutShards))
+                    throw new UsageException(
+                        "Shards are missing, so nothing has changed. Name the directories of other survivors with "
+                        + "--from, or give --accept-missing-shards.");
+                advice = agrees ? NextSteps(options, found) : HowToChoose(found);
+                return agrees;
+            });
+            await output.WriteLineAsync($"{Environment.NewLine}{advice}");
             return ExitCode.Good;
         });
         return command;
     }
 
-    private static IEnumerable<string> Describe(NodeOptions options, StoredMembers found) =>
+    private static string HowToChoose(StoreRecovery found) => found.Shards > 0
+        ? """
+        Nothing has changed. If other nodes survived too, copy their directories to this machine and name each with
+        --from. Copy this node's directory, then run the command again with --accept-data-loss.
+        """
+        : """
+        Nothing has changed. If other nodes survived too, run this command for each of them, and choose the
+        one whose last entry has the highest term. If the terms are equal, choose the node with the highest
+        entry number. Copy its directory, then run the command again with --accept-data-loss.
+        """;
+
+    private static string NextSteps(NodeOptions options, StoreRecovery found) => $"""
+        Node {options.Id} is now the only member of a new cluster. Start it with `serve`, and add new nodes with
+        ids from {found.HighestId.Value + 1} on. Never start an old node with its old data again.
+        """ + (found.Shards > 0
+            ? $"{Environment.NewLine}Each shard has one copy. Give it more with `client shards move`."
+            : "");
+
+    private static IEnumerable<string> Describe(NodeOptions options, StoreRecovery found)
+    {
+        yield return $"{options.DataDirectory} holds data of node {options.Id} of cluster '{options.ClusterId}':";
+        var copies = found.Copies;
+        foreach (var line in found.Shards > 0 ? DescribeShards(copies, found.MissingShards) : Describe(copies[0]))
+            yield return line;
+        yield return "The new cluster keeps all these entries, committed or not. Later writes are lost, even if";
+        yield return "clients were told that they succeeded.";
+        foreach (var line in copies.SelectMany(copy => Omissions(copy.Shard, copy.Log.Unreadable)))
+            yield return line;
+    }
+
+    private static IEnumerable<string> Describe(SurvivingCopy copy) =>
     [
-        $"{options.DataDirectory} holds data of node {options.Id} of cluster '{options.ClusterId}':",
-        $"  members     {string.Join(", ", found.Configuration.Members.Select(Describe))}",
-        $"  last entry  {found.LastIndex} of term {found.LastTerm}",
-        $"  committed   {(found.Committed == LogIndex.Zero
-            ? "one node alone cannot tell" : $"at least up to entry {found.Committed}")}",
-        $"The new cluster keeps all entries up to {found.LastIndex}, committed or not. Later writes are lost, even if",
-        "clients were told that they succeeded.",
-        .. Omissions(found.Unreadable),
+        $"  members     {string.Join(", ", copy.Log.Configuration.Members.Select(Describe))}",
+        $"  last entry  {LastEntry(copy)}",
+        $"  committed   {(copy.Log.Committed == LogIndex.Zero
+            ? "one node alone cannot tell" : $"at least up to entry {copy.Log.Committed}")}",
     ];
 
-    private static IEnumerable<string> Omissions(IReadOnlyList<UnreadableEntry> unreadable)
+    private static IEnumerable<string> DescribeShards(IEnumerable<SurvivingCopy> copies, IEnumerable<int> missing) =>
+    [
+        .. copies.Select(copy => $"  shard {copy.Shard,-4}  last entry {LastEntry(copy)}"),
+        .. missing.Select(shard => $"  shard {shard,-4}  MISSING: all its keys are lost"),
+    ];
+
+    private static string LastEntry(SurvivingCopy copy) =>
+        $"{copy.Log.LastIndex} of term {copy.Log.LastTerm}, on node {copy.Node.Value}";
+
+    private static IEnumerable<string> Omissions(int shard, IReadOnlyList<UnreadableEntry> unreadable)
     {
         if (unreadable.Count == 0)
             yield break;
         yield return "";
-        yield return $"WARNING: {unreadable.Count} {(unreadable.Count == 1 ? "entry" : "entries")} cannot be read, and "
-            + "the new cluster leaves them out:";
+        yield return $"WARNING: {unreadable.Count} {(unreadable.Count == 1 ? "entry" : "entries")}"
+            + $"{(shard > 0 ? $" of shard {shard}" : "")} cannot be read, and the new cluster leaves them out:";
         foreach (var entry in unreadable.Take(ListedOmissions))
             yield return $"  entry {entry.Index} of term {entry.Term}: {entry.Problem}";
         if (unreadable.Count > ListedOmissions)

@@ -1,19 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftKv.Client;
-using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
-using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
-using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;
 
 /// <summary><c>snapshot</c>: backs up a running cluster, and makes a new cluster from a backup.</summary>
 internal static class SnapshotCommand
 {
-    private const string Extension = ".backup";
-
     public static Command Create(ClientOptions options) => new("snapshot", "Back up a running cluster, and restore it.")
     {
         CreateSave(options),
@@ -21,12 +17,22 @@ internal static class SnapshotCommand
         CreateRestore(),
     };
 
+    /// <summary>Creates the option with which a restore and a recovery move the revision.</summary>
+    public static Option<long> RevisionBump() => new("--bump-revision")
+    {
+        Description = "Move the revision this far ahead and compact the history, so that revisions and fencing tokens "
+            + "do not go back. 0 keeps the revision and the history.",
+        HelpName = "N",
+        DefaultValueFactory = _ => StoreBackup.DefaultRevisionBump,
+        CustomParser = NumberOption.Parser("--bump-revision", 0, StoreBackup.MaxRevisionBump),
+    };
+
     private static AdministrationCommand CreateSave(ClientOptions options)
     {
         var target = ClientOptions.Text("FILE", "The new file, or a directory. There, its name is the time.");
         var keep = NumberOption.CreateOptional(
             "--keep", "In a directory: keep this many backups of the cluster, and delete older ones.", 1, int.MaxValue);
-        var command = new AdministrationCommand("save", "Back up all keys and values of a running cluster.")
+        var command = new AdministrationCommand("save", "Back up all keys and values, of all shards, in one file.")
         {
             target, keep, options.Endpoints, options.Data, options.Cluster, options.Timeout, options.Group,
             options.CaFile, options.CertFile, options.KeyFile,
@@ -40,14 +46,11 @@ internal static class SnapshotCommand
             var directory = isDirectory ? path : Path.GetDirectoryName(path)!;
             if (!Directory.Exists(directory))
                 throw new UsageException($"The directory {directory} does not exist.");
-            var cluster = options.ClusterName(parsed);
-            var name = isDirectory
-                ? string.Create(
-                    CultureInfo.InvariantCulture, $"{cluster}-{DateTime.UtcNow:yyyyMMdd'T'HHmmss'Z'}{Extension}")
-                : Path.GetFileName(path);
+            var names = new BackupNames(options.ClusterName(parsed), parsed.GetValue(options.Group));
+            var name = isDirectory ? names.At(DateTime.UtcNow) : Path.GetFileName(path);
             await SaveAsync(options, parsed, directory, name, cancellationToken);
             if (parsed.GetValue(keep) is { } most)
-                DeleteOld(directory, cluster, most);
+                names.DeleteOld(directory, name, most);
             return ExitCode.Good;
         });
         return command;
@@ -71,13 +74,17 @@ internal static class SnapshotCommand
         var command = new Command(
             "restore", "Make a node's data directory from a backup to found a new cluster, like `init`.") { file };
         var flags = new NodeFlags();
-        flags.AddTo(command);
+        var bump = RevisionBump();
+        flags.AddTo(command, bump);
         command.SetAction(async (parsed, _) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
             var options = flags.Load(parsed);
-            await DescribeAsync(backup, output);
-            await NodeHost.InitAsync(options, backup);
+            RequireFit(options, (await DescribeAsync(backup, output))[^1].Shard);
+            await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
+                PlainFiles.Of(backup, out var name), name,
+                options.ToServerOptions(createScratchFile: machine.CreateScratchFile), options.Founders(), disk,
+                parsed.GetValue(bump)));
             await output.WriteLineAsync(
                 $"{options.DataDirectory} holds this state for node {options.Id} of a new cluster. Run the same "
                 + "command for each of its Members before you start them.");
@@ -89,64 +96,54 @@ internal static class SnapshotCommand
     private static string Existing(string path) =>
         File.Exists(path) ? path : throw new UsageException($"There is no file {path}.");
 
-    /// <summary>Reads from a follower if one answers, so that the leader has no extra work.</summary>
+    private static void RequireFit(NodeOptions options, int shards)
+    {
+        if (options.Shards > 0 && options.Shards != shards)
+            throw new UsageException(
+                $"The backup has {(shards > 0 ? $"{shards}" : "no")} shards, but Shards is {options.Shards}. "
+                + "Leave out Shards.");
+        if (shards > 0 && options.EtcdPort > 0)
+            throw new UsageException("The backup has shards, and etcd's API needs one group. Leave out EtcdPort.");
+        if (shards > 0 && options.Founders().HighestId.Value > ShardMap.MaxShards)
+            throw new UsageException($"The backup has shards, so ids in Members must be at most {ShardMap.MaxShards}.");
+    }
+
     private static async Task SaveAsync(
         ClientOptions options, ParseResult parsed, string directory, string name, CancellationToken cancellationToken)
     {
-        ClusterMembers members;
-        await using (var finder = options.Connect(parsed))
-        {
-            if (parsed.GetValue(options.Group) == 0 && await finder.GetShardMapAsync() is { Shards.Count: var shards })
-                throw new UsageException(
-                    $"The store has {shards} shards, and a backup contains one. Give --group 1 to --group {shards}.");
-            members = await finder.GetMembersAsync(cancellationToken);
-        }
-
-        var servers = members.Configuration.Members.OrderBy(member => member.Id == members.Leader)
-            .Select(member => member.Address).ToArray();
-        await using var clerk = options.Connect(parsed, clerkOptions => clerkOptions with { Endpoints = servers });
-        var disk = new PlainFiles(directory, isReadOnly: false);
-        var group = new GroupId(parsed.GetValue(options.Group));
-        foreach (var server in servers)
-        {
-            try
-            {
-                var (snapshot, bytes) = await ClusterBackup.SaveAsync(
-                    clerk.ReadSnapshotAsync(server, cancellationToken), group, disk, name);
-                await parsed.InvocationConfiguration.Output.WriteLineAsync(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{Path.Combine(directory, name)}: {bytes} bytes, up to entry {snapshot.Index}, from {server}"));
-                return;
-            }
-            catch (ClerkException failure) when (server != servers[^1])
-            {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(
-                    $"{server} gives no backup, so the next node is asked. {failure.Message}");
-            }
-        }
-    }
-
-    private static void DeleteOld(string directory, string cluster, int most)
-    {
-        var backups = Directory.EnumerateFiles(directory, $"{cluster}-????????T??????Z{Extension}")
-            .OrderDescending(StringComparer.Ordinal);
-        foreach (var old in backups.Skip(most))
-            File.Delete(old);
-    }
-
-    private static async Task DescribeAsync(string path, TextWriter output)
-    {
-        var machine = new KvStateMachine(new KvOptions());
-        var disk = PlainFiles.Of(path, out var name);
-        var (snapshot, members, bytes) = await ClusterBackup.ReadAsync(disk, name, machine);
-        await output.WriteLineAsync(string.Create(
+        var streams = parsed.InvocationConfiguration;
+        await using var clerk = options.Connect(parsed);
+        var parts = await StoreBackup.SaveAsync(
+            clerk, new PlainFiles(directory, isReadOnly: false), name,
+            (server, failure) => streams.Error.WriteLine(
+                $"{server} gives no backup, so the next node is asked. {failure.Message}"),
+            cancellationToken);
+        var content = parts is [{ Shard: 0 } only]
+            ? $"up to entry {only.Snapshot.Index}, from {only.Server}"
+            : $"{parts.Count} shards";
+        await streams.Output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
-            $"""
-            {path} is whole:
+            $"{Path.Combine(directory, name)}: {parts.Sum(part => part.Bytes)} bytes, {content}"));
+    }
+
+    private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
+    {
+        var parts = await StoreBackup.VerifyAsync(PlainFiles.Of(path, out var name), name);
+        await output.WriteLineAsync($"{path} is whole:");
+        foreach (var part in parts)
+            await output.WriteLineAsync(Describe(part));
+        return parts;
+    }
+
+    private static string Describe(VerifiedPart part)
+    {
+        var (shard, snapshot, bytes, members, keys, revision, hash) = part;
+        var content = string.Create(CultureInfo.InvariantCulture, $"{keys} keys at revision {revision}, {bytes} bytes");
+        return shard > 0 ? $"  shard {shard,-4}{content}, hash {hash:x16}" : $"""
               taken at  entry {snapshot.Index} of term {snapshot.Term}
               members   {string.Join(", ", members.Members.Select(member => $"{member.Id.Value} at {member.Address}"))}
-              content   {machine.KeyCount} keys at revision {machine.Revision}, {bytes} bytes
-              hash      {machine.StateHash:x16}
-            """));
+              content   {content}
+              hash      {hash:x16}
+            """;
     }
 }

@@ -203,6 +203,19 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     private static long LeaseId(LogIndex index, ClientId client) =>
         (long)(HashMixer.Mix(client.Value, (ulong)index.Value) >> 1) | 1;
 
+    /// <summary>
+    /// Moves the revision ahead and ends the history there, for a store that begins again from an earlier state. So no
+    /// revision gets a second meaning, and a watch from before fails instead of missing changes. 0 changes nothing.
+    /// </summary>
+    internal void BumpRevision(long by)
+    {
+        if (by == 0)
+            return;
+        _state.BeginHistory();
+        _state.Revision = checked(_state.Revision + by);
+        _state.Compact(_state.Revision);
+    }
+
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>
     internal void Close() => _state.Close();
 

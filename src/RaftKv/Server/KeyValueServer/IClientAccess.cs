@@ -22,6 +22,14 @@ public interface IClientAccess
     /// <param name="client">The name in its certificate; <see langword="null"/> if it has none.</param>
     bool? PermitsAdministration(string? client);
 
+    /// <summary>
+    /// Whether a key that begins with <c>\0raftkv/</c> may have a value. These keys belong to the cluster itself. The
+    /// leader refuses every write to them except a compare-and-swap with a valid value, even from members.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
+
     /// <summary>The answer to a client that may not do what it asks for; <see langword="null"/> if it may.</summary>
     internal static KvReply? Refusal(bool? isPermitted) => isPermitted switch
     {

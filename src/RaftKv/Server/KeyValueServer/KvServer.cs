@@ -56,6 +56,9 @@ public sealed class KvServer : IDisposable
         set => _options = _options with { Limits = value };
     }
 
+    /// <summary>Says why the leader must not propose a request, for a store with a special content.</summary>
+    internal Func<KvRequest, string?>? WhyForbidden { get; set; }
+
     /// <summary>Requests that wait for changes.</summary>
     internal WaitingWatches Watches { get; }
 
@@ -194,7 +197,8 @@ public sealed class KvServer : IDisposable
             return ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return new(_referral.To(Replica.Raft.Leader));
-        if (_options.Limits.Problem(command) is { } problem)
+        if ((_options.Limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
+            ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
             return new(new KvReply(KvStatus.Rejected, problem));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         _chores.BeginHistory();

@@ -22,9 +22,9 @@ public sealed class RaftNode : IDisposable
     private readonly OpenDisk _openDisk;
     private readonly Dictionary<GroupId, IReplica> _groups = [];
     private readonly TurnMemory _turnMemory = new();
+    private readonly NodeIdentity _identity;
     private Task<NodeStorage>? _storage;
     private LeaderBalance? _balance;
-    private ulong _founding;
     private bool _disposed;
 
     /// <summary>Starts to listen at the node's address.</summary>
@@ -35,15 +35,17 @@ public sealed class RaftNode : IDisposable
         options.Validate();
         (_options, _disk) = (options, new MeteredDisk(platform.Disk));
         (_platform, _openDisk) = (platform, new OpenDisk(_disk));
+        _identity = new NodeIdentity(_groups.Values);
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
             Versions = options.Versions,
+            IsSharded = options.NodesReturn,
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf);
         RefusedServers = new RefusedServers(platform.Time);
         Rpc = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
-            Founding = () => Founding,
+            Founding = () => _identity.Required,
             IsMember = id => _groups.Values.Any(
                 replica => replica.Raft.Configuration.Members.Any(member => options.NodeOf(member.Id) == id)),
             Refused = RefusedServers.Add,
@@ -60,13 +62,16 @@ public sealed class RaftNode : IDisposable
     /// The fingerprint of the cluster, see <see cref="Configuration.Founding"/>; 0 until a group of this node knows it.
     /// All groups of a cluster have the same.
     /// </summary>
-    public ulong Founding => _founding != 0 ? _founding : _founding = FindFounding();
+    public ulong Founding => _identity.Stored;
 
     internal RaftNodeOptions Options => _options;
 
     internal NodePlatform Platform => _platform;
 
     internal TimeProvider Time => _platform.Time;
+
+    /// <summary>The node's directory. It fails when the node has stopped.</summary>
+    internal IDisk Disk => _openDisk;
 
     internal NodeLoop Loop => _platform.Loop;
 
@@ -91,7 +96,7 @@ public sealed class RaftNode : IDisposable
     /// <summary>
     /// Founds a cluster. Call this once on each of the first members, before its first start. It writes the first
     /// configuration to the empty disk. After that, missing data is an error (<see cref="FirstStart.Refused"/>).
-    /// Existing data does not change.
+    /// Existing data does not change. If the call fails, the disk has nothing with which a node would start.
     /// </summary>
     /// <param name="clusterId">The cluster's name.</param>
     /// <param name="self">The member.</param>
@@ -104,9 +109,21 @@ public sealed class RaftNode : IDisposable
         string clusterId, NodeId self, Configuration founders, StorageOptions storage, IDisk disk, int shards = 0)
     {
         var start = FirstStart.Founds(founders);
-        using var node = await NodeStorage.OpenAsync(disk, storage, new(clusterId, self), isNew: true);
-        for (var group = 0; group <= shards; group++)
-            (await node.OpenGroupAsync(new GroupId(group), start)).Persister.Dispose();
+        if (NewStorage.HasData(await disk.ListAsync()))
+        {
+            using var existing = await NodeStorage.OpenAsync(disk, storage, new(clusterId, self), isNew: true);
+            await FoundGroupsAsync(existing);
+        }
+        else
+        {
+            await NewStorage.CreateAsync(disk, storage, new(clusterId, self), shards, FoundGroupsAsync);
+        }
+
+        async Task FoundGroupsAsync(NodeStorage node)
+        {
+            for (var group = 0; group <= shards; group++)
+                (await node.OpenGroupAsync(new GroupId(group), start)).Persister.Dispose();
+        }
     }
 
     /// <summary>
@@ -141,8 +158,9 @@ public sealed class RaftNode : IDisposable
         Validate(group, options);
         Links.LimitConnectTimeout(options.Raft.ElectionTimeout);
         var storage = await OpenStorageAsync(options.FirstStart.IsAllowed);
-        var recovered = await storage.OpenGroupAsync(
-            _options.StoredAs(group, options.Raft.Id), options.FirstStart);
+        var stored = _options.StoredAs(group, options.Raft.Id);
+        await _identity.BeforeStartAsync(storage, stored);
+        var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
         var name = group == GroupId.First ? $"{_options.Id}" : $"{_options.Id} in {group}";
         replica = await ReplicaStart.RunAsync(
@@ -157,6 +175,7 @@ public sealed class RaftNode : IDisposable
         }
 
         _groups.Add(group, replica);
+        _identity.Started(replica);
         if (_groups.Count > 1 && _options.SpreadLeaders)
             _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf);
         return replica;
@@ -257,23 +276,15 @@ public sealed class RaftNode : IDisposable
             var log = _platform.Logging.CreateLogger("RaftKv.Storage");
             if (storage.WasConverted)
                 UpgradeLog.Converted(log);
+            _identity.Opened(storage);
             return storage;
         }
     }
 
-    private ulong FindFounding()
-    {
-        foreach (var replica in _groups.Values)
-        {
-            if (replica.Raft.Configuration.Founding is not 0 and var founding)
-                return founding;
-        }
-
-        return 0;
-    }
-
     private void Receive(GroupId group, in Message message, Hello sender)
     {
+        if (!_identity.Admit(sender.Founding))
+            return;
         Links.LearnAddress(sender.From, sender.Address);
         Find(group)?.Receive(message);
     }

@@ -73,6 +73,13 @@ public static class ClusterBackup
         IDisk disk, string name, IStateMachine<TResult>? machine)
     {
         using var file = await SnapshotFile.OpenAsync(disk, name);
+        return (file.Id, await ReadAsync(file, machine), file.StreamBytes);
+    }
+
+    /// <summary>Reads an open backup into a state machine.</summary>
+    /// <returns>The members at the time of the backup.</returns>
+    internal static async Task<Configuration> ReadAsync<TResult>(SnapshotFile file, IStateMachine<TResult>? machine)
+    {
         if (machine is not null)
             RequireWhole(file);
         var restore = new ReplicaRestore(machine?.BeginRestore());
@@ -83,16 +90,17 @@ public static class ClusterBackup
         }
         catch (InvalidDataException problem)
         {
-            throw new IOException($"{name} cannot be read: {problem.Message}", problem);
+            throw new IOException($"{file.Name} cannot be read: {problem.Message}", problem);
         }
 
-        return (file.Id, restore.Configuration, file.StreamBytes);
+        return restore.Configuration;
     }
 
     /// <summary>
     /// Founds a new cluster with the state of a backup. Call this once on each of the first members, like
     /// <see cref="RaftNode.FoundAsync"/>, with the same backup and the same members. Members of the old cluster and of
-    /// the new one refuse each other.
+    /// the new one refuse each other. If the call fails, the disk has nothing with which a node would start. The state
+    /// does not change; for a key-value store, use <see cref="Maintenance.StoreBackup"/>, which moves the revision.
     /// </summary>
     /// <param name="source">The directory of the backup.</param>
     /// <param name="name">The backup's file name.</param>
@@ -106,24 +114,39 @@ public static class ClusterBackup
         IDisk source, string name, string clusterId, NodeId self, Configuration founders, StorageOptions storage,
         IDisk disk)
     {
-        // Verify the backup before anything is written.
-        var (taken, old, _) = await ReadAsync<bool>(source, name, null);
         using var file = await SnapshotFile.OpenAsync(source, name);
         RequireWhole(file);
-        var (persister, _) = await Persister.OpenAsync(disk, storage, new(clusterId, self), FirstStart.Joins);
-        using (persister)
+        // Verify the backup before anything is written.
+        var old = await ReadAsync<bool>(file, null);
+        var members = new Configuration(founders.Members, old.HighestId, FoundingOf(founders, [file], 0));
+        await NewStorage.CreateAsync(disk, storage, new(clusterId, self), shards: 0, async node =>
         {
-            var snapshot = new SnapshotId(taken.Index.Next, taken.Term.Next);
+            var (persister, _) = await node.OpenGroupAsync(GroupId.First, FirstStart.Joins);
             var copy = new Copy(file);
-            using (var cut = new ReplicaCut(Found(founders, old, snapshot), copy))
-                await persister.SaveSnapshotAsync(snapshot, cut, copy.ReadNextAsync);
-
-            // One flush writes both records, so a crash leaves either a blank member or the whole state.
-            persister.Append(new(1, StorageWriteKind.HardState) { HardState = new(snapshot.Term, NodeId.None) });
-            persister.Append(new(2, StorageWriteKind.Reset) { Snapshot = snapshot });
+            await StoredState.ReplaceAsync(
+                persister, new(file.Id.Index.Next, file.Id.Term.Next), members, copy, copy.ReadNextAsync);
             await persister.FlushAsync();
-            await persister.MaintainAsync();
+        });
+    }
+
+    /// <summary>
+    /// The fingerprint of a restored cluster. It depends on the arguments only, so all members get the same. The
+    /// checksum of a backup covers the old cluster's fingerprint.
+    /// </summary>
+    internal static ulong FoundingOf(Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump)
+    {
+        var hash = new XxHash3();
+        hash.Append(ConfigurationCodec.Encode(founders));
+        var bytes = new byte[sizeof(long)];
+        var numbers = parts.SelectMany(
+            part => (long[])[part.Id.Index.Value, part.Id.Term.Value, part.StreamBytes, part.Header.ContentChecksum]);
+        foreach (var number in numbers.Append(revisionBump))
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(bytes, number);
+            hash.Append(bytes);
         }
+
+        return Configuration.RestoredFounding(hash.GetCurrentHashAsUInt64());
     }
 
     private static void RequireWhole(SnapshotFile file)
@@ -131,18 +154,6 @@ public static class ClusterBackup
         if (!file.IsWhole)
             throw new IOException(
                 $"{file.Name} contains only what has changed since entry {file.Header.Base}. Back up a running node.");
-    }
-
-    /// <summary>
-    /// The first configuration. Its fingerprint is the same on all members, and differs from the old cluster's.
-    /// </summary>
-    private static Configuration Found(Configuration founders, Configuration old, SnapshotId snapshot)
-    {
-        var members = ConfigurationCodec.Encode(new Configuration(founders.Members, old.HighestId, old.Founding));
-        var text = new byte[members.Length + sizeof(long)];
-        members.CopyTo(text, 0);
-        BinaryPrimitives.WriteInt64LittleEndian(text.AsSpan(members.Length), snapshot.Index.Value);
-        return new Configuration(founders.Members, old.HighestId, XxHash3.HashToUInt64(text) | 1);
     }
 
     /// <summary>Copies the state out of a backup, without the old configuration before it.</summary>

@@ -38,7 +38,7 @@ public sealed class ClusterRecovery : IDisposable
         string clusterId, Member self, StorageOptions storage, IDisk disk, IEntropy entropy) => new(
             await NodeStorage.OpenAsync(disk, storage, new StorageIdentity(clusterId, self.Id), isNew: false),
             self with { Role = MemberRole.Voter },
-            entropy.NextUInt64() | 1);
+            Configuration.RestoredFounding(entropy.NextUInt64()));
 
     /// <summary>
     /// Takes a snapshot of everything in a group's log. Commands that the state machine cannot read are left out;
@@ -49,17 +49,16 @@ public sealed class ClusterRecovery : IDisposable
     /// <exception cref="IOException">The disk fails or is damaged, or the node was never a member.</exception>
     public async Task AddAsync<TResult>(GroupId group, IStateMachine<TResult> machine)
     {
-        var (persister, state) = await _storage.OpenGroupAsync(group, FirstStart.Refused);
+        var stored = await _storage.OpenGroupAsync(group, FirstStart.Refused);
+        var (persister, state) = stored;
         _recovered.Add(persister);
-        var (old, last) = await ReplayAsync(persister, state, machine);
+        var (_, last, old) = await StoredMembers.ReadAsync(stored, null);
         if (old.Members.Count == 0)
-            throw new IOException($"{_self.Id.Name} was never a cluster member: there is nothing to recover.");
-        var term = state.HardState.Term.Next;
-        var snapshot = new SnapshotId(last.Next, term);
-        using (var cut = new ReplicaCut(new Configuration([_self], old.HighestId, _founding), machine.Cut()))
-            await persister.SaveSnapshotAsync(snapshot, cut, static () => Task.CompletedTask);
-        persister.Append(new(1, StorageWriteKind.HardState) { HardState = new(term, NodeId.None) });
-        persister.Append(new(2, StorageWriteKind.Reset) { Snapshot = snapshot });
+            throw NeverAMember(_self.Id);
+        await StoredState.ReplayAsync(stored, machine);
+        await StoredState.ReplaceAsync(
+            persister, new SnapshotId(last.Next, state.HardState.Term.Next),
+            new Configuration([_self], old.HighestId, _founding), machine.Cut());
     }
 
     /// <summary>Makes the node the only member of a new cluster, in all groups at once.</summary>
@@ -85,29 +84,6 @@ public sealed class ClusterRecovery : IDisposable
         _storage.Dispose();
     }
 
-    /// <summary>
-    /// Applies the snapshot and the whole log, because clients may have been told that any of the entries succeeded.
-    /// </summary>
-    private static async Task<(Configuration Configuration, LogIndex Last)> ReplayAsync<TResult>(
-        Persister persister, RecoveredState state, IStateMachine<TResult> machine)
-    {
-        var (configuration, last) = (Configuration.Empty, state.Snapshot.Index);
-        if (state.Snapshot != SnapshotId.None)
-        {
-            var restore = new ReplicaRestore(machine.BeginRestore());
-            await persister.RestoreSnapshotAsync(state.Snapshot, restore);
-            configuration = restore.Configuration;
-        }
-
-        var history = new ConfigurationHistory(last, configuration);
-        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
-        {
-            history.Append(entry);
-            if (entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null)
-                machine.Apply(entry.Index, entry.Data);
-            last = entry.Index;
-        }
-
-        return (history.Current, last);
-    }
+    internal static IOException NeverAMember(NodeId node) =>
+        new($"{node.Name} was never a cluster member: there is nothing to recover.");
 }

@@ -36,30 +36,48 @@ public sealed record StoredMembers(Term LastTerm, LogIndex LastIndex, Configurat
         string clusterId, NodeId self, StorageOptions storage, IDisk disk,
         Func<ReadOnlyMemory<byte>, string?>? whyUnreadable = null, GroupId group = default)
     {
-        var (persister, state) = await Persister.OpenAsync(
-            disk, storage, new(clusterId, self), FirstStart.Refused, group);
-        using (persister)
-        {
-            var inSnapshot = state.Snapshot == SnapshotId.None
-                ? Configuration.Empty
-                : await ReplicaRestore.ReadConfigurationAsync(persister.NewestSnapshot!);
-            var history = new ConfigurationHistory(state.Snapshot.Index, inSnapshot);
-            var last = (state.Snapshot.Term, state.Snapshot.Index);
-            var unreadable = new List<UnreadableEntry>();
-            foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
-            {
-                history.Append(entry);
-                last = (entry.Term, entry.Index);
-                if (entry.Kind == EntryKind.Command && whyUnreadable?.Invoke(entry.Data) is { } problem)
-                    unreadable.Add(new UnreadableEntry(entry.Index, entry.Term, problem));
-            }
+        var stored = await Persister.OpenAsync(disk, storage, new(clusterId, self), FirstStart.Refused, group);
+        using (stored.Persister)
+            return await ReadAsync(stored, whyUnreadable);
+    }
 
-            return new StoredMembers(last.Term, last.Index, history.Current)
-            {
-                Committed = state.Snapshot.Index,
-                Unreadable = unreadable,
-            };
+    /// <summary>Reads the members of an open group.</summary>
+    internal static async Task<StoredMembers> ReadAsync(
+        Recovered stored, Func<ReadOnlyMemory<byte>, string?>? whyUnreadable)
+    {
+        var (persister, state) = stored;
+        var inSnapshot = state.Snapshot == SnapshotId.None
+            ? Configuration.Empty
+            : await ReplicaRestore.ReadConfigurationAsync(persister.NewestSnapshot!);
+        var history = new ConfigurationHistory(state.Snapshot.Index, inSnapshot);
+        var last = (state.Snapshot.Term, state.Snapshot.Index);
+        var unreadable = new List<UnreadableEntry>();
+        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
+        {
+            history.Append(entry);
+            last = (entry.Term, entry.Index);
+            if (entry.Kind == EntryKind.Command && whyUnreadable?.Invoke(entry.Data) is { } problem)
+                unreadable.Add(new UnreadableEntry(entry.Index, entry.Term, problem));
         }
+
+        return new StoredMembers(last.Term, last.Index, history.Current)
+        {
+            Committed = state.Snapshot.Index,
+            Unreadable = unreadable,
+        };
+    }
+
+    /// <summary>Reads any configuration of a group that has entries and is not open.</summary>
+    internal static async Task<Configuration> PeekAsync(NodeStorage storage, GroupId group)
+    {
+        foreach (var entry in storage.EntriesOf(group))
+        {
+            if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var found))
+                return found;
+        }
+
+        using var snapshot = await storage.OpenSnapshotAsync(group);
+        return await ReplicaRestore.ReadConfigurationAsync(snapshot);
     }
 }
 

@@ -1,0 +1,61 @@
+using RaftKv.Hosting;
+using RaftKv.Hosting.Disk;
+using RaftKv.Platform;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>The data directory of a node in the file system.</summary>
+internal static class DataDirectory
+{
+    /// <summary>The library's marker of data that an interrupted command has left. The next one replaces it.</summary>
+    private const string Unfinished = "unfinished";
+
+    /// <summary>File systems put these into a new volume, and a failed start leaves the lock.</summary>
+    private static readonly string[] _noData = ["lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName];
+
+    /// <summary>Whether an existing directory has neither data nor files of anybody else.</summary>
+    public static bool IsEmpty(string path) =>
+        Directory.EnumerateFileSystemEntries(path).All(entry => _noData.Contains(Path.GetFileName(entry)));
+
+    /// <summary>Locks an empty directory and fills it. After a failure, it is empty or absent as before.</summary>
+    /// <param name="path">The directory.</param>
+    /// <param name="fill">Writes the data, or takes it back.</param>
+    /// <exception cref="UsageException">The directory is not empty.</exception>
+    /// <exception cref="IOException">The directory cannot be used.</exception>
+    public static async Task CreateAsync(string path, Func<LocalMachine, IDisk, Task> fill)
+    {
+        var existed = Directory.Exists(path);
+        if (existed && !IsEmpty(path) && !File.Exists(Path.Combine(path, Unfinished)))
+            throw new UsageException($"DataDirectory {path} is not empty. Give an empty one.");
+        using var machine = new LocalMachine("init", path);
+        try
+        {
+            await machine.RunAsync(async platform =>
+            {
+                await fill(machine, platform.Disk);
+                return true;
+            });
+        }
+        catch
+        {
+            RemoveIfEmpty(path, existed);
+            throw;
+        }
+    }
+
+    private static void RemoveIfEmpty(string path, bool keepDirectory)
+    {
+        try
+        {
+            if (!IsEmpty(path))
+                return;
+            File.Delete(Path.Combine(path, FileDisk.LockFileName));
+            if (!keepDirectory)
+                Directory.Delete(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // An empty directory does no harm. The caller reports the first failure.
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>A group that was written to a backup.</summary>
+/// <param name="Shard">The shard; 0 if the backup has a single group.</param>
+/// <param name="Snapshot">The last entry that the backup contains.</param>
+/// <param name="Bytes">The length of the content.</param>
+/// <param name="Server">The address of the server that has sent it.</param>
+public sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, string Server);
+
+/// <summary>The content of a group in a backup.</summary>
+/// <param name="Shard">The shard; 0 if the backup has a single group.</param>
+/// <param name="Snapshot">The last entry that the backup contains.</param>
+/// <param name="Bytes">The length of the content.</param>
+/// <param name="Members">The members at that time.</param>
+/// <param name="Keys">The number of keys.</param>
+/// <param name="Revision">The revision.</param>
+/// <param name="Hash">See <see cref="KeyValue.KvStateMachine.StateHash"/>.</param>
+public sealed record VerifiedPart(
+    int Shard, SnapshotId Snapshot, long Bytes, Configuration Members, int Keys, long Revision, ulong Hash);

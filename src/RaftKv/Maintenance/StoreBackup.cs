@@ -1,0 +1,171 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// Backups of a key-value store, with or without shards, in one file. A backup contains every write that was
+/// acknowledged before it began. The shards are read one after the other, so each shows a moment of its own.
+/// </summary>
+public static class StoreBackup
+{
+    /// <summary>
+    /// How far a restore or a recovery moves the revision ahead by default. A store needs more than 100 days for so
+    /// many revisions at 100,000 writes per second.
+    /// </summary>
+    public const long DefaultRevisionBump = 1_000_000_000_000;
+
+    /// <summary>The largest revision bump.</summary>
+    public const long MaxRevisionBump = 1_000 * DefaultRevisionBump;
+
+    private const int CopiedBytes = 4 << 20;
+
+    /// <summary>Backs up a running store. The file gets its name when it is complete and durable.</summary>
+    /// <param name="clerk">A Clerk of the store. If it has another group than the first, only that is saved.</param>
+    /// <param name="disk">The directory of the file.</param>
+    /// <param name="name">The name of the file.</param>
+    /// <param name="skipped">Called with a server that gives no backup, before the next one is asked.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="ClerkException">No server of a group gives a backup.</exception>
+    /// <exception cref="IOException">The disk fails.</exception>
+    public static async Task<IReadOnlyList<SavedPart>> SaveAsync(
+        Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (clerk.Group != GroupId.First || await clerk.GetShardMapAsync() is not { } map)
+            return [await SaveGroupAsync(clerk, disk, name, skipped, cancellationToken)];
+        var (temporary, partName) = (name + TemporaryFiles.Suffix, $"{name}.part{TemporaryFiles.Suffix}");
+        var parts = new List<SavedPart>();
+        try
+        {
+            using (var file = await disk.OpenAsync(temporary))
+            {
+                file.SetLength(0);
+                file.Write(0, BackupFile.EncodeHeader(map));
+                string[] nodes = [.. map.Nodes.Select(node => node.Address).Distinct()];
+                for (var shard = 1; shard <= map.Shards.Count; shard++)
+                {
+                    await using var ofShard = clerk.For(ShardMap.GroupOf(clerk.Group, shard), nodes);
+                    var part = await SaveGroupAsync(ofShard, disk, partName, skipped, cancellationToken);
+                    parts.Add(part with { Shard = shard });
+                    await AppendAsync(disk, partName, file);
+                }
+            }
+
+            await disk.RenameAsync(temporary, name);
+            await disk.FlushDirectoryAsync();
+            return parts;
+        }
+        finally
+        {
+            await disk.DeleteAsync(partName);
+            await disk.DeleteAsync(temporary);
+        }
+    }
+
+    /// <summary>Reads every byte of a backup, and describes its content.</summary>
+    /// <param name="disk">The directory of the file.</param>
+    /// <param name="name">The name of the file.</param>
+    /// <exception cref="IOException">The file cannot be read or is damaged.</exception>
+    public static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(IDisk disk, string name)
+    {
+        using var backup = await BackupFile.OpenAsync(disk, name);
+        var parts = new List<VerifiedPart>();
+        foreach (var (shard, file) in backup.Parts)
+        {
+            var store = new KvStateMachine(new KvOptions());
+            var members = await ClusterBackup.ReadAsync(file, store);
+            parts.Add(new(shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+        }
+
+        return parts;
+    }
+
+    /// <summary>
+    /// Founds a new cluster with the content of a backup. Call this once on each of the first members, with the same
+    /// backup, members and bump. Each of them gets all shards. Members of the old cluster and of the new one refuse
+    /// each other. If the call fails, the disk has nothing with which a node would start.
+    /// </summary>
+    /// <param name="source">The directory of the backup.</param>
+    /// <param name="name">The backup's file name.</param>
+    /// <param name="options">The member's options.</param>
+    /// <param name="founders">The first members.</param>
+    /// <param name="disk">The member's empty disk.</param>
+    /// <param name="revisionBump">
+    /// How far the revision moves ahead. The history before it counts as compacted. 0 keeps both; then revisions and
+    /// fencing tokens that clients have seen since the backup occur again.
+    /// </param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    /// <exception cref="IOException">A disk fails, the disk has data, or the backup is damaged.</exception>
+    public static async Task RestoreAsync(
+        IDisk source, string name, KvServerOptions options, Configuration founders, IDisk disk,
+        long revisionBump = DefaultRevisionBump)
+    {
+        StoreRestart.RequireBump(revisionBump);
+        using var backup = await BackupFile.OpenAsync(source, name);
+        if (backup.Shards > 0 && founders.HighestId.Value >= ReplicaId.Limit)
+            throw new ArgumentException(
+                $"The backup has shards, so the ids of nodes must be below {ReplicaId.Limit}, unlike "
+                + $"{founders.HighestId.Value}.");
+        var founding = ClusterBackup.FoundingOf(founders, backup.Parts.Select(part => part.Snapshot), revisionBump);
+        var owner = new StorageIdentity(options.ClusterId, options.Replica.Raft.Id);
+        await NewStorage.CreateAsync(disk, options.Storage, owner, backup.Shards, async storage =>
+        {
+            if (backup.Shards > 0)
+                await BeginAsync(0, default, default, StoreRestart.ControllerBump(backup.MapVersion, revisionBump));
+            foreach (var (shard, file) in backup.Parts)
+            {
+                var old = await ReplicaRestore.ReadConfigurationAsync(file);
+                await BeginAsync(
+                    shard, file.Id, old.HighestId, revisionBump, store => ClusterBackup.ReadAsync(file, store));
+            }
+
+            await storage.FlushAsync();
+
+            async Task BeginAsync(
+                int group, SnapshotId old, NodeId highest, long bump, Func<KvStateMachine, Task>? load = null) =>
+                await StoreRestart.BeginAsync(
+                    (await storage.OpenGroupAsync(new GroupId(group), FirstStart.Joins)).Persister,
+                    new SnapshotId(old.Index.Next, old.Term.Next),
+                    new Configuration(founders.Members, highest, founding), options.KeyValue, bump, load);
+        });
+    }
+
+    /// <summary>Reads from a follower if one answers, so that the leader has no extra work.</summary>
+    private static async Task<SavedPart> SaveGroupAsync(
+        Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped,
+        CancellationToken cancellationToken)
+    {
+        var (members, leader) = await clerk.GetMembersAsync(cancellationToken);
+        string[] servers = [.. members.Members.OrderBy(member => member.Id == leader).Select(member => member.Address)];
+        await using var reader = clerk.For(clerk.Group, servers);
+        for (var i = 0; ; i++)
+        {
+            try
+            {
+                var (snapshot, bytes) = await ClusterBackup.SaveAsync(
+                    reader.ReadSnapshotAsync(servers[i], cancellationToken), clerk.Group, disk, name);
+                return new SavedPart(0, snapshot, bytes, servers[i]);
+            }
+            catch (ClerkException failure) when (i < servers.Length - 1)
+            {
+                skipped?.Invoke(servers[i], failure);
+            }
+        }
+    }
+
+    private static async Task AppendAsync(IDisk disk, string name, IDiskFile destination)
+    {
+        using var part = await disk.OpenAsync(name);
+        var bytes = new byte[Math.Min(part.Length, CopiedBytes)];
+        for (long offset = 0; await part.ReadAsync(offset, bytes) is > 0 and var read; offset += read)
+        {
+            destination.Write(destination.Length, bytes.AsMemory(0, read));
+            await destination.FlushAsync();
+        }
+    }
+}

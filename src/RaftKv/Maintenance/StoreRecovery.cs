@@ -1,0 +1,168 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>The newest copy of a shard that has survived.</summary>
+/// <param name="Shard">The shard; 0 in a store without shards.</param>
+/// <param name="Node">The node that has the copy.</param>
+/// <param name="Log">The end of its log, and its members.</param>
+public sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
+
+/// <summary>
+/// Makes a key-value store of one node from the data of stopped nodes, after a majority is lost for good. Of each
+/// shard, it takes the newest copy. Writes that no survivor received are lost, even if they were acknowledged.
+/// </summary>
+/// <remarks>
+/// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. For other state machines,
+/// use <see cref="ClusterRecovery"/>.
+/// </remarks>
+public sealed class StoreRecovery : IDisposable
+{
+    private readonly KvServerOptions _options;
+    private readonly IDisk _disk;
+    private readonly List<NodeStorage> _storages = [];
+    private readonly List<Copy> _copies = [];
+    private long _mapVersion;
+
+    private StoreRecovery(KvServerOptions options, IDisk disk, int shards) =>
+        (_options, _disk, Shards) = (options, disk, shards);
+
+    /// <summary>The number of shards; 0: none.</summary>
+    public int Shards { get; private set; }
+
+    /// <summary>The copies that the new cluster gets, in order of their shards.</summary>
+    public IReadOnlyList<SurvivingCopy> Copies =>
+        [.. Wanted.Select(Newest).OfType<Copy>().Select(copy => new SurvivingCopy(copy.Group, copy.Node, copy.Log))];
+
+    /// <summary>The shards of which no survivor has a copy. They are empty in the new cluster.</summary>
+    public IReadOnlyList<int> MissingShards => [.. Wanted.Where(shard => Newest(shard) is null)];
+
+    /// <summary>Members that join the new cluster need ids above this one.</summary>
+    public NodeId HighestId => new(Math.Max(Self.Value, Newest(0)?.Log.Configuration.HighestId.Value ?? 0));
+
+    private NodeId Self => _options.Replica.Raft.Id;
+
+    private IEnumerable<int> Wanted => Shards == 0 ? [0] : Enumerable.Range(1, Shards);
+
+    /// <summary>Opens the data of the node that becomes the new cluster.</summary>
+    /// <param name="options">The node's options. Its address may be new.</param>
+    /// <param name="shards">The number of shards that the operator has given; see <see cref="StoreLayout"/>.</param>
+    /// <param name="disk">The node's disk. No one else may use it at the same time.</param>
+    /// <exception cref="IOException">The disk fails, is empty or damaged, or belongs to another node.</exception>
+    public static async Task<StoreRecovery> OpenAsync(KvServerOptions options, int shards, IDisk disk)
+    {
+        var recovery = new StoreRecovery(options, disk, (await StoreLayout.FindAsync(options, shards, disk)).Shards);
+        try
+        {
+            await recovery.ReadAsync(disk, recovery.Self);
+            return recovery;
+        }
+        catch
+        {
+            recovery.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Adds the copies of another stopped node. Its directory stays in the old cluster.</summary>
+    /// <param name="disk">That node's disk. No one else may use it at the same time.</param>
+    /// <exception cref="IOException">The disk fails, is empty or damaged, or belongs to another cluster.</exception>
+    public async Task AddSurvivorAsync(IDisk disk)
+    {
+        var (name, sector) = await SegmentHeader.ReadFirstAsync(disk)
+            ?? throw new IOException("The directory has no data of a node.");
+        await ReadAsync(disk, SegmentHeader.OwnerOf(sector, name).Node);
+    }
+
+    /// <summary>Makes the node the only member of a new cluster, with all shards.</summary>
+    /// <param name="entropy">Creates the new cluster's fingerprint.</param>
+    /// <param name="revisionBump">See <see cref="StoreBackup.RestoreAsync"/>.</param>
+    /// <exception cref="IOException">A disk fails or is damaged, or there is no copy at all.</exception>
+    public async Task CompleteAsync(IEntropy entropy, long revisionBump = StoreBackup.DefaultRevisionBump)
+    {
+        StoreRestart.RequireBump(revisionBump);
+        if (Copies.Count == 0)
+            throw ClusterRecovery.NeverAMember(Self);
+        await LayoutFile.WriteAsync(_disk, Shards);
+        // Creating a group flushes the log. So all groups must exist before the first one is replaced.
+        var own = new List<Copy>();
+        for (var group = 0; group <= Shards; group++)
+            own.Add(_copies.Find(copy => copy.Storage == _storages[0] && copy.Group == group)
+                ?? await OpenAsync(_storages[0], Self, new GroupId(group)));
+        var founding = Configuration.RestoredFounding(entropy.NextUInt64());
+        foreach (var copy in own)
+            await ReplaceAsync(copy, founding, revisionBump);
+
+        // One flush writes all records or none. After a crash, the directory contains the old cluster or the new one.
+        await _storages[0].FlushAsync();
+        foreach (var copy in own)
+            await copy.Data.Persister.MaintainAsync();
+    }
+
+    /// <summary>Closes the files.</summary>
+    public void Dispose() => _storages.ForEach(storage => storage.Dispose());
+
+    private Copy? Newest(int group) => _copies
+        .Where(copy => copy.Group == group && copy.Log.Configuration.Members.Count > 0)
+        .MaxBy(copy => (copy.Log.LastTerm, copy.Log.LastIndex));
+
+    private async Task ReadAsync(IDisk disk, NodeId node)
+    {
+        var storage = await NodeStorage.OpenAsync(disk, _options.Storage, new(_options.ClusterId, node), isNew: false);
+        _storages.Add(storage);
+        var found = new List<Copy>();
+        foreach (var stored in storage.Unopened.ToArray())
+            found.Add(await OpenAsync(storage, node, stored));
+        var clusters = _copies.Concat(found).Select(copy => copy.Log.Configuration.Founding).Where(one => one != 0);
+        if (clusters.Distinct().Count() > 1)
+            throw new IOException($"The data of {node.Name} belongs to another cluster '{_options.ClusterId}'.");
+        if (Shards > 0 && found.Find(copy => copy.Group == 0) is { } controller)
+            await ReadMapAsync(controller);
+        if (found.Find(copy => copy.Group > Shards) is { } other)
+            throw new IOException(
+                $"The data of {node.Name} has group {other.Group}, which is no part of a store with {Shards} shards. "
+                + "If your own program runs it, recover the node there with ClusterRecovery.");
+        _copies.AddRange(found);
+    }
+
+    private async Task<Copy> OpenAsync(NodeStorage storage, NodeId node, GroupId stored)
+    {
+        var (group, replica) = Shards > 0 ? ReplicaId.FromStored(stored, node) : (stored, node);
+        var data = await storage.OpenGroupAsync(stored, FirstStart.Joins);
+        var log = await StoredMembers.ReadAsync(data, new KvStateMachine(new KvOptions()).WhyUnreadable);
+        return new Copy(storage, node, group.Value, replica, data, log);
+    }
+
+    private async Task ReadMapAsync(Copy controller)
+    {
+        var store = new KvStateMachine(new KvOptions());
+        await StoredState.ReplayAsync(controller.Data, store);
+        if (StoreLayout.MapIn(store) is { } map)
+            (Shards, _mapVersion) = (map.Shards.Count, Math.Max(_mapVersion, map.Version));
+    }
+
+    private Task ReplaceAsync(Copy own, ulong founding, long revisionBump)
+    {
+        var newest = Newest(own.Group) ?? own;
+        var (_, ownState) = own.Data;
+        var snapshot = new SnapshotId(
+            LogIndex.Max(own.Log.LastIndex, newest.Log.LastIndex).Next,
+            new Term(Math.Max(ownState.HardState.Term.Value, newest.Log.LastTerm.Value)).Next);
+        var members = new Configuration(
+            [new Member(own.Replica, _options.Address, MemberRole.Voter)], newest.Log.Configuration.HighestId,
+            founding);
+        var isController = Shards > 0 && own.Group == 0;
+        return StoreRestart.BeginAsync(
+            own.Data.Persister, snapshot, members, _options.KeyValue,
+            isController ? StoreRestart.ControllerBump(_mapVersion, revisionBump) : revisionBump,
+            isController ? null : store => StoredState.ReplayAsync(newest.Data, store));
+    }
+
+    /// <summary>The data of a group on a node.</summary>
+    private sealed record Copy(
+        NodeStorage Storage, NodeId Node, int Group, NodeId Replica, Recovered Data, StoredMembers Log);
+}

@@ -1,0 +1,68 @@
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The cluster to which a node belongs, as its <see cref="Configuration.Founding"/>. A node with data belongs to the
+/// cluster that the data names. A blank node belongs to the first cluster that sends it a message, and stores the
+/// fingerprint with the first entry or snapshot that it gets.
+/// </summary>
+/// <param name="replicas">The running replicas of the node.</param>
+internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
+{
+    private ulong _stored;
+    private ulong _adopted;
+    private bool _hasUnreadData;
+
+    /// <summary>The fingerprint in the node's data; 0 if it has none, or has not read it yet.</summary>
+    public ulong Stored => _stored != 0 ? _stored : _stored = FindInReplicas();
+
+    /// <summary>The fingerprint that other servers must have; 0 if it is unknown.</summary>
+    public ulong Required => Stored != 0 ? _stored : _adopted;
+
+    /// <summary>Notes whether the node has data, before any group is opened.</summary>
+    public void Opened(NodeStorage storage) => _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
+
+    /// <summary>
+    /// Reads the fingerprint from another group's data if a blank group is about to start. For example, the controller
+    /// is blank on a node that has joined a sharded store.
+    /// </summary>
+    public async Task BeforeStartAsync(NodeStorage storage, GroupId group)
+    {
+        if (!_hasUnreadData || storage.HasEntries(group))
+            return;
+        foreach (var other in storage.Unopened.Where(storage.HasEntries).Take(1).ToArray())
+        {
+            _stored = (await StoredMembers.PeekAsync(storage, other)).Founding;
+            _hasUnreadData = false;
+        }
+    }
+
+    /// <summary>Notes that a replica has started.</summary>
+    public void Started(IReplica replica) => _hasUnreadData &= replica.Raft.Log.LastIndex == LogIndex.Zero;
+
+    /// <summary>
+    /// Whether the node may handle a message of a server. The connection has compared the server's fingerprint with
+    /// <see cref="Required"/>, which proves nothing until the node has read its data.
+    /// </summary>
+    public bool Admit(ulong sender)
+    {
+        if (replicas.Count == 0 || _hasUnreadData)
+            return false;
+        if (Required == 0)
+            _adopted = sender;
+        return true;
+    }
+
+    private ulong FindInReplicas()
+    {
+        foreach (var replica in replicas)
+        {
+            if (replica.Raft.Configuration.Founding is not 0 and var founding)
+                return founding;
+        }
+
+        return 0;
+    }
+}

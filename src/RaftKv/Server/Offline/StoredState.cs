@@ -1,0 +1,41 @@
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>Reads and replaces the state of a group on a stopped node.</summary>
+internal static class StoredState
+{
+    /// <summary>
+    /// Applies the snapshot and the whole log, because clients may have been told that any of the entries succeeded.
+    /// Commands that the state machine cannot read are left out.
+    /// </summary>
+    public static async Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine)
+    {
+        var (persister, state) = stored;
+        if (state.Snapshot != SnapshotId.None)
+            await persister.RestoreSnapshotAsync(state.Snapshot, new ReplicaRestore(machine.BeginRestore()));
+        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
+        {
+            if (entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null)
+                machine.Apply(entry.Index, entry.Data);
+        }
+    }
+
+    /// <summary>
+    /// Saves a state as the first snapshot of a new cluster. It replaces the group's log with the next flush.
+    /// </summary>
+    /// <param name="group">The group.</param>
+    /// <param name="snapshot">The id of the snapshot. Index and term are later than all that the group has.</param>
+    /// <param name="members">The first configuration.</param>
+    /// <param name="state">The state. This method disposes it.</param>
+    /// <param name="prepareNext">Prepares the next piece of the state; may be <see langword="null"/>.</param>
+    public static async Task ReplaceAsync(
+        Persister group, SnapshotId snapshot, Configuration members, ISnapshotCut state, Func<Task>? prepareNext = null)
+    {
+        using (var cut = new ReplicaCut(members, state))
+            await group.SaveSnapshotAsync(snapshot, cut, prepareNext ?? (static () => Task.CompletedTask));
+        group.Append(new(1, StorageWriteKind.HardState) { HardState = new(snapshot.Term, NodeId.None) });
+        group.Append(new(2, StorageWriteKind.Reset) { Snapshot = snapshot });
+    }
+}
