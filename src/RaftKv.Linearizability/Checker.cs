@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using RaftKv.Linearizability.DataTypes;
 using RaftKv.Linearizability.Explanations;
 using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Search;
@@ -12,6 +13,9 @@ public static partial class Checker
     // Most parts are decided within this many steps. Short first turns keep a hard part from hiding an easy illegal
     // one.
     private const long FirstTurnSteps = 1 << 12;
+
+    // The memory that a data type needs for an operation, about.
+    private const long DecisionBytes = 512;
 
     /// <summary>Checks a history against a model.</summary>
     /// <param name="model">The sequential specification.</param>
@@ -128,7 +132,20 @@ public static partial class Checker
         foreach (var operations in Splitter.Split(model, history, meter))
         {
             var part = meter.CheckClock() ? Part.Create(history, operations) : null;
-            var values = part is not null && model is IKeyedModel<TState, TInput, TOutput> keyed
+            var decision = part is null ? default : DecideByType(model, history, part, meter);
+            if (decision.Verdict == Verdict.Illegal)
+            {
+                refuted?.Refute(part!, decision.Operations);
+                return Verdict.Illegal;
+            }
+
+            if (decision.Verdict == Verdict.Linearizable)
+            {
+                orders?.Add(decision.Operations.Select(operation => part!.Source[operation]));
+                continue;
+            }
+
+            var values = part is not null && model.AsKeyed() is { } keyed
                 ? ValueOrder.Find(keyed, history, part, meter)
                 : null;
             if (values?.Verdict == Verdict.Illegal)
@@ -191,6 +208,13 @@ public static partial class Checker
 
         return Verdict.Linearizable;
     }
+
+    private static Decision DecideByType(object model, Array history, Part part, BudgetMeter meter) =>
+        model is KvModel { DataType: { } type }
+        && history is Operation<KvInput, KvOutput>[] operations
+        && meter.HasRoom(DecisionBytes * part.Count)
+            ? type.Decide(Array.ConvertAll(part.Source, index => operations[index]), part)
+            : default;
 
     /// <summary>
     /// Returns the parts that the values leave to search, with narrower intervals. Each part comes also without the

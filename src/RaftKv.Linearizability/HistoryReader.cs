@@ -1,94 +1,95 @@
-using System.Text;
-using System.Text.Unicode;
 using RaftKv.Linearizability.Formats;
+using RaftKv.Linearizability.Jepsen;
 
 namespace RaftKv.Linearizability;
 
 /// <summary>
-/// Reads histories, plain or gzipped. It recognises the format from the content: kv-history-1 JSON lines, Jepsen's EDN
-/// and JSON, Jepsen's etcd log, and Porcupine's key-value logs.
+/// Reads histories, plain or gzipped. It recognises the format from the content: kv-history-1, Jepsen's EDN, JSON and
+/// logs, and Porcupine's key-value logs.
 /// </summary>
 public static class HistoryReader
 {
-    /// <summary>Reads a history.</summary>
-    /// <param name="content">The content of the file, as a stream that can seek; stays open.</param>
+    /// <summary>Reads a history. A single register starts as 0, as in the test data of Knossos.</summary>
+    /// <param name="content">The content of the file; stays open.</param>
     /// <param name="file">The name of the file, for messages.</param>
     /// <exception cref="MalformedHistoryException">
     /// The content is not a history in a supported format, is truncated, or contradicts itself.
     /// </exception>
-    public static RecordedHistory Read(Stream content, string file)
+    public static RecordedHistory Read(Stream content, string file) =>
+        ReadEvenIfEmpty(content, file, new HistoryOptions { StartsAsZero = true });
+
+    /// <summary>Reads a history. Registers start as nil, as in Jepsen, unless the options say otherwise.</summary>
+    /// <param name="content">The content of the file; stays open.</param>
+    /// <param name="file">The name of the file, for messages.</param>
+    /// <param name="options">The model and the initial value.</param>
+    /// <exception cref="ArgumentException">There is no model with this name.</exception>
+    /// <exception cref="MalformedHistoryException">
+    /// The content is not a history in a supported format, is truncated, contradicts itself or the options, or has
+    /// events of clients of which none can be checked.
+    /// </exception>
+    public static RecordedHistory Read(Stream content, string file, HistoryOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var history = ReadEvenIfEmpty(content, file, options);
+        return history is { HasClientEvents: true, Operations.Count: 0 }
+            ? throw new MalformedHistoryException(file, 1, $"no operation is left to check; {history.LeftOut}")
+            : history;
+    }
+
+    internal static RecordedHistory ReadEvenIfEmpty(Stream content, string file, HistoryOptions options)
     {
         ArgumentNullException.ThrowIfNull(content);
-        var zipped = GzipFile.Recognises(content);
-        if (zipped && !GzipFile.IsWhole(content))
-            throw new MalformedHistoryException(file, 1, "the gzip data is damaged or truncated");
-        using var plain = zipped ? GzipFile.Open(content) : null;
-        using var text = new StreamReader(
-            plain ?? content,
-            new UTF8Encoding(false, throwOnInvalidBytes: true),
-            detectEncodingFromByteOrderMarks: false,
-            leaveOpen: true);
-        var lines = new LineReader(text, file);
+        if (options.Model is { } name)
+        {
+            var known = Workloads.Named(name) ?? throw new ArgumentException($"No model '{name}'.", nameof(options));
+            options = options with { Model = known };
+        }
+
+        if (content.CanSeek)
+            content.Position = 0;
+        var lines = new LineReader(content, file);
         try
         {
-            SkipByteOrderMark(text);
-            return Recognise(lines);
+            return Recognise(lines, options).WarnIfVacuous();
+        }
+        catch (FormatException exception)
+        {
+            throw lines.Malformed(exception.Message);
         }
         catch (OutOfMemoryException)
         {
-            throw new MalformedHistoryException(file, lines.Line + 1, "the line does not fit into memory");
-        }
-        catch (InvalidOperationException exception)
-        {
-            // The JSON reader throws this for half of a surrogate pair.
-            throw new MalformedHistoryException(file, lines.Line, exception.Message);
-        }
-        catch (DecoderFallbackException)
-        {
-            content.Position = 0;
-            using var again = zipped ? GzipFile.Open(content) : null;
-            throw new MalformedHistoryException(file, FirstLineNotUtf8(again ?? content), "not UTF-8");
-        }
-        catch (InvalidDataException exception)
-        {
-            throw new MalformedHistoryException(file, lines.Line + 1, exception.Message);
+            throw lines.Malformed("the history does not fit into memory");
         }
     }
 
-    private static void SkipByteOrderMark(StreamReader text)
+    private static RecordedHistory Recognise(LineReader lines, HistoryOptions options)
     {
-        if (text.Peek() == '\uFEFF')
-            text.Read();
-    }
-
-    /// <summary>
-    /// Finds the line that is not UTF-8. The decoder reads ahead, so the current line may be an earlier one.
-    /// </summary>
-    private static int FirstLineNotUtf8(Stream plain)
-    {
-        using var bytes = new StreamReader(
-            plain, Encoding.Latin1, detectEncodingFromByteOrderMarks: false, leaveOpen: true);
-        var line = 1;
-        for (; bytes.ReadLine() is { } text && Utf8.IsValid(Encoding.Latin1.GetBytes(text)); line++)
-            continue;
-        return line;
-    }
-
-    private static RecordedHistory Recognise(LineReader lines)
-    {
-        while (lines.Next() && string.IsNullOrWhiteSpace(lines.Text))
-            continue;
-        if (lines.Peek(1).Length == 0)
-            throw lines.Malformed("the file is empty");
-        if (JepsenLogFormat.Recognises(lines.Text.AsSpan().TrimStart()))
-            return JepsenLogFormat.Read(lines);
-        if (JsonEvents.Recognises(lines))
-            return EdnFormat.Read(lines, JsonEvents.Read(lines));
-        return lines.Peek(2) switch
+        while (lines.Rest.TrimStart(" \t\f,"u8) is [] or [(byte)';', ..])
         {
-            ['{'] or ['{', '"' or '}', ..] => KvHistoryFormat.Read(lines),
-            ['[' or '(' or '{' or '#' or '^', ..] => EdnFormat.Read(lines, new EdnParser(lines).All()),
-            _ => throw lines.Malformed("not a history in a supported format"),
-        };
+            if (!lines.Next())
+                throw lines.Malformed("the file is empty");
+        }
+
+        // A line of a log may begin with a time stamp or a level in brackets.
+        var log = new EventLog(lines);
+        if (lines.Rest.TrimStart(" \t\f,"u8) is not [(byte)'[' or (byte)'(' or (byte)'{' or (byte)'#' or (byte)'^', ..]
+            or [(byte)'[', (>= (byte)'0' and <= (byte)'9') or (>= (byte)'A' and <= (byte)'Z'), not (byte)']', ..])
+        {
+            LogLines.Read(lines, log);
+            return JepsenHistory.Read(lines, log, options);
+        }
+
+        using var records = Records.Of(lines).GetEnumerator();
+        var hasMore = records.MoveNext();
+        if (hasMore && KvHistoryFormat.Recognises(records.Current.Map))
+        {
+            return options is { Model: null or Workloads.Kv, Initial: null or "nil" }
+                ? KvHistoryFormat.Read(lines, records)
+                : throw lines.Malformed($"{KvHistoryFormat.Name} always has the model kv, and keys that start as nil");
+        }
+
+        for (; hasMore; hasMore = records.MoveNext())
+            log.Add(records.Current.Map, records.Current.Line);
+        return JepsenHistory.Read(lines, log, options);
     }
 }

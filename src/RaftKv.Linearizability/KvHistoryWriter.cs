@@ -46,11 +46,13 @@ public static class KvHistoryWriter
     /// the same.
     /// </param>
     /// <param name="output">Receives the text; stays open.</param>
-    /// <exception cref="NotSupportedException">Some operation writes the initial value.</exception>
+    /// <exception cref="NotSupportedException">The format cannot express the history.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static void Write(RecordedHistory history, Stream output)
     {
         ArgumentNullException.ThrowIfNull(history);
+        if (history.Model.DataType is not null)
+            throw new NotSupportedException($"the model {history.Kind} cannot be converted");
         Write(
             history.Initial is { } initial
                 ? [.. history.Operations.Select(operation => StartingAbsent(operation, initial))]
@@ -67,6 +69,13 @@ public static class KvHistoryWriter
 
         KvInput Request(KvInput one)
         {
+            if (one is { Kind: KvKind.Delete } or { Kind: KvKind.CompareAndSwap, Value: null }
+                or { Kind: KvKind.CompareAndSwap, Expected: null } || (one.Kind == KvKind.Append && initial != ""))
+            {
+                throw new NotSupportedException(
+                    $"{KvHistoryFormat.Name} cannot express '{one}' on keys that start as '{initial}'");
+            }
+
             if (one.Value == initial)
             {
                 throw new NotSupportedException(
@@ -85,6 +94,9 @@ public static class KvHistoryWriter
 
         KvOutput Answer(KvOutput one) => one.Items is { } items
             ? KvOutput.Transacted(one.Succeeded, [.. items.Select(item => item with { Output = Answer(item.Output) })])
-            : one.ShowsValue && one.Value == initial ? KvOutput.Read(null) : one;
+            : !one.ShowsValue ? one
+            : one.Value is null
+                ? throw new NotSupportedException($"{KvHistoryFormat.Name} cannot tell nil from '{initial}'")
+            : one.Value == initial ? KvOutput.Read(null) : one;
     }
 }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using RaftKv.Linearizability.DataTypes;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability;
@@ -12,6 +13,15 @@ public sealed partial class KvModel(string? initial = null)
 {
     /// <inheritdoc/>
     public KvModelState Initial { get; } = new(initial);
+
+    /// <summary>The rules for values that are not plain strings; null for a plain store.</summary>
+    internal DataType? DataType { get; init; }
+
+    /// <summary>The names of the clients that a file does not give a number.</summary>
+    internal IReadOnlyDictionary<int, string>? ClientNames { get; init; }
+
+    /// <summary>The name or the number of a client.</summary>
+    internal string NameOf(int client) => ClientNames?.GetValueOrDefault(client) ?? $"{client}";
 
     /// <inheritdoc/>
     public void Touch(KvInput input, TouchedKeys keys)
@@ -41,6 +51,8 @@ public sealed partial class KvModel(string? initial = null)
     public bool Step(KvModelState state, KvInput input, Outcome<KvOutput> outcome, out KvModelState next)
     {
         ArgumentNullException.ThrowIfNull(state);
+        if (DataType is not null)
+            return DataType.Step(state, input, outcome, out next);
         var actual = Apply(state, input.CoveredBy(outcome), out next);
         return !outcome.IsKnown || outcome.Value.IsTrueOf(actual);
     }
@@ -103,7 +115,8 @@ public sealed partial class KvModel(string? initial = null)
         operations.All(operation => operation.Kind is KvKind.Get or KvKind.Scan);
 
     /// <inheritdoc/>
-    public string Describe(KvInput input, Outcome<KvOutput> outcome) => KvWords.Describe(input, outcome);
+    public string Describe(KvInput input, Outcome<KvOutput> outcome) =>
+        DataType?.Describe(input, outcome) ?? KvWords.Describe(input, outcome);
 
     string? IKeyedModel<KvModelState, KvInput, KvOutput>.InitialValue => initial;
 

@@ -1,18 +1,23 @@
 using System.ComponentModel;
+using RaftKv.Linearizability.Jepsen;
+using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability;
 
-/// <summary>
-/// A history that was read from a file. Registers, transactions and mutexes are checked as keys of a store.
-/// </summary>
+/// <summary>A history that was read from a file. Every workload is checked as keys of a store.</summary>
 public sealed partial class RecordedHistory
 {
-    internal RecordedHistory(
-        string kind, IReadOnlyList<Operation<KvInput, KvOutput>> operations, string? initial = null) =>
-        (Kind, Operations, Initial, Model) = (kind, operations, initial, new KvModel(initial));
+    private IReadOnlyList<string> _warnings = [];
 
-    /// <summary>The kind of the recorded system: kv, cas-register, multi-register or mutex.</summary>
-    internal string Kind { get; }
+    internal RecordedHistory(
+        string kind,
+        IReadOnlyList<Operation<KvInput, KvOutput>> operations,
+        string? initial = null,
+        IReadOnlyDictionary<int, string>? clientNames = null)
+    {
+        (Kind, Title, Operations, Initial) = (kind, kind, operations, initial);
+        Model = ModelWith(initial, clientNames);
+    }
 
     /// <summary>The initial value of every key; null: absent.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -23,4 +28,53 @@ public sealed partial class RecordedHistory
 
     /// <summary>The operations, in the order of their calls.</summary>
     public IReadOnlyList<Operation<KvInput, KvOutput>> Operations { get; }
+
+    /// <summary>How the file was read: the initial value, the events that were left out, the ignored fields.</summary>
+    public IReadOnlyList<string> Notes { get; internal init; } = [];
+
+    /// <summary>Reasons to doubt that a verdict says what it seems to say.</summary>
+    public IReadOnlyList<string> Warnings
+    {
+        get => _warnings;
+        internal init => _warnings = value;
+    }
+
+    /// <summary>The name of the model, one of <see cref="Workloads.All"/>.</summary>
+    internal string Kind { get; }
+
+    /// <summary>The name of the model for people.</summary>
+    internal string Title { get; init; }
+
+    /// <summary>Whether the user can choose the initial value.</summary>
+    internal bool HasInitial { get; init; }
+
+    /// <summary>Whether reads of nil say nothing.</summary>
+    internal bool IgnoresNil { get; init; }
+
+    /// <summary>The reads of nil that were left out, as reads of a key that nobody wrote.</summary>
+    internal IReadOnlyList<Operation<KvInput, KvOutput>> NilReads { get; init; } = [];
+
+    internal bool HasClientEvents { get; init; }
+
+    /// <summary>How many events were left out, and why; null if none.</summary>
+    internal string? LeftOut { get; init; }
+
+    /// <summary>The model with another initial value.</summary>
+    internal KvModel ModelWith(string? initial, IReadOnlyDictionary<int, string>? clientNames = null) =>
+        Workloads.DataTypeOf(Kind, initial) is { } type
+            ? new() { DataType = type, ClientNames = clientNames }
+            : new(initial) { ClientNames = clientNames };
+
+    /// <summary>Adds a warning if every system would pass with this history.</summary>
+    internal RecordedHistory WarnIfVacuous()
+    {
+        var missing = Operations.Count == 0 ? (HasClientEvents ? "no operation to check" : "no event of a client")
+            : !Operations.Any(one => one.Outcome.IsKnown) ? "no completed operation"
+            : Kind == Workloads.Set && !Operations.Any(one => one.Outcome.IsKnown && one.Input.Kind == KvKind.Get)
+                ? "no completed read"
+                : null;
+        if (missing is not null)
+            _warnings = [.. _warnings, $"the history has {missing}, so the verdict says nothing"];
+        return this;
+    }
 }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using RaftKv.Linearizability.Jepsen;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability.Formats;
@@ -41,13 +42,13 @@ public static class EdnHistoryWriter
     /// <summary>Writes the history of a mutex.</summary>
     /// <exception cref="NotSupportedException">An operation was refused.</exception>
     public static void Write(IReadOnlyList<Operation<MutexInput, bool>> history, Stream output) =>
-        EdnWriter.Write(new RecordedHistory(EdnWriter.Mutex, [.. history.Select(AsSwap)]), output);
+        EdnWriter.Write(new RecordedHistory(Workloads.Mutex, [.. history.Select(AsSwap)]), output);
 
     private static Operation<KvInput, KvOutput> AsSwap(Operation<MutexInput, bool> one)
     {
         var swap = one.Input == MutexInput.Acquire
-            ? KvInput.CompareAndSwap(EdnWriter.Mutex, null, EdnWriter.Taken)
-            : KvInput.CompareAndSwap(EdnWriter.Mutex, EdnWriter.Taken, null);
+            ? KvInput.CompareAndSwap(Workloads.Mutex, null, EdnWriter.Taken)
+            : KvInput.CompareAndSwap(Workloads.Mutex, EdnWriter.Taken, null);
         return one.Outcome.IsKnown
             ? new(one.Client, swap, one.Outcome.Value ? KvOutput.Done : KvOutput.Mismatch, one.Call, one.Return)
             : new(one.Client, swap, one.Call);

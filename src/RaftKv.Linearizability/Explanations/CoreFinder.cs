@@ -23,7 +23,7 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
     // Larger cores are not shrunk in every possible way.
     private const int Many = 256;
 
-    private readonly IKeyedModel<TState, TInput, TOutput>? _keyed = model as IKeyedModel<TState, TInput, TOutput>;
+    private readonly IKeyedModel<TState, TInput, TOutput>? _keyed = model.AsKeyed();
     private long _stepsLeft = SearchSteps;
     private bool _isMinimal = true;
 
@@ -47,7 +47,7 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
         return new Explanation(
             [.. core.Select(operation => refuted.Part.Source[operation])],
             _isMinimal,
-            sentence.Of([.. core.Select(operation => _operations[operation])], _isMinimal));
+            sentence.Of([.. core.Select(operation => _operations[operation])], _isMinimal, _operations));
     }
 
     /// <summary>

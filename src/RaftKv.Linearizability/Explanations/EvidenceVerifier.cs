@@ -77,7 +77,7 @@ internal static class EvidenceVerifier
             return false;
         var end = core.Max(index => history[index].Return);
         var isRelated = Related(model, history, core);
-        if (model is IKeyedModel<TState, TInput, TOutput> keyed)
+        if (model.AsKeyed() is { } keyed)
             LeaveOutUnseen(keyed, history, core, isRelated);
         var others = history
             .Where((operation, index) => isRelated[index]

@@ -13,12 +13,21 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
 
     /// <param name="core">The operations of the core, in the order of their calls.</param>
     /// <param name="isMinimal">See <see cref="Explanation.IsMinimal"/>.</param>
-    public string Of(Operation<TInput, TOutput>[] core, bool isMinimal) =>
-        Of(core) + (isMinimal ? "" : " (the search for a smaller explanation was stopped)");
+    /// <param name="operations">All operations of the illegal part.</param>
+    public string Of(Operation<TInput, TOutput>[] core, bool isMinimal, Operation<TInput, TOutput>[] operations) =>
+        Of(core) + Remark(core, operations) + (isMinimal ? "" : " (the search for a smaller explanation was stopped)");
+
+    private string Remark(Array core, Array operations) =>
+        (model as KvModel)?.DataType?.Remark(
+            (Operation<KvInput, KvOutput>[])core, (Operation<KvInput, KvOutput>[])operations) is { } remark
+            ? $": {remark}"
+            : "";
+
+    private string NameOf(int client) => (model as KvModel)?.NameOf(client) ?? $"{client}";
 
     private string Of(Operation<TInput, TOutput>[] core)
     {
-        var keyed = model as IKeyedModel<TState, TInput, TOutput>;
+        var keyed = model.AsKeyed();
         if (core is [var alone])
         {
             return Phrase(alone) + (keyed?.SingleAccess(alone) is { Reads: true, Effect: AccessEffect.None }
@@ -31,7 +40,7 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
             && keyed.SingleAccess(shows) is { Reads: true } or { Effect: AccessEffect.Write }
             && keyed.SingleAccess(shows)?.Key == found.Key)
         {
-            return $"{Phrase(read)}, but the value was stale: client {shows.Client} "
+            return $"{Phrase(read)}, but the value was stale: client {NameOf(shows.Client)} "
                 + $"{model.Describe(shows.Input, shows.Outcome)}, completed at {at(shows.Return)}";
         }
 
@@ -50,6 +59,6 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
     }
 
     private string Phrase(Operation<TInput, TOutput> operation) =>
-        $"client {operation.Client} {model.Describe(operation.Input, operation.Outcome)} "
+        $"client {NameOf(operation.Client)} {model.Describe(operation.Input, operation.Outcome)} "
         + $"between {at(operation.Call)} and {at(operation.Return)}";
 }

@@ -1,202 +1,101 @@
-using System.Globalization;
-using System.Text;
+using System.Buffers;
 
 namespace RaftKv.Linearizability.Formats;
 
-/// <summary>Parses EDN as Clojure prints it. Skips tags (#name) and metadata, and reads a set as a sequence.</summary>
-internal sealed class EdnParser(LineReader lines)
+/// <summary>Parses EDN (extensible data notation) as Clojure prints it. Skips comments and metadata.</summary>
+/// <param name="lines">The text.</param>
+/// <param name="builder">Builds the values.</param>
+/// <param name="staysInLine">Whether a value must end in the line where it begins.</param>
+internal sealed class EdnParser(LineReader lines, DatumBuilder builder, bool staysInLine = false)
 {
-    private const int DepthMax = 32;
-    private const string Delimiters = "[](){}\",;";
-    private readonly StringBuilder _text = new();
-    private int _at;
-    private int _discards;
-    private bool _atEnd;
+    private static readonly SearchValues<byte> _delimiters = SearchValues.Create(" \t\f\v,;[](){}\""u8);
 
-    /// <summary>The next value, or null at the end of the file.</summary>
-    public EdnNode? Next() => SkipBlanks() ? Value(depth: 0) : null;
+    private string Unit => staysInLine ? "line" : "file";
 
-    /// <summary>All values to the end of the file.</summary>
-    public IEnumerable<EdnNode> All()
+    /// <summary>Reads the next value.</summary>
+    public Datum Value(int depth)
     {
-        while (Next() is { } node)
-            yield return node;
-    }
-
-    private EdnNode Value(int depth)
-    {
-        if (depth > DepthMax)
-            throw lines.Malformed("nested too deeply");
-        switch (lines.Text[_at])
+        builder.CheckDepth(depth);
+        var next = NextByte(depth);
+        switch (next)
         {
-            case '[':
-                return Collection(EdnKind.Sequence, ']', depth);
-            case '(':
-                return Collection(EdnKind.Sequence, ')', depth);
-            case '{':
-                return Collection(EdnKind.Map, '}', depth);
-            case '"':
-                return QuotedString();
-            case '#':
-                return Dispatch(depth);
-            case '^':
-                _at++;
-                _ = Following(depth);
-                return Following(depth);
+            case LineReader.End:
+                throw lines.Malformed($"the {Unit} ends where a value should be");
+            case '[' or '(' or '{':
+                lines.Skip();
+                return Collection(next == '{' ? DatumKind.Map : DatumKind.Vector, Closing(next), lines.Line, depth);
             case ']' or ')' or '}':
-                throw lines.Malformed($"unmatched '{lines.Text[_at]}'");
-            default:
-                return Symbol();
-        }
-    }
-
-    /// <summary>Reads the value that follows a tag or metadata.</summary>
-    private EdnNode Following(int depth) => SkipBlanks()
-        ? Value(depth + 1)
-        : throw lines.Malformed("the file ends where a value should be");
-
-    private EdnNode Dispatch(int depth)
-    {
-        switch (lines.Text.ElementAtOrDefault(_at + 1))
-        {
-            case '{':
-                _at++;
-                return Collection(EdnKind.Sequence, '}', depth);
+                throw lines.Malformed($"unmatched '{(char)next}'");
             case '"':
-                _at++;
-                return QuotedString(isPattern: true);
-            case '#' or '\'':
-                return Symbol();
+                return builder.String(isJson: staysInLine);
+            case '^':
+                lines.Skip();
+                _ = Value(depth + 1);
+                return Value(depth + 1);
+            case '#' when lines.Rest is [_, (byte)'{', ..]:
+                lines.Skip(2);
+                return Collection(DatumKind.Set, '}', lines.Line, depth);
+            case '#' when lines.Rest is [_, (byte)'"', ..]:
+                lines.Skip();
+                return new(DatumKind.Tagged, "#", [builder.String(isJson: staysInLine, isPattern: true)]);
+            case '#' when lines.Rest is not [_, (byte)'#' or (byte)'\'', ..]:
+                return new(DatumKind.Tagged, Token().Text, [Value(depth + 1)]);
             default:
-                _ = Symbol();
-                return Following(depth);
+                return Token();
         }
     }
 
-    private EdnNode Collection(EdnKind kind, char close, int depth)
+    public static char Closing(int opening) => opening switch { '[' => ']', '(' => ')', _ => '}' };
+
+    /// <summary>Reads a collection after its opening bracket.</summary>
+    public Datum Collection(DatumKind kind, char close, int firstLine, int depth)
     {
-        var line = lines.Line;
-        var items = new List<EdnNode>();
-        _at++;
-        while (SkipBlanks())
+        var first = builder.Count;
+        for (int next; (next = NextByte(depth)) != close;)
+            builder.Add(next == LineReader.End ? throw Unclosed(firstLine) : Value(depth + 1));
+        lines.Skip();
+        return kind == DatumKind.Map && (builder.Count - first) % 2 != 0
+            ? throw lines.Malformed("a map has a key without a value")
+            : builder.Close(kind, first);
+    }
+
+    public MalformedHistoryException Unclosed(int firstLine) =>
+        lines.Malformed($"the {Unit} ends inside the collection that began on line {firstLine}");
+
+    /// <summary>Skips blanks, comments and discarded values. Returns the byte after them, or the end.</summary>
+    public int NextByte(int depth = 0)
+    {
+        while (true)
         {
-            if (lines.Text[_at] != close)
+            switch (lines.Peek)
             {
-                items.Add(Value(depth + 1));
-                continue;
+                case ' ' or ',' or '\t' or '\f' or '\v':
+                    lines.Skip();
+                    break;
+                case ';' or LineReader.End:
+                    if (staysInLine || !lines.Next())
+                        return LineReader.End;
+                    break;
+                case '#' when lines.Rest is [_, (byte)'_', ..]:
+                    lines.Skip(2);
+                    _ = Value(depth + 1);
+                    break;
+                default:
+                    return lines.Peek;
             }
-
-            _at++;
-            return kind == EdnKind.Map && items.Count % 2 != 0
-                ? throw lines.Malformed("a map has a key without a value")
-                : new EdnNode(kind, "", items, line);
-        }
-
-        throw lines.Malformed($"the file ends inside the collection that began on line {line}");
-    }
-
-    private EdnNode QuotedString(bool isPattern = false)
-    {
-        var line = lines.Line;
-        _text.Clear();
-        for (_at++; ; _at++)
-        {
-            if (_at == lines.Text.Length)
-            {
-                if (!lines.Next())
-                    throw lines.Malformed($"the file ends inside the string that began on line {line}");
-                _text.Append('\n');
-                _at = -1;
-                continue;
-            }
-
-            var letter = lines.Text[_at];
-            if (letter == '"')
-            {
-                _at++;
-                var text = _text.ToString();
-                return IsText(text)
-                    ? new EdnNode(EdnKind.String, text, [], line)
-                    : throw lines.Malformed("a string has half of a surrogate pair");
-            }
-
-            _text.Append(letter != '\\' ? letter : isPattern ? PatternEscape() : Escape());
         }
     }
 
-    private static bool IsText(string text)
-    {
-        for (var i = 0; i < text.Length; i++)
-        {
-            if (char.IsSurrogate(text[i]) && (i + 1 == text.Length || !char.IsSurrogatePair(text[i], text[++i])))
-                return false;
-        }
-
-        return true;
-    }
-
-    // In a regular expression, keep the backslash and the character after it.
-    private char PatternEscape()
-    {
-        _text.Append('\\');
-        return lines.Text.ElementAtOrDefault(++_at) is var letter and not '\0'
-            ? letter
-            : throw lines.Malformed("a regular expression ends with a backslash");
-    }
-
-    private char Escape() => lines.Text.ElementAtOrDefault(++_at) switch
-    {
-        'n' => '\n',
-        't' => '\t',
-        'r' => '\r',
-        'b' => '\b',
-        'f' => '\f',
-        '"' => '"',
-        '\\' => '\\',
-        'u' when lines.Text.Length > _at + 4
-            && ushort.TryParse(
-                lines.Text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var c)
-            && (_at += 4) > 0 => (char)c,
-        var other => throw lines.Malformed($"unknown escape '\\{other}'"),
-    };
-
-    private EdnNode Symbol()
+    private Datum Token()
     {
         // In a character literal, the character after the backslash belongs to the literal, even if it is a delimiter.
-        var start = _at;
-        if (lines.Text[_at] == '\\')
-            _at = Math.Min(_at + 2, lines.Text.Length);
-        while (_at < lines.Text.Length && !char.IsWhiteSpace(lines.Text[_at]) && !Delimiters.Contains(lines.Text[_at]))
-            _at++;
-        return new EdnNode(EdnKind.Symbol, lines.Text[start.._at], [], lines.Line);
-    }
-
-    private bool SkipBlanks()
-    {
-        while (SkipSpace())
-        {
-            if (!lines.Text.AsSpan(_at).StartsWith("#_"))
-                return true;
-            _at += 2;
-            _ = _discards++ < DepthMax ? Following(_discards) : throw lines.Malformed("nested too deeply");
-            _discards--;
-        }
-
-        return false;
-    }
-
-    private bool SkipSpace()
-    {
-        while (!_atEnd)
-        {
-            while (_at < lines.Text.Length && (char.IsWhiteSpace(lines.Text[_at]) || lines.Text[_at] == ','))
-                _at++;
-            if (_at < lines.Text.Length && lines.Text[_at] != ';')
-                return true;
-            _atEnd = !lines.Next();
-            _at = 0;
-        }
-
-        return false;
+        var token = lines.Rest;
+        var start = token is [(byte)'\\', _, ..] ? 2 : 1;
+        token = token[start..].IndexOfAny(_delimiters) is >= 0 and var end ? token[..(start + end)] : token;
+        lines.Skip(token.Length);
+        return token[0] == ':'
+            ? builder.Text(DatumKind.Keyword, token[1..])
+            : builder.Integer(token)
+                ?? (token.SequenceEqual("nil"u8) ? Datum.Nil : builder.Text(DatumKind.Symbol, token));
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftKv.Linearizability.Jepsen;
 using RaftKv.Linearizability.Models;
 
 namespace RaftKv.Linearizability.Formats;
@@ -9,9 +10,6 @@ namespace RaftKv.Linearizability.Formats;
 /// </summary>
 internal static class EdnWriter
 {
-    public const string Mutex = "mutex";
-    public const string Register = "cas-register";
-
     /// <summary>The value of a mutex that is taken. A free mutex is absent.</summary>
     public const string Taken = "taken";
 
@@ -23,6 +21,9 @@ internal static class EdnWriter
     {
         ArgumentNullException.ThrowIfNull(history);
         ArgumentNullException.ThrowIfNull(output);
+
+        if (history.Model.DataType is not null)
+            throw new NotSupportedException($"the model {history.Kind} cannot be converted");
 
         // Intervals are closed, so calls come first at equal times.
         var operations = history.Operations;
@@ -58,41 +59,41 @@ internal static class EdnWriter
         var (kind, key, value, expected) = input;
         if (kind == KvKind.CompareAndSwap && outcome is { IsKnown: true, Value.Succeeded: false })
             throw Unsupported("a failed compare-and-swap");
-        if (kind == KvKind.CompareAndSwap && value is null && history.Kind != Mutex)
-            throw Unsupported("a compare-and-swap that removes a key");
         var read = outcome.Value.Value;
         return (history.Kind, history.Initial, kind) switch
         {
-            (Mutex, _, KvKind.CompareAndSwap) => $":f :{(value is null ? "release" : "acquire")}, :value nil",
-            (_, "", KvKind.Get) =>
+            (Workloads.Mutex, _, KvKind.CompareAndSwap) =>
+                $":f :{(value is null ? "release" : "acquire")}, :value {Of("nil")}",
+            (Workloads.Kv, "", KvKind.Get) =>
                 $":f :get, :key {Quoted(key)}, :value {(outcome.IsKnown ? Quoted(read ?? "") : "nil")}",
-            (_, "", KvKind.Put) => $":f :put, :key {Quoted(key)}, :value {Quoted(value!)}",
-            (_, "", KvKind.Append) => $":f :append, :key {Quoted(key)}, :value {Quoted(value!)}",
+            (Workloads.Kv, "", KvKind.Put) => $":f :put, :key {Quoted(key)}, :value {Quoted(value!)}",
+            (Workloads.Kv, "", KvKind.Append) => $":f :append, :key {Quoted(key)}, :value {Quoted(value!)}",
             (_, not "", KvKind.Get) => $":f :read, :value {Of(Leaf(read))}",
-            (_, not "", KvKind.Put) => $":f :write, :value {Of(Leaf(value))}",
+            (_, not "", KvKind.Put or KvKind.Delete) => $":f :write, :value {Of(Leaf(value))}",
             (_, not "", KvKind.CompareAndSwap) => $":f :cas, :value {Of($"[{Leaf(expected)} {Leaf(value)}]")}",
-            ("multi-register", _, KvKind.Transact) =>
+            (Workloads.MultiRegister, _, KvKind.Transact) =>
                 $":f :txn, :value [{string.Join(' ', input.Transaction!.Then.Select(Access))}]",
             _ => throw Unsupported($"{kind} on keys that start as {Leaf(history.Initial)}"),
         };
 
-        // Registers that start as 0 are alone; others have their key in front of the value.
-        string Of(string what) => history.Initial is null ? $"[{Leaf(key)} {what}]" : what;
+        // A single register whose reads of nil count is written as an independent one, where they do.
+        string Of(string what) => key == history.Kind && (history.IgnoresNil || key == Workloads.Mutex)
+            ? what
+            : $"[{Leaf(key)} {what}]";
 
         string Access(KvInput one, int i)
         {
-            var name = one.Kind == KvKind.Put ? "write" : "read";
-            var of = one.Kind == KvKind.Put ? one.Value : outcome.Value.Items?[i].Output.Value;
-            return $"[:{(history.Initial is null ? name[..1] : name)} {Leaf(one.Key)} {Leaf(of)}]";
+            var name = one.Kind != KvKind.Get ? "write" : "read";
+            var of = one.Kind != KvKind.Get ? one.Value : outcome.Value.Items?[i].Output.Value;
+            return $"[:{(history.IgnoresNil ? name : name[..1])} {Leaf(one.Key)} {Leaf(of)}]";
         }
     }
 
     private static string Leaf(string? text) => text is null ? "nil"
-        : text.Length > 0 && text.All(char.IsAsciiDigit) ? text
+        : text is "0" or [not '0', ..] && text.Length < 19 && text.All(char.IsAsciiDigit) ? text
         : Quoted(text);
 
-    private static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")
-        .Replace("\n", "\\n").Replace("\t", "\\t").Replace("\r", "\\r")}\"";
+    private static string Quoted(string text) => Datum.Quoted(text);
 
     private static NotSupportedException Unsupported(string what) => new($"Jepsen's notation cannot express {what}");
 }

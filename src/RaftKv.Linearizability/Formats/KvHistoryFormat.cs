@@ -1,4 +1,4 @@
-using System.Text.Json;
+using RaftKv.Linearizability.Jepsen;
 
 namespace RaftKv.Linearizability.Formats;
 
@@ -12,70 +12,55 @@ internal static class KvHistoryFormat
     // Allocate room for the number of operations in the header, but not for more than this: the header may be wrong.
     private const int CapacityMax = 1 << 20;
 
-    private const int LineMax = 1 << 28;
-
-    public static RecordedHistory Read(LineReader lines)
+    /// <summary>Whether a file with this first record is in this format, or was meant to be.</summary>
+    public static bool Recognises(Datum first)
     {
-        var count = ReadHeader(lines);
-        var operations = new Operation<KvInput, KvOutput>[Math.Clamp(count, 0, CapacityMax)];
-        var read = 0;
-        var line = new KvHistoryLine();
-        while (lines.Next())
-        {
-            Operation<KvInput, KvOutput> operation;
-            if (lines.Text.Length > LineMax)
-                throw lines.Malformed($"longer than {LineMax} characters");
-            try
-            {
-                operation = line.Parse(lines.Text);
-            }
-            catch (JsonException exception)
-            {
-                throw lines.Malformed(exception);
-            }
-            catch (Exception exception) when (exception is FormatException or InvalidOperationException
-                or KeyNotFoundException)
-            {
-                throw lines.Malformed(exception.Message);
-            }
-
-            if (read > 0 && operation.Call < operations[read - 1].Call)
-            {
-                throw lines.Malformed(
-                    $"called at {operation.Call}, before the line above ({operations[read - 1].Call}): "
-                    + "sort the lines by call time");
-            }
-
-            if (read == operations.Length)
-                Array.Resize(ref operations, Math.Max(64, 2 * read));
-            operations[read++] = operation;
-        }
-
-        if (read != count)
-            throw lines.Malformed($"the header announces {count} operations, but the file has {read}");
-        Array.Resize(ref operations, read);
-        return new RecordedHistory("kv", operations);
+        var names = first.Items.Where((_, i) => i % 2 == 0).Select(name => name.Text).ToList();
+        return !names.Contains("process") && names.Exists(name => name is "format" or "ops" or "c");
     }
 
-    private static int ReadHeader(LineReader lines)
+    /// <summary>Reads the file. The enumerator stands at the header.</summary>
+    public static RecordedHistory Read(LineReader lines, IEnumerator<(Datum Map, int Line)> records)
     {
         try
         {
-            using var header = JsonDocument.Parse(lines.Text);
-            if (header.RootElement.GetProperty("format").GetString() is var format && format != Name)
-                throw lines.Malformed($"the format is '{format}', not '{Name}'");
-            if (header.RootElement.GetProperty("model").GetString() is var model && model != "kv")
-                throw lines.Malformed($"the model is '{model}', not 'kv'");
-            return header.RootElement.GetProperty("ops").GetInt32();
+            var count = ReadHeader(new Fields(records.Current.Map));
+            var operations = new Operation<KvInput, KvOutput>[Math.Min(count, CapacityMax)];
+            var read = 0;
+            for (var line = new KvHistoryLine(); records.MoveNext(); read++)
+            {
+                var operation = line.Parse(records.Current.Map);
+                if (read > 0 && operation.Call < operations[read - 1].Call)
+                {
+                    throw new FormatException(
+                        $"called at {operation.Call}, before the line above ({operations[read - 1].Call}): "
+                        + "sort the lines by call time");
+                }
+
+                if (read == operations.Length)
+                    Array.Resize(ref operations, Math.Max(64, 2 * read));
+                operations[read] = operation;
+            }
+
+            if (read != count)
+                throw lines.Malformed($"the header announces {count} operations, but the file has {read}");
+            Array.Resize(ref operations, read);
+            return new RecordedHistory(Workloads.Kv, operations);
         }
-        catch (KeyNotFoundException)
+        catch (FormatException exception)
         {
-            throw lines.Malformed($"not a {Name} header: 'format', 'model' and 'ops' are needed");
+            throw lines.Malformed(exception.Message, records.Current.Line);
         }
-        catch (Exception exception)
-            when (exception is JsonException or InvalidOperationException or FormatException)
-        {
-            throw lines.Malformed($"not a {Name} header: {exception.Message}");
-        }
+    }
+
+    private static int ReadHeader(Fields header)
+    {
+        if (header.TakeIfPresent("format") is not { } format
+            || header.TakeIfPresent("model") is not { } model
+            || header.TakeIfPresent("ops") is not { } count)
+            throw new FormatException($"not a {Name} header: 'format', 'model' and 'ops' are needed");
+        return format.Text != Name ? throw new FormatException($"the format is {format}, not \"{Name}\"")
+            : model.Text != Workloads.Kv ? throw new FormatException($"the model is {model}, not \"kv\"")
+            : (int)KvHistoryLine.Number(count, "ops", 0, int.MaxValue);
     }
 }

@@ -7,7 +7,7 @@ namespace RaftKv.Linearizability.Formats;
 
 /// <summary>
 /// Reads and writes the operations of kv-history-1. The operations of a transaction have the fields of a request only.
-/// Equal strings share one instance.
+/// Most equal strings share one instance.
 /// </summary>
 internal sealed class KvHistoryLine
 {
@@ -19,168 +19,142 @@ internal sealed class KvHistoryLine
     // In the order of KvKind.
     private static readonly string[] _kinds = ["get", "put", "append", "delete", "cas", "scan", "txn"];
     private static readonly string[] _signs = ["=", "!=", "<", ">"];
-    private readonly HashSet<string> _strings = [];
 
-    /// <summary>Reads a line. If it is not an operation, throws the exceptions of <see cref="JsonElement"/>.</summary>
-    public Operation<KvInput, KvOutput> Parse(string line)
+    // Reads return recent values. A table of all values would take longer than parsing them.
+    private readonly string?[] _recent = new string?[1 << 13];
+
+    /// <summary>Reads an operation.</summary>
+    /// <exception cref="FormatException">The object is not an operation.</exception>
+    public Operation<KvInput, KvOutput> Parse(Datum line)
     {
-        using var json = JsonDocument.Parse(line);
-        var fields = Fields(json.RootElement);
-        var client = (int)Number(Take(fields, "c"), int.MinValue, int.MaxValue);
-        var times = Take(fields, "t");
-        if (times.ValueKind != JsonValueKind.Array || times.GetArrayLength() != 2)
+        var fields = new Fields(line);
+        var input = Request(ref fields, isLine: true);
+        var client = (int)Number(Unquoted(fields.Take("c")), "c", int.MinValue, int.MaxValue);
+        if (fields.Take("t") is not { IsPair: true, Items: var times })
             throw new FormatException("'t' is not [call, return]");
-        var call = Number(times[0]);
-        var input = Request(fields, isLine: true);
+        var call = Number(times[0], "t");
         var (hasResult, isWrite) = (input.Kind is KvKind.CompareAndSwap or KvKind.Transact,
             input.Kind is KvKind.Put or KvKind.Append or KvKind.Delete);
-        var succeeded = hasResult ? TakeIfPresent(fields, "r") : default;
-        var observed = isWrite ? default : TakeIfPresent(fields, "o");
-        CheckNoneIsLeft(fields);
-        if (times[1].ValueKind == JsonValueKind.Null)
+        var succeeded = hasResult ? fields.TakeIfPresent("r") : null;
+        var observed = isWrite ? null : fields.TakeIfPresent("o");
+        fields.CheckNoneIsLeft();
+        if (times[1].IsNil)
         {
-            return IsNothing(succeeded) && IsNothing(observed)
+            return succeeded?.IsNil != false && observed?.IsNil != false
                 ? new(client, input, call)
                 : throw new FormatException("an operation without a return has no answer");
         }
 
-        var @return = Number(times[1]);
+        var @return = Number(times[1], "t");
         if (@return < call)
             throw new FormatException($"cannot return at {@return} after a call at {call}");
-        if (hasResult && succeeded.ValueKind == JsonValueKind.Undefined)
-            throw new FormatException($"the answer to a {_kinds[(int)input.Kind]} needs 'r'");
-        if (!isWrite && input.Kind != KvKind.CompareAndSwap && observed.ValueKind == JsonValueKind.Undefined)
-            throw new FormatException($"the answer to a {_kinds[(int)input.Kind]} needs 'o'");
-        return new(client, input, Answer(input, succeeded, observed), call, @return);
-    }
-
-    private static Dictionary<string, JsonElement> Fields(JsonElement operation)
-    {
-        var fields = new Dictionary<string, JsonElement>(capacity: 8);
-        foreach (var field in operation.EnumerateObject())
-        {
-            if (!fields.TryAdd(field.Name, field.Value))
-                throw new FormatException($"the field '{field.Name}' appears twice");
-        }
-
-        return fields;
-    }
-
-    private static JsonElement Take(Dictionary<string, JsonElement> fields, string name) =>
-        fields.Remove(name, out var value)
-            ? value
-            : throw new FormatException(
-                fields.TryGetValue("f", out var kind) ? $"a {kind} needs '{name}'" : $"'{name}' is missing");
-
-    private static JsonElement TakeIfPresent(Dictionary<string, JsonElement> fields, string name) =>
-        fields.Remove(name, out var value) ? value : default;
-
-    /// <summary>Refuses fields that nobody took, except the kind of the operation.</summary>
-    private static void CheckNoneIsLeft(Dictionary<string, JsonElement> fields)
-    {
-        if (fields.Count > 1)
-            throw new FormatException($"a {fields["f"]} has no '{fields.Keys.First(name => name != "f")}'");
+        if (hasResult && succeeded is null)
+            throw new FormatException($"the answer to a {fields.Kind} needs 'r'");
+        if (!isWrite && input.Kind != KvKind.CompareAndSwap && observed is null)
+            throw new FormatException($"the answer to a {fields.Kind} needs 'o'");
+        return new(client, input, Answer(input, succeeded is null || Truth(succeeded, "r"), observed), call, @return);
     }
 
     /// <summary>Takes the fields of a request.</summary>
-    private KvInput Request(Dictionary<string, JsonElement> fields, bool isLine)
+    private KvInput Request(ref Fields fields, bool isLine)
     {
-        if (!fields.TryGetValue("f", out var name))
-            throw new FormatException("'f' is missing");
-        var kind = (KvKind)Array.IndexOf(_kinds, name.GetString());
+        var name = fields.Take("f");
+        fields.Kind = name.Text;
+        var kind = (KvKind)Array.IndexOf(_kinds, name.Text);
+        var key = kind < KvKind.Transact ? Text(fields.Take("k"), "k") : "";
         return kind switch
         {
-            KvKind.Get => KvInput.Get(Text(Take(fields, "k"))),
-            KvKind.Delete => KvInput.Delete(Text(Take(fields, "k"))),
-            KvKind.Put => KvInput.Put(Text(Take(fields, "k")), Text(Take(fields, "v"))),
-            KvKind.Append => KvInput.Append(Text(Take(fields, "k")), Text(Take(fields, "v"))),
-            KvKind.CompareAndSwap => KvInput.CompareAndSwap(
-                Text(Take(fields, "k")), TextOrNull(Take(fields, "e")), TextOrNull(Take(fields, "v"))),
+            KvKind.Get => KvInput.Get(key),
+            KvKind.Delete => KvInput.Delete(key),
+            KvKind.Put => KvInput.Put(key, Text(fields.Take("v"), "v")),
+            KvKind.Append => KvInput.Append(key, Text(fields.Take("v"), "v")),
+            KvKind.CompareAndSwap =>
+                KvInput.CompareAndSwap(key, TextOrNull(fields.Take("e"), "e"), TextOrNull(fields.Take("v"), "v")),
             KvKind.Scan => KvInput.Scan(
-                Text(Take(fields, "k")),
-                TextOrNull(Take(fields, "e")),
-                fields.Remove("n", out var limit) ? (int)Number(limit, 1, int.MaxValue) : 0),
+                key,
+                TextOrNull(fields.Take("e"), "e"),
+                fields.TakeIfPresent("n") is { } limit ? (int)Number(limit, "n", 1, int.MaxValue) : 0),
             KvKind.Transact when isLine => KvInput.Transact(new KvTransaction(
-                new([.. Items(TakeIfPresent(fields, "if")).Select(Condition)]),
-                Branch(Take(fields, "then")),
-                Branch(TakeIfPresent(fields, "else")))),
+                new(Array.ConvertAll(Items(fields.TakeIfPresent("if"), "if"), Condition)),
+                new(Array.ConvertAll(Items(fields.Take("then"), "then"), Inner)),
+                new(Array.ConvertAll(Items(fields.TakeIfPresent("else"), "else"), Inner)))),
             KvKind.Transact => throw new FormatException("a txn cannot contain a txn"),
-            _ => throw new FormatException($"unknown operation '{name}'"),
+            _ => throw new FormatException($"unknown operation {name} in 'f': use {string.Join(", ", _kinds)}"),
         };
     }
 
-    private ValueList<KvInput> Branch(JsonElement operations) => new([.. Items(operations).Select(operation =>
+    private KvInput Inner(Datum operation)
     {
-        var fields = Fields(operation);
-        var request = Request(fields, isLine: false);
-        CheckNoneIsLeft(fields);
+        var fields = new Fields(operation);
+        var request = Request(ref fields, isLine: false);
+        fields.CheckNoneIsLeft();
         return request;
-    })]);
+    }
 
-    private KvCompare Condition(JsonElement condition)
-    {
-        var sign = condition.GetArrayLength() == 3 ? Array.IndexOf(_signs, condition[1].GetString()) : -1;
-        return sign >= 0
-            ? new(Text(condition[0]), (KvComparison)sign, TextOrNull(condition[2]))
+    private KvCompare Condition(Datum condition) =>
+        Items(condition, "if") is [var key, var name, var value] && Array.IndexOf(_signs, name.Text) is >= 0 and var at
+            ? new(Text(key, "if"), (KvComparison)at, TextOrNull(value, "if"))
             : throw new FormatException($"a condition is [key, sign, value] with one of {string.Join(" ", _signs)}");
-    }
 
-    private KvOutput Answer(in KvInput input, JsonElement succeeded, JsonElement observed)
+    private KvOutput Answer(in KvInput input, bool succeeded, Datum? observed)
     {
-        if (input.Transaction?.Branch(succeeded.GetBoolean()) is { } operations)
-        {
-            return operations.Count == observed.GetArrayLength()
-                ? KvOutput.Transacted(
-                    succeeded.GetBoolean(),
-                    [.. operations.Select((one, i) => new KvItem(one.Key, Answer(one, observed[i])))])
-                : throw new FormatException(
-                    $"'o' has {observed.GetArrayLength()} answers for {operations.Count} operations");
-        }
-
-        if (input.Kind != KvKind.CompareAndSwap)
-            return Answer(input, observed);
-        if (observed.ValueKind == JsonValueKind.Undefined)
-            return succeeded.GetBoolean() ? KvOutput.Done : KvOutput.Mismatch;
-        return succeeded.GetBoolean()
-            ? throw new FormatException("a cas that succeeded has no 'o'")
-            : KvOutput.Found(TextOrNull(observed));
+        if (input.Transaction is { } transaction)
+            return Answers(transaction.Branch(succeeded), succeeded, Items(observed, "o"));
+        if (observed is null)
+            return succeeded ? KvOutput.Done : KvOutput.Mismatch;
+        return input.Kind != KvKind.CompareAndSwap ? Answer(input, observed)
+            : succeeded ? throw new FormatException("a cas that succeeded has no 'o'")
+            : KvOutput.Found(TextOrNull(observed, "o"));
     }
+
+    private KvOutput Answers(ValueList<KvInput> operations, bool succeeded, Datum[] answers) =>
+        operations.Count == answers.Length
+            ? KvOutput.Transacted(
+                succeeded, [.. operations.Select((one, i) => new KvItem(one.Key, Answer(one, answers[i])))])
+            : throw new FormatException($"'o' has {answers.Length} answers for {operations.Count} operations");
 
     /// <summary>Reads an answer as it stands in the answer to a transaction.</summary>
-    private KvOutput Answer(in KvInput input, JsonElement answer) => input.Kind switch
+    private KvOutput Answer(in KvInput input, Datum answer) => input.Kind switch
     {
-        KvKind.Get => KvOutput.Read(TextOrNull(answer)),
-        KvKind.CompareAndSwap when answer.ValueKind == JsonValueKind.Array => answer.GetArrayLength() == 1
-            ? KvOutput.Found(TextOrNull(answer[0]))
+        KvKind.Get => KvOutput.Read(TextOrNull(answer, "o")),
+        KvKind.CompareAndSwap when answer.Kind == DatumKind.Vector => answer.Items is [var found]
+            ? KvOutput.Found(TextOrNull(found, "o"))
             : throw new FormatException("the answer to a cas is not true, false or [value found]"),
-        KvKind.CompareAndSwap => answer.GetBoolean() ? KvOutput.Done : KvOutput.Mismatch,
-        KvKind.Scan => KvOutput.Scanned([.. Items(answer).Select(pair => pair.GetArrayLength() == 2
-            ? KvItem.Of(Text(pair[0]), Text(pair[1]))
+        KvKind.CompareAndSwap => Truth(answer, "o") ? KvOutput.Done : KvOutput.Mismatch,
+        KvKind.Scan => KvOutput.Scanned([.. Items(answer, "o").Select(pair => pair.IsPair
+            ? KvItem.Of(Text(pair.Items[0], "o"), Text(pair.Items[1], "o"))
             : throw new FormatException("the answer to a scan is not an array of [key, value]"))]),
-        _ => IsNothing(answer) ? KvOutput.Done : throw new FormatException("the answer to a write is not null"),
+        _ => answer.IsNil ? KvOutput.Done : throw new FormatException("the answer to a write is not null"),
     };
 
-    private static bool IsNothing(JsonElement value) =>
-        value.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined;
+    private static Datum Unquoted(Datum number) =>
+        number is { Kind: DatumKind.String, Text.Length: > 0 } && number.Text.All(char.IsAsciiDigit)
+            ? new(DatumKind.Symbol, number.Text, [])
+            : number;
 
-    private static JsonElement.ArrayEnumerator Items(JsonElement array) =>
-        array.ValueKind == JsonValueKind.Undefined ? default : array.EnumerateArray();
+    private static FormatException Needs(string field, string what, Datum found) =>
+        new($"'{field}' needs {what}, not {(found.IsNil ? "null" : found)}");
 
-    private static long Number(JsonElement number, long min = long.MinValue, long max = long.MaxValue - 1) =>
-        number.TryGetInt64(out var value) && value >= min && value <= max
+    private static Datum[] Items(Datum? array, string field) =>
+        array is null ? [] : array.Kind == DatumKind.Vector ? array.Items : throw Needs(field, "an array", array);
+
+    private static bool Truth(Datum value, string field) => value is { Kind: DatumKind.Symbol, Text: "true" or "false" }
+        ? value.Text == "true"
+        : throw Needs(field, "true or false", value);
+
+    public static long Number(Datum number, string field, long min = long.MinValue, long max = long.MaxValue - 1) =>
+        number.Whole is { } value && value >= min && value <= max
             ? value
-            : throw new FormatException($"{number} is not a whole number from {min} to {max}");
+            : throw Needs(field, $"a whole number from {min} to {max}", number);
 
-    private string Text(JsonElement text) => TextOrNull(text) ?? throw new FormatException("null instead of a string");
+    private string? TextOrNull(Datum value, string field) => value.IsNil ? null : Text(value, field);
 
-    private string? TextOrNull(JsonElement value)
+    private string Text(Datum value, string field)
     {
-        if (value.GetString() is not { } text)
-            return null;
-        if (_strings.TryGetValue(text, out var known))
-            return known;
-        _strings.Add(text);
-        return text;
+        if (value.Kind != DatumKind.String)
+            throw Needs(field, "a string", value);
+        ref var recent = ref _recent[value.Text.GetHashCode(StringComparison.Ordinal) & (_recent.Length - 1)];
+        return recent == value.Text ? recent : recent = value.Text;
     }
 
     /// <summary>Writes an operation as a line.</summary>
@@ -233,6 +207,8 @@ internal sealed class KvHistoryLine
         KvKind.Scan => new JsonArray([.. output.Items!.Select(item => new JsonArray(item.Key, item.Output.Value))]),
         KvKind.CompareAndSwap when output.ShowsValue => new JsonArray(output.Value),
         KvKind.CompareAndSwap => output.Succeeded,
+        KvKind.Get when !output.ShowsValue =>
+            throw new NotSupportedException($"{KvHistoryFormat.Name} cannot express a read that says nothing"),
         _ => output.Value,
     };
 }

@@ -1,59 +1,87 @@
-using System.Text.Json;
+using System.Text;
+using System.Text.Unicode;
 
 namespace RaftKv.Linearizability.Formats;
 
-/// <summary>Reads the lines of a file one at a time, and counts them.</summary>
-internal sealed class LineReader(TextReader reader, string file)
+/// <summary>Reads the lines of a file as UTF-8, counts them, and keeps a position in the current one.</summary>
+internal sealed class LineReader(Stream content, string file)
 {
-    private readonly Queue<string> _ahead = [];
+    public const int LineMax = 1 << 28;
+    public const int End = -1;
+
+    private byte[] _buffer = new byte[16 * 1024];
+    private Stream? _text;
+    private int _at;
+    private int _lineEnd;
+    private int _nextLine;
+    private int _filled;
+    private bool _isDrained;
 
     /// <summary>The number of the current line, from 1.</summary>
     public int Line { get; private set; }
 
-    /// <summary>The current line; empty before the first.</summary>
-    public string Text { get; private set; } = "";
+    /// <summary>The current line from the position on.</summary>
+    public ReadOnlySpan<byte> Rest => _buffer.AsSpan(_at, _lineEnd - _at);
 
-    /// <summary>Goes to the next line. At the end, returns false and keeps the current line.</summary>
+    /// <summary>The byte at the position, or <see cref="End"/> at the end of the line.</summary>
+    public int Peek => _at < _lineEnd ? _buffer[_at] : End;
+
+    public void Skip(int bytes = 1) => _at += bytes;
+
+    /// <summary>Goes to the next line. Returns false at the end of the file.</summary>
     public bool Next()
     {
-        if (!_ahead.TryDequeue(out var text) && (text = reader.ReadLine()) is null)
-            return false;
-        (Text, Line) = (text, Line + 1);
-        return true;
-    }
-
-    /// <summary>The first characters from the current line on, without blanks and comments.</summary>
-    public string Peek(int count)
-    {
-        var start = Visible(Text);
-        foreach (var line in _ahead)
-            start += Visible(line);
-        while (start.Length < count && reader.ReadLine() is { } line)
+        var length = 0;
+        while (true)
         {
-            _ahead.Enqueue(line);
-            start += Visible(line);
+            var unseen = _buffer.AsSpan(_nextLine + length, _filled - _nextLine - length);
+            var found = unseen.IndexOfAny((byte)'\n', (byte)'\r');
+            length += found < 0 ? unseen.Length : found;
+            if (length > LineMax)
+                throw Malformed($"the line is longer than {LineMax >> 20} MiB", Line + 1);
+
+            // A CR at the end of the buffer may be the first half of CRLF.
+            if (_isDrained || (found >= 0 && unseen[found..] is not [(byte)'\r']))
+                break;
+            Fill();
         }
 
-        return start[..Math.Min(count, start.Length)];
-
-        string Visible(string line) => string.Concat(
-            line.TakeWhile(letter => letter != ';').Where(letter => !char.IsWhiteSpace(letter) && letter != ',')
-                .Take(count));
+        (_at, _lineEnd) = (_nextLine, _nextLine + length);
+        if (_at == _filled)
+            return false;
+        Line++;
+        _nextLine = Math.Min(_filled, _lineEnd + (_buffer.AsSpan(_lineEnd.._filled).StartsWith("\r\n"u8) ? 2 : 1));
+        if (!Utf8.IsValid(Rest))
+            throw Malformed("not UTF-8");
+        if (Line == 1 && Rest.StartsWith("\uFEFF"u8))
+            Skip(3);
+        return true;
     }
 
     public MalformedHistoryException Malformed(string reason, int? line = null) =>
         new(file, line ?? Math.Max(Line, 1), reason);
 
-    /// <summary>
-    /// Reports invalid JSON. Removes the position from the message, because it counts lines and bytes from 0.
-    /// </summary>
-    public MalformedHistoryException Malformed(JsonException exception, int? line = null)
+    private void Fill()
     {
-        var place = exception.Message.IndexOf(" LineNumber: ", StringComparison.Ordinal);
-        return Malformed(
-            place < 0 || exception.BytePositionInLine is not { } before
-                ? exception.Message
-                : $"invalid JSON at byte {before + 1}: {exception.Message[..place]}",
-            line);
+        var kept = _buffer.AsSpan(_nextLine.._filled);
+        if (kept.Length == _buffer.Length)
+            Array.Resize(ref _buffer, (int)Math.Min(4L * _buffer.Length, LineMax + 2));
+        else if (_nextLine > 0)
+            kept.CopyTo(_buffer);
+        (_nextLine, _filled) = (0, kept.Length);
+        try
+        {
+            var read = (_text ??= Content.Open(content)).Read(_buffer.AsSpan(_filled));
+            _filled += read;
+            _isDrained = read == 0;
+        }
+        catch (InvalidDataException exception)
+        {
+            throw Malformed(exception.Message, Line + 1);
+        }
+        catch (DecoderFallbackException)
+        {
+            throw Malformed("the file begins as UTF-16, but does not continue so", Line + 1);
+        }
     }
 }

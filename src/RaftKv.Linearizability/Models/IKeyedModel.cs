@@ -1,3 +1,5 @@
+using RaftKv.Linearizability.DataTypes;
+
 namespace RaftKv.Linearizability.Models;
 
 /// <summary>A model of keys with values. It tells what each operation does to which key.</summary>
@@ -23,4 +25,13 @@ internal interface IKeyedModel<in TState, TInput, TOutput>
     /// <param name="keys">All keys of the part, in ordinal order.</param>
     /// <param name="accesses">Receives the accesses.</param>
     void AddAccesses(in Operation<TInput, TOutput> operation, List<string> keys, List<Access> accesses);
+}
+
+internal static class KeyedModels
+{
+    /// <summary>The model as one of keys with values; null if accesses do not describe its operations.</summary>
+    public static IKeyedModel<TState, TInput, TOutput>? AsKeyed<TState, TInput, TOutput>(
+        this IModel<TState, TInput, TOutput> model)
+        where TInput : notnull =>
+        model is KvModel { DataType: not (null or AppendList) } ? null : model as IKeyedModel<TState, TInput, TOutput>;
 }

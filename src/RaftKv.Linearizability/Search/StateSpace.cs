@@ -90,7 +90,7 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(model.States));
         _ = NumberOf(model.Initial);
 
-        _keyed = model as IKeyedModel<TState, TInput, TOutput>;
+        _keyed = model.AsKeyed();
         var accesses = _keyed is null
             ? []
             : Array.ConvertAll(part.Source, index => _keyed.SingleAccess(history[index]));

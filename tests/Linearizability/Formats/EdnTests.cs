@@ -78,7 +78,7 @@ public sealed class EdnTests
     {
         var file = new MemoryStream();
         EdnWriter.Write(
-            new RecordedHistory(EdnWriter.Register, [
+            new RecordedHistory("cas-register", [
                 new(1, KvInput.Put("k", "1"), 0),
                 new(1, KvInput.Put("k", "2"), KvOutput.Done, 1, 9),
                 new(1, KvInput.Get("k"), KvOutput.Read("2"), 10, 12),
@@ -89,7 +89,7 @@ public sealed class EdnTests
 
     [Theory]
     [InlineData("""[{:process 1, :type :invoke, :f :write, :value "\ud800"}]""", "half of a surrogate pair")]
-    [InlineData("INFO the server has started", "no operation of a client")]
+    [InlineData("INFO the server has started", "no line is an event")]
     public void A_history_is_refused_if_its_operations_cannot_be_read(string text, string reason) =>
         HistoryText.Rejects(text, 1, reason);
 
@@ -123,9 +123,9 @@ public sealed class EdnTests
             $$"""{"index":4,"time":5,"type":"ok","process":1,"f":"read","value":{{read}}}""") + close));
 
     [Theory]
-    [InlineData("""{"process":0,"type":"invoke","f":"read"}""" + "\n{", 2, "invalid JSON at byte 1: ")]
+    [InlineData("""{"process":0,"type":"invoke","f":"read"}""" + "\n{", 2, "ends inside")]
     [InlineData("""[{"process":0,"type":"invoke","f":"read"},""" + "\n5]", 2, "expected a map")]
-    [InlineData("[\n{\n\"process\":\"0\",\"type\":\"invoke\",\"f\":\"read\"}]", 2, "neither a number nor a name")]
+    [InlineData("[\n{\n\"process\":[0],\"type\":\"invoke\",\"f\":\"read\"}]", 2, "neither a number nor a name")]
     [InlineData("""{"process":null,"type":"invoke","f":"read"}""", 1, "neither a number nor a name")]
     [InlineData("""[{"process":0,"type":"invoke","f":"read"},""" + "\n", 1, "")]
     public void Malformed_json_is_refused(string text, int line, string reason) =>
@@ -137,24 +137,21 @@ public sealed class EdnTests
     [InlineData("[{:process 1, :type :invoke, :f}]", "a key without a value")]
     [InlineData("[{:process 1, :type :invoke, :f :read}]]", "unmatched ']'")]
     [InlineData("[{:type :invoke, :f :read}]", "without :process")]
-    [InlineData("[{:process 1x, :type :invoke, :f :read}]", "neither a number nor a name")]
-    [InlineData("[{:process \"1\", :type :invoke, :f :read}]", "neither a number nor a name")]
     [InlineData("[{:process nil, :type :invoke, :f :read}]", "neither a number nor a name")]
     [InlineData("[{:process 1, :process 2, :type :invoke, :f :read}]", ":process twice")]
-    [InlineData("[{:process 1, :type :invoke, :f :write, :value {:a 1}}]", "not a collection")]
     [InlineData("[{:index 7, :process 1, :type :invoke, :f :read} {:index 7, :process 2, :type :invoke, :f :read}]",
         "follows the one with :index 7")]
     [InlineData("; nothing else", "the file is empty")]
-    [InlineData("[{:process 1, :type :began, :f :read}]", "type 'began'")]
+    [InlineData("[{:process 1, :type :began, :f :read}]", ":type :began")]
     [InlineData("[{:process 1, :type :invoke}]", "without :f")]
-    [InlineData("[{:process 1, :type :invoke, :f :write}]", "not nil")]
-    [InlineData("[{:process 1, :type :invoke, :f :cas, :value [1]}]", "not supported")]
-    [InlineData("[{:process 1, :type :invoke, :f :enqueue, :value 1}]", "not supported")]
+    [InlineData("[{:process 1, :type :invoke, :f :write}]", "has no :value")]
+    [InlineData("[{:process 1, :type :invoke, :f :cas, :value [1]}]", "[expected new]")]
+    [InlineData("[{:process 1, :type :invoke, :f :enqueue, :value 1}]", "a queue")]
     [InlineData("[{:process 1, :type :ok, :f :read, :value 1}]", "no open operation")]
     [InlineData("[5]", "expected a map")]
     [InlineData("[\"unended]", "inside the string that began on line 1")]
     [InlineData("[{:process 1, :type :invoke, :f :get, :value nil}]", "without :key")]
-    [InlineData("[{:process 1, :type :invoke, :f :txn, :value [[:swap :x 1]]}]", "neither a read nor a write")]
+    [InlineData("[{:process 1, :type :invoke, :f :txn, :value [[:swap :x 1]]}]", ":swap is not supported")]
     public void A_malformed_history_is_refused(string text, string reason) => HistoryText.Rejects(text, 1, reason);
 
     [Theory]

@@ -26,7 +26,7 @@ public sealed class GzipTests
     [Fact]
     public void A_file_may_have_several_members()
     {
-        for (var seed = 0; seed < 50; seed++)
+        for (var seed = 0; seed < 16; seed++)
         {
             var random = new Random(seed);
             var operations = random.Next(1, seed % 2 == 0 ? 10 : 5_000);

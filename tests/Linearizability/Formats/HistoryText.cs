@@ -11,6 +11,21 @@ internal static class HistoryText
 
     public static RecordedHistory Read(byte[] bytes) => HistoryReader.Read(new MemoryStream(bytes), "test");
 
+    /// <summary>Reads a history as the command line does.</summary>
+    public static RecordedHistory Read(string text, HistoryOptions options) =>
+        HistoryReader.Read(new MemoryStream(Encoding.UTF8.GetBytes(text)), "test", options);
+
+    /// <summary>
+    /// Operations of one client as EDN, one after another. They are separated by "|", and each is "F VALUE" or
+    /// "F VALUE => ANSWER".
+    /// </summary>
+    public static string Sequence(string operations) => string.Concat(operations.Split('|').Select(operation =>
+    {
+        var (words, answer) = (operation.Split("=>")[0].Trim().Split(' ', 2), operation.Split("=>"));
+        return $"{{:process 0, :type :invoke, :f :{words[0]}, :value {words[1]}}}\n"
+            + $"{{:process 0, :type :ok, :f :{words[0]}, :value {(answer.Length > 1 ? answer[1] : words[1])}}}\n";
+    }));
+
     public static Verdict Check(string text) => Check(Read(text)).Verdict;
 
     public static CheckResult Check(RecordedHistory history, Budget budget = default) =>

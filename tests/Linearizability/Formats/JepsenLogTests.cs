@@ -35,9 +35,8 @@ public sealed class JepsenLogTests
     [InlineData("2	:ok	:write	3", "no open operation")]
     [InlineData("1	:ok	:write	4", "different operation")]
     [InlineData("1	:ok	:read	3", "different operation")]
+    [InlineData("1	:ok	:write	[3", "the line ends inside")]
     [InlineData("1	:inv", "not an event")]
-    [InlineData("1	:fail	:write	3", "not supported")]
-    [InlineData("99999999999	:ok	:write	3", "too large")]
     public void A_malformed_event_is_refused(string line, string reason) =>
         HistoryText.Rejects($"INFO  jepsen.util - 1	:invoke	:write	3\nINFO  jepsen.util - {line}", 2, reason);
 

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftKv.Linearizability.Tests.Oracle;
 using Xunit;
 
 namespace RaftKv.Linearizability.Tests.Formats;
@@ -45,6 +46,10 @@ public sealed class MutationTests
          {"process":0,"type":"ok","f":"write","value":[1,3],"index":1},
          {"process":"nemesis","type":"info","f":"start","value":{"a":[1.5e3,null,true,"é"]}}]
         """,
+        HistoryText.Sequence("txn [7 [[:append 1 2] [:r 1 nil]]] => [7 [[:append 1 2] [:r 1 [2]]]]"),
+        HistoryText.Sequence("add 1 | add 2 | read nil => #{1 2}"),
+        HistoryText.Sequence("add [1 -2] | read [1 nil] => [1 -2]"),
+        HistoryText.Sequence("write [0 [nil 3]] => [0 [1 3]] | cas [0 [nil [3 4]]] | read [0 [nil nil]] => [0 [2 4]]"),
     ];
 
     public static TheoryData<int> Files => [.. Enumerable.Range(0, _files.Length)];
@@ -68,9 +73,9 @@ public sealed class MutationTests
             "\"", "{", "}", "[", "]", "#", "#_", "^", "\\", "\\u12", "nil", "null", ":", ",", "99999999999999999999",
             "-1", "1e400", "NaN", "\0", "\r\n", ";", "\"\\ud800\"", "9223372036854775807", "#{", "\uFEFF", "true",
         ];
-        for (var seed = 0; seed < 3_000; seed++)
+        for (var seed = 0; seed < Cases.Count; seed++)
         {
-            var random = new Random(seed);
+            var random = new Random(Cases.Seed + seed);
             var bytes = whole.ToList();
             for (var change = random.Next(3); change >= 0; change--)
             {

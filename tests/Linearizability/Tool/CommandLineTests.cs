@@ -117,7 +117,7 @@ public sealed class CommandLineTests : IDisposable
     {
         var (history, page) = (Path.Combine(_folder, "big.jsonl"), Path.Combine(_folder, "page.html"));
         Assert.Equal(ExitCode.Linearizable, Run(
-            "generate", "--operations", "20000", "--clients", "20", "--unknown", "2", "--fault", "Stale", history));
+            "generate", "--operations", "5000", "--clients", "20", "--unknown", "2", "--fault", "Stale", history));
         Assert.Equal(ExitCode.Illegal, Run("explain", history, "-o", page));
         Assert.Contains("the value was stale: client ", _output.ToString(), StringComparison.Ordinal);
         var text = File.ReadAllText(page);

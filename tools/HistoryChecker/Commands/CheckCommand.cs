@@ -13,7 +13,7 @@ internal static class CheckCommand
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "histories in any supported format, plain or gzipped",
+            Description = "histories in any supported format, Jepsen's store folders, or - for standard input",
             Arity = ArgumentArity.OneOrMore,
         };
         var budget = new BudgetOptions();
@@ -22,19 +22,26 @@ internal static class CheckCommand
             Description = "find evidence for each verdict and verify it with separate, simpler code",
         };
         var command = new Command("check", "Prints the verdict of each file.") { files, verify };
+        var model = new ModelOptions();
+        model.AddTo(command);
         budget.AddTo(command);
         command.SetAction(result => Run(
-            result.GetValue(files)!, budget.From(result), result.GetValue(verify), result.InvocationConfiguration));
+            result.GetValue(files)!,
+            model.From(result),
+            budget.From(result),
+            result.GetValue(verify),
+            result.InvocationConfiguration));
         return command;
     }
 
-    private static int Run(string[] files, Budget budget, bool verify, InvocationConfiguration streams)
+    private static int Run(
+        string[] files, HistoryOptions options, Budget budget, bool verify, InvocationConfiguration streams)
     {
         var bad = 0;
         var verdicts = new List<Verdict>();
-        foreach (var file in files)
+        foreach (var file in files.SelectMany(StoreFolder.Expand))
         {
-            if (HistoryFile.Open(file, streams.Error) is not { } history)
+            if (HistoryFile.Open(file, options, streams.Error) is not { } history)
             {
                 bad++;
                 continue;
@@ -58,6 +65,7 @@ internal static class CheckCommand
                 streams.Output.WriteLine($"  {Verified(history, order, explanation)}");
             }
 
+            HistoryFile.WriteNotes(history, result.Verdict, explanation, rest, streams.Output);
             verdicts.Add(result.Verdict);
         }
 
@@ -103,7 +111,7 @@ internal static class CheckCommand
         };
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{file}: {HistoryFile.Name(result.Verdict)} ({history.Kind}, {history.Operations.Count} {operations}" +
-            $"{unknown}; {elapsed.TotalMilliseconds:0.0} ms){proved}");
+            $"{file}: {HistoryFile.Name(result.Verdict)} ({history.Title}, {history.Operations.Count} {operations}" +
+            $"{unknown}; {elapsed.TotalMilliseconds:0.0} ms){proved}{HistoryFile.Meaning(history)}");
     }
 }

@@ -15,15 +15,20 @@ internal static class ConvertCommand
             Description = "output file: Jepsen's EDN if it ends in .edn, else kv-history-1; add .gz to compress",
         };
         var command = new Command("convert", "Converts a history to another format.") { from, to };
+        var model = new ModelOptions();
+        model.AddTo(command);
         command.SetAction(result => Run(
-            result.GetValue(from)!, result.GetValue(to)!, result.InvocationConfiguration.Error));
+            result.GetValue(from)!, result.GetValue(to)!, model.From(result), result.InvocationConfiguration.Error));
         return command;
     }
 
-    private static int Run(string from, string to, TextWriter error)
+    private static int Run(string from, string to, HistoryOptions options, TextWriter error)
     {
-        if (HistoryFile.Open(from, error) is not { } history)
+        if (StoreFolder.One(from, error) is not { } file
+            || HistoryFile.Open(file, options, error, mayBeEmpty: true) is not { } history)
             return ExitCode.BadInput;
+        foreach (var note in history.Notes)
+            error.WriteLine($"{file}: {note}");
         try
         {
             if (HistoryFile.HasExtension(to, ".edn"))

@@ -10,7 +10,7 @@ internal static class ExplainCommand
 {
     public static Command Create()
     {
-        var file = new Argument<string>("FILE") { Description = "a history in any supported format, plain or gzipped" };
+        var file = new Argument<string>("FILE") { Description = "a history, or - for standard input" };
         var page = new Option<string?>("--output", "-o")
         {
             Description = "also write an HTML page that shows the operations on a time line",
@@ -21,15 +21,23 @@ internal static class ExplainCommand
         {
             file, page,
         };
+        var model = new ModelOptions();
+        model.AddTo(command);
         budget.AddTo(command);
         command.SetAction(result => Run(
-            result.GetValue(file)!, result.GetValue(page), budget.From(result), result.InvocationConfiguration));
+            result.GetValue(file)!,
+            result.GetValue(page),
+            model.From(result),
+            budget.From(result),
+            result.InvocationConfiguration));
         return command;
     }
 
-    private static int Run(string file, string? page, Budget budget, InvocationConfiguration streams)
+    private static int Run(
+        string path, string? page, HistoryOptions options, Budget budget, InvocationConfiguration streams)
     {
-        if (HistoryFile.Open(file, streams.Error) is not { } history)
+        if (StoreFolder.One(path, streams.Error) is not { } file
+            || HistoryFile.Open(file, options, streams.Error) is not { } history)
             return ExitCode.BadInput;
         HistoryFile.WarmUp(history);
         var watch = Stopwatch.StartNew();
@@ -38,7 +46,7 @@ internal static class ExplainCommand
         var explanation = verdict == Verdict.Illegal
             ? Checker.Explain(history.Model, history.Operations, rest)
             : null;
-        streams.Output.WriteLine($"{file}: {HistoryFile.Name(verdict)}");
+        streams.Output.WriteLine($"{file}: {HistoryFile.Name(verdict)}{HistoryFile.Meaning(history)}");
         if (explanation is not null)
             streams.Output.WriteLine(explanation.Sentence);
         foreach (var index in explanation?.Core ?? [])
@@ -46,9 +54,12 @@ internal static class ExplainCommand
             var operation = history.Operations[index];
             var @return = operation.Outcome.IsKnown ? $"{operation.Return}" : "unknown";
             var what = history.Model.Describe(operation.Input, operation.Outcome);
-            streams.Output.WriteLine($"  [{operation.Call}, {@return}] client {operation.Client} {what}");
+            var client = history.Model.NameOf(operation.Client);
+            streams.Output.WriteLine($"  [{operation.Call}, {@return}] client {client} {what}");
         }
 
+        streams.Output.WriteLine($"model {history.Title}");
+        HistoryFile.WriteNotes(history, verdict, explanation, rest, streams.Output);
         try
         {
             if (page is not null)

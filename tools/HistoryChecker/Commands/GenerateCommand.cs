@@ -11,6 +11,7 @@ namespace RaftKv.HistoryChecker.Commands;
 internal static class GenerateCommand
 {
     private const string Mutex = "mutex";
+    private const string Lists = "list-append";
     private static readonly string[] _kinds = ["get", "put", "append", "delete", "cas", "scan", "txn"];
 
     public static Command Create()
@@ -22,16 +23,16 @@ internal static class GenerateCommand
         var seed = Number("--seed", "random seed; the same options and seed give the same history", 1, int.MinValue);
         var mix = new Option<string>("--mix")
         {
-            Description = $"kinds of operations, separated by commas: {string.Join(", ", _kinds)}; or {Mutex} alone. "
-                + "Name a kind twice to get it twice as often",
+            Description = $"kinds of operations, separated by commas: {string.Join(", ", _kinds)}; or {Mutex} or "
+                + $"{Lists} alone. Name a kind twice to get it twice as often",
             DefaultValueFactory = _ => "get,put",
         };
         mix.Validators.Add(result =>
         {
-            if (result.GetValueOrDefault<string>() != Mutex
+            if (result.GetValueOrDefault<string>() is not (Mutex or Lists)
                 && result.GetValueOrDefault<string>()!.Split(',').Except(_kinds).FirstOrDefault() is { } kind)
                 result.AddError(
-                    $"--mix: unknown kind '{kind}': use {string.Join(", ", _kinds)}; or {Mutex} alone");
+                    $"--mix: unknown kind '{kind}': use {string.Join(", ", _kinds)}; or {Mutex} or {Lists} alone");
         });
         var repeats = Number("--repeats", "number of different values to write; 0 makes every value unique", 0, 0);
         var tick = Number("--tick", "clock resolution; recorded times are rounded to multiples of it", 1, 1);
@@ -45,7 +46,7 @@ internal static class GenerateCommand
         };
         var output = new Argument<string>("FILE")
         {
-            Description = "output file in kv-history-1 (mutex: Jepsen's EDN); add .gz to compress",
+            Description = "output file in kv-history-1 (mutex and list-append: Jepsen's EDN); add .gz to compress",
         };
         var command = new Command("generate", "Writes a random history. It is linearizable unless --fault is given.")
         {
@@ -98,7 +99,13 @@ internal static class GenerateCommand
     {
         try
         {
-            if (workload.Kinds is [Mutex])
+            if (workload.Kinds is [Lists])
+            {
+                if (workload is not { Fault: Fault.None, Repeats: 0, Tick: 1 })
+                    throw new InvalidOperationException($"--mix {Lists} has no --fault, --repeats or --tick");
+                HistoryFile.Create(file, to => ListGenerator.Write(workload, to));
+            }
+            else if (workload.Kinds is [Mutex])
             {
                 var history = FaultyHistory.Generate(workload, MutexGenerator.Generate);
                 HistoryFile.Create(file, to => EdnWriter.Write(new RecordedHistory(Mutex, history), to));

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using RaftKv.Linearizability;
+using RaftKv.Linearizability.Jepsen;
 
 namespace RaftKv.HistoryChecker.Commands;
 
@@ -10,15 +11,16 @@ internal static class HistoryFile
     private const int WarmUpSteps = 20_000;
 
     /// <summary>Reads a history. On failure, writes the reason to the error stream and returns null.</summary>
-    public static RecordedHistory? Open(string path, TextWriter error)
+    public static RecordedHistory? Open(string path, HistoryOptions options, TextWriter error, bool mayBeEmpty = false)
     {
         try
         {
-            using var content = Content(path);
-            var history = HistoryReader.Read(content, path);
-            // Free the memory that the parser used before the check begins: the memory limit and the figures are about
-            // the check.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
+            using var content = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            var history = mayBeEmpty
+                ? HistoryReader.ReadEvenIfEmpty(content, path, options)
+                : HistoryReader.Read(content, path, options);
+            foreach (var warning in history.Warnings)
+                error.WriteLine($"{path}: warning: {warning}");
             return history;
         }
         catch (MalformedHistoryException malformed)
@@ -30,7 +32,7 @@ internal static class HistoryFile
         {
             var problem = exception switch
             {
-                _ when Directory.Exists(path) => "is a directory",
+                _ when Directory.Exists(path) => "is a directory, and no history.edn of Jepsen was found in it",
                 FileNotFoundException or DirectoryNotFoundException => "no such file",
                 UnauthorizedAccessException => "permission denied",
                 _ => exception.Message,
@@ -78,19 +80,18 @@ internal static class HistoryFile
 
     private static bool IsGzip(string path) => path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Reads a pipe into memory, because the reader has to go back to the beginning.</summary>
-    private static Stream Content(string path)
+    /// <summary>What a verdict means for a history of transactions; empty for other histories.</summary>
+    public static string Meaning(RecordedHistory history) =>
+        history.Kind is Workloads.MultiRegister or Workloads.Lists ? ", checked as strict serializability" : "";
+
+    /// <summary>Says how the file was read, and whether another reading changes the verdict.</summary>
+    public static void WriteNotes(
+        RecordedHistory history, Verdict verdict, Explanation? explanation, Budget budget, TextWriter output)
     {
-        var file = File.OpenRead(path);
-        if (file.CanSeek)
-            return file;
-        using (file)
-        {
-            var content = new MemoryStream();
-            file.CopyTo(content);
-            content.Position = 0;
-            return content;
-        }
+        foreach (var note in history.Notes)
+            output.WriteLine($"  {note}");
+        if (OtherReadings.Find(history, verdict, explanation, budget) is { } other)
+            output.WriteLine($"  note: {other}");
     }
 
     /// <summary>The name of a verdict in output and in tables of expected verdicts.</summary>

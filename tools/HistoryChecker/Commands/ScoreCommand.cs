@@ -36,16 +36,20 @@ internal static class ScoreCommand
         {
             tables, explain, cpu, online,
         };
+        var model = new ModelOptions(startsAsZero: true);
+        model.AddTo(command);
         budget.AddTo(command);
         command.SetAction(result => Run(
             result.GetValue(tables)!,
             new Measures(result.GetValue(explain), result.GetValue(cpu), result.GetValue(online)),
+            model.From(result),
             budget.From(result),
             result.InvocationConfiguration));
         return command;
     }
 
-    private static int Run(string[] tables, Measures measures, Budget budget, InvocationConfiguration streams)
+    private static int Run(
+        string[] tables, Measures measures, HistoryOptions options, Budget budget, InvocationConfiguration streams)
     {
         int right = 0, wrong = 0, undecided = 0;
         var bad = false;
@@ -58,7 +62,7 @@ internal static class ScoreCommand
             foreach (var (file, expected) in rows)
             {
                 var path = Path.Combine(Path.GetDirectoryName(table) ?? "", file);
-                if (Score(path, measures, budget, streams.Error) is not { } score)
+                if (Score(path, measures, options, budget, streams.Error) is not { } score)
                 {
                     bad = true;
                     undecided++;
@@ -87,11 +91,14 @@ internal static class ScoreCommand
     }
 
     private static (Verdict Verdict, double MedianMs, double PeakMiB, string More)? Score(
-        string path, Measures measures, Budget budget, TextWriter error)
+        string path, Measures measures, HistoryOptions options, Budget budget, TextWriter error)
     {
         PeakMemory.Reset();
-        if (HistoryFile.Open(path, error) is not { } history)
+        if (HistoryFile.Open(path, options, error, mayBeEmpty: true) is not { } history)
             return null;
+
+        // Free the memory that the parser used: the figures are about the check.
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
         var (result, medianMs) = measures.Median(
             () => Checker.Check(history.Model, history.Operations, budget),
             result => result.Verdict == Verdict.Unknown);

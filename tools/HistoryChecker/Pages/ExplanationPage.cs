@@ -27,7 +27,9 @@ internal static class ExplanationPage
         page.Append(CultureInfo.InvariantCulture, $"<p>{history.Operations.Count:N0} operations, ");
         var unknown = history.Operations.Count(operation => !operation.Outcome.IsKnown);
         page.Append(CultureInfo.InvariantCulture, $"{unknown:N0} of unknown outcome; ");
-        page.Append($"model {Text(history.Kind)}.</p>");
+        page.Append($"model {Text(history.Title + Commands.HistoryFile.Meaning(history))}.</p>");
+        foreach (var note in history.Notes.Concat(history.Warnings))
+            page.Append($"<p>{Text(Capital(note))}.</p>");
         if (explanation is null)
             return page.Append($"<p>{Text(WithoutCore(verdict))}</p></html>").ToString();
 
@@ -51,14 +53,17 @@ internal static class ExplanationPage
         var scale = new TimeScale(
             shown.SelectMany(index => new[] { operations[index].Call, Selection.End(operations[index]) })
                 .Concat(impossibleAt is { } at ? [at] : []),
-            hidden);
-        var lanes = shown.Select(index => operations[index].Client).Distinct().Order().ToList();
+            hidden,
+            core.Take(CoreMax).Where(index => operations[index].Outcome.IsKnown)
+                .Select(index => (operations[index].Call, operations[index].Return)));
+        var laneOf = Lanes(operations, shown);
+        var lanes = laneOf.Values.Distinct().Order().ToList();
         var height = (lanes.Count * LaneHeight) + Head;
         page.Append("<div id=view tabindex=0 role=region aria-label=operations>");
         page.Append($"<div id=lanes style='width:{scale.Width + 110}px;height:{height}px'>");
         if (impossibleAt is { } end)
         {
-            var place = 110 + scale[end];
+            var place = 110 + scale.End(end);
             page.Append($"<div class=legal style='width:{place}px'></div><div class=end style='left:{place}px'>");
             page.Append(CultureInfo.InvariantCulture, $"linearizable before {end:N0}</div>");
         }
@@ -70,15 +75,19 @@ internal static class ExplanationPage
         }
 
         for (var lane = 0; lane < lanes.Count; lane++)
-            page.Append($"<div class=lane style='top:{Top(lane)}px'><b>client {lanes[lane]}</b></div>");
+        {
+            page.Append($"<div class=lane style='top:{Top(lane)}px'>");
+            page.Append($"<b>client {Text(history.Model.NameOf(lanes[lane].Client))}</b></div>");
+        }
+
         foreach (var index in shown)
         {
             var operation = operations[index];
-            var (left, top) = (scale[operation.Call], Top(lanes.IndexOf(operation.Client)));
-            var right = operation.Outcome.IsKnown ? scale[operation.Return] : scale.Width;
+            var (left, top) = (scale[operation.Call], Top(lanes.IndexOf(laneOf[index])));
+            var right = operation.Outcome.IsKnown ? scale.End(operation.Return) : scale.Width;
             var kind = (core.Contains(index) ? "core" : "other") + (operation.Outcome.IsKnown ? "" : " lost");
             page.Append($"<div id=o{index} tabindex=0 class='op {kind}' title='{Text(Describe(history, index))}' ");
-            page.Append($"style='left:{110 + left}px;top:{top + 4}px;width:{Math.Max(right - left, 8)}px'>");
+            page.Append($"style='left:{110 + left}px;top:{top + 4}px;width:{right - left}px'>");
             page.Append($"<span>{Text(history.Model.Describe(operation.Input, operation.Outcome))}</span></div>");
         }
 
@@ -87,6 +96,23 @@ internal static class ExplanationPage
         page.Append("it may take effect at any later time, or never.");
         page.Append(" Hover over an operation to read all of it. ");
         page.Append("Long stretches without red operations are left out.</p>");
+    }
+
+    /// <summary>The lane of each operation. A client gets more lanes if it has several operations open.</summary>
+    private static Dictionary<int, (int Client, int Row)> Lanes(
+        IReadOnlyList<Operation<KvInput, KvOutput>> operations, List<int> shown)
+    {
+        var lanes = new Dictionary<int, (int Client, int Row)>();
+        var busyUntil = new Dictionary<(int Client, int Row), long>();
+        foreach (var index in shown)
+        {
+            var lane = (operations[index].Client, Row: 0);
+            while (busyUntil.TryGetValue(lane, out var end) && end >= operations[index].Call)
+                lane.Row++;
+            (lanes[index], busyUntil[lane]) = (lane, operations[index].Return);
+        }
+
+        return lanes;
     }
 
     private static string WithoutCore(Verdict verdict) => verdict switch
@@ -106,8 +132,8 @@ internal static class ExplanationPage
             : "unknown";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"client {operation.Client} {history.Model.Describe(operation.Input, operation.Outcome)} "
-            + $"[{operation.Call:N0}, {back}]");
+            $"client {history.Model.NameOf(operation.Client)} "
+            + $"{history.Model.Describe(operation.Input, operation.Outcome)} [{operation.Call:N0}, {back}]");
     }
 
     private static string Capital(string sentence) => char.ToUpperInvariant(sentence[0]) + sentence[1..];
@@ -126,14 +152,17 @@ internal static class ExplanationPage
         #view{overflow:auto;max-height:70vh;border:1px solid var(--line);border-radius:6px}
         #lanes{position:relative}
         .lane{position:absolute;left:0;right:0;height:34px;border-top:1px solid var(--stripe);box-sizing:border-box}
-        .lane b{position:sticky;left:0;z-index:4;box-sizing:border-box;height:33px;display:inline-block;width:106px;
+        .lane b{overflow:clip;white-space:nowrap;
+          position:sticky;left:0;z-index:4;box-sizing:border-box;height:33px;display:inline-block;width:106px;
           padding:7px 8px;background:var(--paper);font-weight:500;font-size:12px;color:var(--soft)}
         .op{position:absolute;height:24px;line-height:24px;padding:0 4px;box-sizing:border-box;border-radius:4px;
           overflow:clip;white-space:nowrap;font-size:12px;
           background:var(--op);color:var(--soft);z-index:2;scroll-margin:0 40vw 0 130px}
         .op span{position:sticky;left:112px}
-        .op:hover,.op:focus{width:auto!important;z-index:5;box-shadow:0 1px 6px #0005}
-        .core{background:#c8202c;color:#fff;z-index:3;min-width:110px}
+        .op:hover,.op:focus{overflow:visible;z-index:5}
+        #lanes .op:hover span,#lanes .op:focus span{padding:2px 4px;color:var(--ink);background:var(--paper);
+          box-shadow:0 1px 6px #0005}
+        .core{background:#c8202c;color:#fff;z-index:3}
         .lost{background-image:linear-gradient(90deg,transparent,var(--paper))}
         .gap{position:absolute;top:18px;bottom:0;color:var(--soft);font-size:11px;text-align:center;
           background:repeating-linear-gradient(135deg,var(--stripe) 0 6px,var(--paper) 6px 12px)}
@@ -141,7 +170,7 @@ internal static class ExplanationPage
         .end{position:absolute;top:0;bottom:0;border-left:2px solid var(--end);
           padding-left:5px;color:var(--end);font-size:12px;
           white-space:nowrap;z-index:1}
-        .legend .op{position:static;display:inline-block;vertical-align:middle;min-width:0}
+        .legend .op{position:static;display:inline-block;vertical-align:middle}
         """;
 
     private const string Script = """

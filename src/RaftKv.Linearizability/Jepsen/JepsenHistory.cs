@@ -1,0 +1,165 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using RaftKv.Linearizability.DataTypes;
+using RaftKv.Linearizability.Formats;
+using RaftKv.Linearizability.Models;
+
+namespace RaftKv.Linearizability.Jepsen;
+
+/// <summary>Gives the events of Jepsen or Porcupine their meaning, and reports how it did so.</summary>
+internal sealed class JepsenHistory
+{
+    private readonly LineReader _lines;
+    private readonly EventLog _log;
+    private readonly string _model;
+    private readonly bool _hasPairs;
+    private readonly bool _hasKeys;
+    private readonly string? _initial;
+
+    // Knossos accepts a read of nil in every state. Elle and Porcupine do not.
+    private readonly bool _ignoresNil;
+    private readonly Translator _translator;
+    private readonly List<Operation<KvInput, KvOutput>> _operations;
+    private readonly List<Operation<KvInput, KvOutput>> _nilReads = [];
+
+    private JepsenHistory(LineReader lines, EventLog log, HistoryOptions options)
+    {
+        (_lines, _log) = (lines, log);
+        var all = log.Exchanges;
+        (_model, _hasPairs) = all.Count == 0
+            ? (options.Model ?? Workloads.Register, false)
+            : Workloads.Find(all, options.Model, lines);
+        _hasKeys = all.Exists(one => one.Key is not null);
+        _ignoresNil = _model switch
+        {
+            Workloads.Register => !_hasPairs && !log.IsLog,
+            Workloads.MultiRegister => !Workloads.Steps(all, _hasPairs).Any(step => step is [{ Name: "r" or "w" }, ..]),
+            _ => _model is Workloads.Counter or Workloads.Versioned,
+        };
+        _initial = Initial(options);
+        _translator = new(_model, _hasPairs, _ignoresNil, all.Exists(one => one.Function == "append"));
+        _operations = new(all.Count);
+    }
+
+    private bool HasInitial => _model is not (Workloads.Lists or Workloads.Set or Workloads.Mutex);
+
+    public static RecordedHistory Read(LineReader lines, EventLog log, HistoryOptions options) =>
+        new JepsenHistory(lines, log, options).Read();
+
+    private string? Initial(HistoryOptions options)
+    {
+        var text = options.Initial;
+        if (text is null)
+        {
+            return _model switch
+            {
+                Workloads.Counter => "0",
+                Workloads.Register or Workloads.MultiRegister when options.StartsAsZero && _ignoresNil => "0",
+                Workloads.Kv when !_log.Exchanges.Exists(one => one.Answer is { IsNil: true }) => "",
+                _ => null,
+            };
+        }
+
+        if (_model == Workloads.Counter)
+        {
+            return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+                ? number.ToString(CultureInfo.InvariantCulture)
+                : throw _lines.Malformed("the initial value of a counter must be a whole number", line: 1);
+        }
+
+        return text == "nil" ? null
+            : HasInitial ? text
+            : throw _lines.Malformed($"the model {_model} has no initial value to choose", line: 1);
+    }
+
+    private RecordedHistory Read()
+    {
+        var (clients, names) = _log.Clients();
+        foreach (ref readonly var one in CollectionsMarshal.AsSpan(_log.Exchanges))
+        {
+            var line = one.Line;
+            try
+            {
+                if (_hasKeys && one.Key is null)
+                    throw new FormatException("an event without :key, but other events have one");
+                var request = _translator.Request(one, one.Asked);
+                line = one.EndLine;
+                Add(clients[one.Process], request, one);
+            }
+            catch (FormatException exception)
+            {
+                throw _lines.Malformed(exception.Message, line);
+            }
+        }
+
+        var isIndependent = _hasPairs || (_hasKeys && _model != Workloads.Kv);
+        return new(_model, _operations.ToArray(), _initial, names)
+        {
+            Title = isIndependent ? $"independent {_model}" : _model,
+            HasInitial = HasInitial,
+            IgnoresNil = _ignoresNil,
+            NilReads = _nilReads,
+            HasClientEvents = _log.Exchanges.Count > 0,
+            LeftOut = LeftOut(),
+            Notes = [.. Notes()],
+            Warnings = _log.Disorder is var (later, earlier)
+                ? [$"the event on line {later} has an earlier :time than the one before it on line {earlier}; "
+                    + "the verdict follows the order of the lines"]
+                : [],
+        };
+    }
+
+    private void Add(int client, in KvInput request, in Exchange one)
+    {
+        if (one.End is EventType.Invoke or EventType.Info)
+        {
+            _operations.Add(new(client, request, one.Call));
+        }
+        else if (one.End == EventType.Ok)
+        {
+            if (one.Answer != one.Asked && _translator.Request(one, one.Answer) != request)
+                throw new FormatException($"the :ok completes a different operation than the call on line {one.Line}");
+            var answer = _translator.Answer(one, request);
+            var isNil = request.Kind == KvKind.Get && _ignoresNil
+                && (answer == KvOutput.Read(null) || answer == VersionedRegister.Answer(null, null));
+            if (isNil)
+            {
+                _log.LeaveOut("of reads of nil, which Knossos accepts in every state", events: 2);
+                answer = _model == Workloads.Counter ? KvOutput.Read(_initial)
+                    : _model == Workloads.Versioned ? VersionedRegister.Answer("0", null)
+                    : answer;
+            }
+
+            (isNil ? _nilReads : _operations).Add(new(client, request, answer, one.Call, one.Return));
+        }
+        else if (_log.IsLog && _model == Workloads.Register && !_hasPairs
+            && one is { Function: "cas", HasError: false })
+        {
+            // Porcupine reads the logs of Jepsen's etcd test in this way.
+            _operations.Add(new(client, request, KvOutput.Mismatch, one.Call, one.Return));
+        }
+        else
+        {
+            _log.LeaveOut("of operations that failed", events: 2);
+        }
+    }
+
+    private string? LeftOut() => _log.LeftOut.Count == 0
+        ? null
+        : $"left out {_log.LeftOut.Values.Sum()} of the events: "
+            + string.Join(", ", _log.LeftOut.Select(reason => $"{reason.Value} {reason.Key}"));
+
+    private IEnumerable<string> Notes()
+    {
+        if (HasInitial)
+            yield return $"initial value: {_initial switch { null => "nil", "" => "\"\"", _ => _initial }}";
+        if (LeftOut() is { } leftOut)
+            yield return leftOut;
+        if (_translator.IgnoredSteps > 0)
+            yield return $"ignored {_translator.IgnoredSteps} of the reads in transactions: they returned nil";
+        if (_model == Workloads.Mutex && !_hasPairs && _log.Exchanges.Exists(one => one.Asked is { IsNil: false }))
+            _log.IgnoredFields.Add("value");
+        if (_log.IgnoredFields.Count > 0)
+            yield return $"ignored fields: {string.Join(", ", _log.IgnoredFields)}";
+    }
+}

@@ -1,0 +1,114 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using RaftKv.HistoryChecker.Commands;
+using RaftKv.Linearizability.Tests.Formats;
+using Xunit;
+
+namespace RaftKv.Linearizability.Tests.Tool;
+
+/// <summary>What the command line says about how it read a file.</summary>
+public sealed class ReadingTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("historychecker").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData("read nil => 0 | write 2", "0")]
+    [InlineData("cas [:a :b]", ":a")]
+    [InlineData("txn [[:read :x nil]] => [[:read :x 3]]", "3")]
+    [InlineData("add 2 | read nil => 12", "10")]
+    [InlineData("cas [nil [4 5]] => [1 [4 5]]", "4")]
+    public void Check_names_the_initial_value_that_makes_a_history_legal(string operations, string initial)
+    {
+        var file = Write("a.edn", operations);
+        Says(ExitCode.Illegal, $"with --initial {initial}, the history is linearizable", "check", file);
+        Says(ExitCode.Linearizable, $"initial value: {initial}", "check", "--initial", initial, file);
+    }
+
+    [Theory]
+    [InlineData("write 1 | read nil", 0, "if nil means that nobody had written a value, the history is illegal")]
+    [InlineData("write [1 1] | read [1 nil]", 1, "Knossos ignores reads of nil")]
+    [InlineData("txn [[:append 1 1]]", 0, "(list-append, 1 operation;")]
+    [InlineData("txn [[:w 1 1]]", 0, "checked as strict serializability")]
+    [InlineData("txn [[:r 1 nil]] => [[:r 1 [4]]]", 1, "nobody had added 4")]
+    [InlineData("add 1 | add 2 | read nil => #{2}", 1, "the element 1 is missing")]
+    [InlineData("add 1", 0, "warning: the history has no completed read")]
+    [InlineData("read nil", 2, "no operation is left to check")]
+    public void Check_says_what_the_verdict_means(string operations, int exitCode, string text) =>
+        Says(exitCode, text, "check", Write("a.edn", operations));
+
+    [Fact]
+    public void An_unknown_model_is_refused() =>
+        Says(ExitCode.BadInput, "--model must be one of cas-register, ", "check", "--model", "queue", "a.edn");
+
+    [Fact]
+    public void Score_lets_the_registers_of_Knossos_start_as_0()
+    {
+        Write("a.edn", "read nil => 0");
+        var table = Path.Combine(_folder, "expected.tsv");
+        File.WriteAllText(table, "file\texpected\na.edn\tlinearizable\n");
+        Says(ExitCode.Linearizable, "1 right", "score", table);
+        Says(ExitCode.Illegal, "1 wrong", "score", "--initial", "nil", table);
+    }
+
+    [Fact]
+    public void Every_run_in_a_store_folder_is_checked()
+    {
+        Write("store/etcd/1/history.edn", "write 1 | read nil => 2");
+        Write("store/etcd/1/independent/0/history.edn", "enqueue 1");
+        var latest = Path.GetDirectoryName(Write("store/etcd/2/history.edn", "write 1"))!;
+        var store = Path.Combine(_folder, "store");
+        Says(ExitCode.Illegal, $"{Path.Combine(latest, "history.edn")}: linearizable", "check", store);
+        Says(ExitCode.Linearizable, "linearizable", "explain", latest);
+        Says(ExitCode.BadInput, "has 2 histories", "explain", store);
+    }
+
+    [Fact]
+    public void Generated_lists_are_legal_and_a_shortened_read_is_explained()
+    {
+        var file = Path.Combine(_folder, "lists.edn");
+        Says(0, "", "generate", "--mix", "list-append", "--operations", "2000", "--keys", "5", "--unknown", "5", file);
+        Says(ExitCode.Linearizable, "verified: an order", "check", "--verify", file);
+        var read = Regex.Matches(File.ReadAllText(file), @"(\[:r \d+ \[\d+)( \d+){20,}\]")[50];
+        File.WriteAllText(file, File.ReadAllText(file).Remove(read.Index, read.Length)
+            .Insert(read.Index, read.Groups[1].Value + "]"));
+        Says(ExitCode.Illegal, $"read [1] from {read.Value.Split(' ')[1]} ", "check", file);
+    }
+
+    [Theory]
+    [InlineData(20, true)]
+    [InlineData(21, false)]
+    public void Operations_overlap_on_the_page_only_if_they_do_in_time(int call, bool overlap)
+    {
+        var (file, page) = (Path.Combine(_folder, "a.jsonl"), Path.Combine(_folder, "a.html"));
+        File.WriteAllText(file, $$"""
+            {"format":"kv-history-1","model":"kv","ops":2}
+            {"c":1,"f":"cas","k":"a","e":null,"v":"1","r":true,"t":[11,20]}
+            {"c":2,"f":"cas","k":"a","e":null,"v":"2","r":true,"t":[{{call}},30]}
+            """);
+        Says(ExitCode.Illegal, "illegal", "explain", file, "-o", page);
+        var text = File.ReadAllText(page);
+        var boxes = Regex.Matches(text, @"left:(\d+)px;top:\d+px;width:(\d+)px");
+        Assert.Equal(overlap, Pixels(0, 1) + Pixels(0, 2) > Pixels(1, 1));
+        Assert.DoesNotContain("min-width", text, StringComparison.Ordinal);
+
+        int Pixels(int box, int group) => int.Parse(boxes[box].Groups[group].Value, CultureInfo.InvariantCulture);
+    }
+
+    private static void Says(int exitCode, string text, params string[] arguments)
+    {
+        using var output = new StringWriter();
+        var actual = CommandLine.Run(arguments, output, output);
+        Assert.Contains(text, output.ToString(), StringComparison.Ordinal);
+        Assert.Equal(exitCode, actual);
+    }
+
+    private string Write(string name, string operations)
+    {
+        var path = Path.GetFullPath(Path.Combine(_folder, name));
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, HistoryText.Sequence(operations));
+        return path;
+    }
+}
