@@ -22,14 +22,29 @@ internal static class KvHistoryFormat
     /// <summary>Reads the file. The enumerator stands at the header.</summary>
     public static RecordedHistory Read(LineReader lines, IEnumerator<(Datum Map, int Line)> records)
     {
+        var at = records.Current.Line;
         try
         {
             var count = ReadHeader(new Fields(records.Current.Map));
             var operations = new Operation<KvInput, KvOutput>[Math.Min(count, CapacityMax)];
             var read = 0;
-            for (var line = new KvHistoryLine(); records.MoveNext(); read++)
+            for (var plain = new PlainLine(); ; read++)
             {
-                var operation = line.Parse(records.Current.Map);
+                if (lines.Rest.IsEmpty && lines.Next() && plain.TryParse(lines.Rest, out var operation))
+                {
+                    at = lines.Line;
+                    lines.Skip(lines.Rest.Length);
+                }
+                else if (records.MoveNext())
+                {
+                    at = records.Current.Line;
+                    operation = KvHistoryLine.Parse(records.Current.Map);
+                }
+                else
+                {
+                    break;
+                }
+
                 if (read > 0 && operation.Call < operations[read - 1].Call)
                 {
                     throw new FormatException(
@@ -49,7 +64,7 @@ internal static class KvHistoryFormat
         }
         catch (FormatException exception)
         {
-            throw lines.Malformed(exception.Message, records.Current.Line);
+            throw lines.Malformed(exception.Message, at);
         }
     }
 

@@ -7,9 +7,8 @@ namespace RaftKv.Linearizability.Formats;
 
 /// <summary>
 /// Reads and writes the operations of kv-history-1. The operations of a transaction have the fields of a request only.
-/// Most equal strings share one instance.
 /// </summary>
-internal sealed class KvHistoryLine
+internal static class KvHistoryLine
 {
     private static readonly JsonSerializerOptions _readable = new()
     {
@@ -20,12 +19,9 @@ internal sealed class KvHistoryLine
     private static readonly string[] _kinds = ["get", "put", "append", "delete", "cas", "scan", "txn"];
     private static readonly string[] _signs = ["=", "!=", "<", ">"];
 
-    // Reads return recent values. A table of all values would take longer than parsing them.
-    private readonly string?[] _recent = new string?[1 << 13];
-
     /// <summary>Reads an operation.</summary>
     /// <exception cref="FormatException">The object is not an operation.</exception>
-    public Operation<KvInput, KvOutput> Parse(Datum line)
+    public static Operation<KvInput, KvOutput> Parse(Datum line)
     {
         var fields = new Fields(line);
         var input = Request(ref fields, isLine: true);
@@ -56,7 +52,7 @@ internal sealed class KvHistoryLine
     }
 
     /// <summary>Takes the fields of a request.</summary>
-    private KvInput Request(ref Fields fields, bool isLine)
+    private static KvInput Request(ref Fields fields, bool isLine)
     {
         var name = fields.Take("f");
         fields.Kind = name.Text;
@@ -83,7 +79,7 @@ internal sealed class KvHistoryLine
         };
     }
 
-    private KvInput Inner(Datum operation)
+    private static KvInput Inner(Datum operation)
     {
         var fields = new Fields(operation);
         var request = Request(ref fields, isLine: false);
@@ -91,12 +87,12 @@ internal sealed class KvHistoryLine
         return request;
     }
 
-    private KvCompare Condition(Datum condition) =>
+    private static KvCompare Condition(Datum condition) =>
         Items(condition, "if") is [var key, var name, var value] && Array.IndexOf(_signs, name.Text) is >= 0 and var at
             ? new(Text(key, "if"), (KvComparison)at, TextOrNull(value, "if"))
             : throw new FormatException($"a condition is [key, sign, value] with one of {string.Join(" ", _signs)}");
 
-    private KvOutput Answer(in KvInput input, bool succeeded, Datum? observed)
+    private static KvOutput Answer(in KvInput input, bool succeeded, Datum? observed)
     {
         if (input.Transaction is { } transaction)
             return Answers(transaction.Branch(succeeded), succeeded, Items(observed, "o"));
@@ -107,14 +103,14 @@ internal sealed class KvHistoryLine
             : KvOutput.Found(TextOrNull(observed, "o"));
     }
 
-    private KvOutput Answers(ValueList<KvInput> operations, bool succeeded, Datum[] answers) =>
+    private static KvOutput Answers(ValueList<KvInput> operations, bool succeeded, Datum[] answers) =>
         operations.Count == answers.Length
             ? KvOutput.Transacted(
                 succeeded, [.. operations.Select((one, i) => new KvItem(one.Key, Answer(one, answers[i])))])
             : throw new FormatException($"'o' has {answers.Length} answers for {operations.Count} operations");
 
     /// <summary>Reads an answer as it stands in the answer to a transaction.</summary>
-    private KvOutput Answer(in KvInput input, Datum answer) => input.Kind switch
+    private static KvOutput Answer(in KvInput input, Datum answer) => input.Kind switch
     {
         KvKind.Get => KvOutput.Read(TextOrNull(answer, "o")),
         KvKind.CompareAndSwap when answer.Kind == DatumKind.Vector => answer.Items is [var found]
@@ -147,15 +143,10 @@ internal sealed class KvHistoryLine
             ? value
             : throw Needs(field, $"a whole number from {min} to {max}", number);
 
-    private string? TextOrNull(Datum value, string field) => value.IsNil ? null : Text(value, field);
+    private static string? TextOrNull(Datum value, string field) => value.IsNil ? null : Text(value, field);
 
-    private string Text(Datum value, string field)
-    {
-        if (value.Kind != DatumKind.String)
-            throw Needs(field, "a string", value);
-        ref var recent = ref _recent[value.Text.GetHashCode(StringComparison.Ordinal) & (_recent.Length - 1)];
-        return recent == value.Text ? recent : recent = value.Text;
-    }
+    private static string Text(Datum value, string field) =>
+        value.Kind == DatumKind.String ? value.Text : throw Needs(field, "a string", value);
 
     /// <summary>Writes an operation as a line.</summary>
     public static string Of(in Operation<KvInput, KvOutput> operation)

@@ -10,8 +10,10 @@ public sealed class MutationTests
     private static readonly string[] _files =
     [
         """
-        {"format":"kv-history-1","model":"kv","ops":4,"clients":2,"keys":1,"seed":1,"injected":""}
+        {"format":"kv-history-1","model":"kv","ops":6,"clients":2,"keys":1,"seed":1,"injected":""}
         {"c":1,"f":"put","k":"a","v":"é1","t":[1,10]}
+        {"c":5,"f":"get","k":"a","o":null,"t":[2,10]}
+        {"c":6,"f":"append","k":"a","v":"3","t":[3,10]}
         {"c":2,"f":"cas","k":"a","e":null,"v":"2","r":false,"o":"x","t":[5,9]}
         {"c":3,"f":"scan","k":"a","e":"b","n":10,"o":[["a","1"]],"t":[5,15]}
         {"c":4,"f":"txn","if":[["a","=","1"]],"then":[{"f":"get","k":"a"}],"else":[],"r":true,"o":["1"],"t":[16,20]}
@@ -91,6 +93,10 @@ public sealed class MutationTests
             }
 
             ReadOrRefuse([.. bytes]);
+
+            // A blank at the start of each line keeps the reader from taking its short cut for plain lines.
+            if (file == 0)
+                Assert.Equal(Result(bytes), Result(bytes.SelectMany(one => one == '\n' ? "\n "u8.ToArray() : [one])));
         }
     }
 
@@ -113,6 +119,18 @@ public sealed class MutationTests
     [InlineData("[{\"process\":")]
     public void Deep_nesting_is_refused(string what) =>
         ReadOrRefuse(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(what, 100_000))), mayBeRead: false);
+
+    private static string Result(IEnumerable<byte> bytes)
+    {
+        try
+        {
+            return string.Join('\n', HistoryText.Read([.. bytes]).Operations);
+        }
+        catch (MalformedHistoryException malformed)
+        {
+            return $"refused in line {malformed.Line}";
+        }
+    }
 
     private static void ReadOrRefuse(byte[] bytes, bool mayBeRead = true)
     {

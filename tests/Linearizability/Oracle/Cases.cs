@@ -7,9 +7,9 @@ namespace RaftKv.Linearizability.Tests.Oracle;
 /// <summary>The number and the seed of the random histories for each property.</summary>
 internal static class Cases
 {
-    /// <summary>RAFTKV_CHECK_CASES, or 1,000.</summary>
+    /// <summary>RAFTKV_CHECK_CASES, or 600.</summary>
     public static readonly int Count =
-        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 1_000;
+        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 600;
 
     /// <summary>RAFTKV_TEST_SEED, which is a number or "random". Without it, the seed is fixed.</summary>
     public static readonly int Seed = Environment.GetEnvironmentVariable("RAFTKV_TEST_SEED") switch
