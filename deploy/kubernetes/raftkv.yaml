@@ -10,6 +10,8 @@ data:
   RAFTKV_Members__1: raftkv-1.raftkv:7001
   RAFTKV_Members__2: raftkv-2.raftkv:7001
   RAFTKV_Members__3: raftkv-3.raftkv:7001
+  # A pod's name may not resolve yet when the pod starts, or still to its former address.
+  RAFTKV_ListenAddress: 0.0.0.0
   RAFTKV_DataDirectory: /data/raftkv
   RAFTKV_CaFile: /tls/ca.crt
   RAFTKV_CertFile: /tls/node.crt
@@ -17,15 +19,6 @@ data:
   RAFTKV_ClientCaFile: /tls/client-ca.crt
   RAFTKV_HttpPort: "9001"
   RAFTKV_HttpAddress: 0.0.0.0
----
-# Only for the first start. Delete it when the cluster is ready: a node that loses its disk later must not start as if
-# it were new.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: raftkv-founding
-data:
-  FOUND: "yes"
 ---
 apiVersion: v1
 kind: Service
@@ -84,6 +77,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
           envFrom:
             - configMapRef: { name: raftkv }
+            # Create this ConfigMap by hand for the first start, and delete it afterwards. It must not be in this file:
+            # after each `kubectl apply`, a pod that has lost its disk would start as if the cluster were new.
             - configMapRef: { name: raftkv-founding, optional: true }
           volumeMounts: &mounts
             - { name: data, mountPath: /data }

@@ -23,6 +23,84 @@ tests:
           - exp_labels: { severity: critical, job: raftkv }
             exp_annotations: { summary: "If one more node fails, nobody can read or write" }
 
+  - name: three of four nodes are the smallest majority
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",instance="a"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="b"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="c"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="d"}', values: "1x10 0x20" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvMajorityInDanger }
+      - eval_time: 15m
+        alertname: RaftKvMajorityInDanger
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "If one more node fails, nobody can read or write" }
+
+  - name: five nodes can spare one
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",instance="a"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="b"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="c"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="d"}', values: "1x20 0x10" }
+      - { series: 'up{job="raftkv",instance="e"}', values: "1x10 0x20" }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RaftKvMajorityInDanger }
+      - eval_time: 25m
+        alertname: RaftKvMajorityInDanger
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "If one more node fails, nobody can read or write" }
+
+  - name: learners do not count
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",instance="a"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="b"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="c"}', values: "1x20 0x10" }
+      - { series: 'up{job="raftkv",instance="d"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="e"}', values: "1x5 0x10 1x15" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="d"}', values: "1x30" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="e"}', values: "1x5 stale _x10 1x14" }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: RaftKvMajorityInDanger }
+      - eval_time: 25m
+        alertname: RaftKvMajorityInDanger
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "If one more node fails, nobody can read or write" }
+
+  - name: a voter needs a leader, but a node that has only shards does not
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="raftkv",instance="a"}', values: "0x10" }
+      - { series: 'raftkv_term{job="raftkv",instance="a"}', values: "0x10" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="a"}', values: "0x10" }
+      - { series: 'etcd_server_has_leader{job="raftkv",instance="d"}', values: "0x10" }
+      - { series: 'raftkv_term{job="raftkv",instance="d"}', values: "0x10" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="d"}', values: "1x10" }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RaftKvNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv, instance: a }
+            exp_annotations: { summary: "a knows no leader" }
+
+  - name: a certificate expires in 30 days and 10 minutes, and is renewed
+    interval: 1m
+    input_series:
+      - { series: 'raftkv_certificate_expiry_timestamp_seconds{job="raftkv",instance="a"}', values: "2592600x20 31536000x10" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftKvCertificateExpires }
+      - eval_time: 11m
+        alertname: RaftKvCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: a }
+            exp_annotations: { summary: "A certificate that a needs expires within 30 days, or has expired" }
+      - { eval_time: 25m, alertname: RaftKvCertificateExpires }
+
   - name: a node lags behind the others
     interval: 1m
     input_series:

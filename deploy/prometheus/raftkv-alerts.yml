@@ -10,14 +10,23 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
 
       - alert: RaftKvMajorityInDanger
-        expr: sum by (job) (up{job="raftkv"}) <= (count by (job) (up{job="raftkv"}) + 1) / 2
+        # A majority of n voters is floor(n / 2) + 1. Learners do not count, whether they are up or down.
+        expr: >-
+          sum by (job) (
+            up{job="raftkv"} unless on (job, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
+          <= 1 + floor(count by (job) (
+            up{job="raftkv"} unless on (job, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
+          / 2)
         for: 3m
         labels: { severity: critical }
         annotations:
           summary: "If one more node fails, nobody can read or write"
 
       - alert: RaftKvNoLeader
-        expr: etcd_server_has_leader{job="raftkv"} == 0
+        # A node that has joined a sharded store is in no group of the founders, so it never knows their leader.
+        expr: >-
+          etcd_server_has_leader{job="raftkv"} == 0
+          unless (raftkv_term{job="raftkv"} == 0 and etcd_server_is_learner{job="raftkv"} == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -75,6 +84,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file handles open"
+
+      - alert: RaftKvCertificateExpires
+        expr: raftkv_certificate_expiry_timestamp_seconds{job="raftkv"} - time() < 30 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate that {{ $labels.instance }} needs expires within 30 days, or has expired"
 
       - alert: RaftKvNoBackup
         expr: >-
