@@ -28,7 +28,11 @@ public static class RaftKvClient
         foreach (var endpoint in options.Endpoints)
             HostPort.ParseRemote(endpoint);
         var platform = new ClientPlatform(logging ?? NullLoggerFactory.Instance, options.Tls);
-        return new Clerk(platform.Platform, options, platform);
+        return new Clerk(platform.Platform, options, platform)
+        {
+            // Without the caller's synchronization context, which could wait for itself.
+            RunBlocking = static action => Task.Run(action).GetAwaiter().GetResult(),
+        };
     }
 
     /// <summary>The default options for these servers. To change one, copy them using <c>with</c>.</summary>

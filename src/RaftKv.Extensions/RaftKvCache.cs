@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Microsoft.Extensions.Caching.Distributed;
 using RaftKv.Client;
 using RaftKv.KeyValue;
@@ -6,29 +7,33 @@ using RaftKv.KeyValue;
 namespace RaftKv.Extensions;
 
 /// <summary>
-/// A cache in the store. Entries end with a lease, so the store deletes them itself. The clocks of different machines
-/// matter only for entries with both a sliding and an absolute expiration.
+/// A cache in the store. Entries end with a lease, so the store deletes them itself. A lease can end late, because its
+/// time stands still while there is no leader. So readers also compare the absolute expiration with their own clock.
 /// </summary>
 /// <remarks>
-/// A value begins with 8 bytes. They say until when a read gives the entry its full time again, in milliseconds since
-/// 1970: 0 for entries without a sliding expiration, which reads do not prolong.
+/// A value begins with 8 bytes: its absolute expiration in milliseconds since 1970, or 0 if it has no lease.
+/// Programs of earlier releases share this format, and it has no room to say that an entry does not slide. An even id
+/// of its lease says that, because the store itself chooses only odd ones.
 /// </remarks>
 internal sealed class RaftKvCache(Clerk clerk, string prefix, TimeProvider clock) : IDistributedCache
 {
     private const int HeaderBytes = sizeof(long);
 
+    /// <summary>The end of a scan for one key is a byte longer than the key.</summary>
+    private static readonly int _longestKey = KvLimits.Default.MaxKeyBytes - 1;
+
+    /// <summary>A longer life, such as one until <see cref="DateTimeOffset.MaxValue"/>, means "for ever".</summary>
+    private static readonly TimeSpan _longestLife = TimeSpan.FromDays(100 * 365);
+
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
     {
-        if (await FindAsync(key, token) is not { } entry)
+        if (await FindAsync(key, token) is not { Value.Length: >= HeaderBytes } entry)
             return null;
-        var slidesUntil = BinaryPrimitives.ReadInt64LittleEndian(entry.Value.Span);
-        if (slidesUntil != 0)
-        {
-            if (slidesUntil <= clock.GetUtcNow().ToUnixTimeMilliseconds())
-                return null;
+        var end = BinaryPrimitives.ReadInt64LittleEndian(entry.Value.Span);
+        if (end != 0 && end <= clock.GetUtcNow().ToUnixTimeMilliseconds())
+            return null;
+        if (end != 0 && long.IsOddInteger(entry.Lease))
             await clerk.KeepLeaseAsync(entry.Lease, token);
-        }
-
         return entry.Value[HeaderBytes..].ToArray();
     }
 
@@ -40,18 +45,24 @@ internal sealed class RaftKvCache(Clerk clerk, string prefix, TimeProvider clock
         ArgumentNullException.ThrowIfNull(value);
         ArgumentNullException.ThrowIfNull(options);
         var now = clock.GetUtcNow();
-        var end = options.AbsoluteExpirationRelativeToNow is { } time ? now + time : options.AbsoluteExpiration;
-        if (end <= now)
-            throw new ArgumentOutOfRangeException(nameof(options), end, "The entry has expired already.");
+        var absolute = Finite(options.AbsoluteExpirationRelativeToNow ?? options.AbsoluteExpiration - now);
+        var sliding = Finite(options.SlidingExpiration);
+        if (absolute <= TimeSpan.Zero)
+            throw new ArgumentOutOfRangeException(
+                nameof(options), options.AbsoluteExpiration, "The entry has expired already.");
 
         var replaced = await FindAsync(key, token);
         var stored = new byte[HeaderBytes + value.Length];
         value.CopyTo(stored, HeaderBytes);
-        if (options.SlidingExpiration is not null)
-            BinaryPrimitives.WriteInt64LittleEndian(stored, end?.ToUnixTimeMilliseconds() ?? long.MaxValue);
-        var lease = new[] { end - now, options.SlidingExpiration }.Min() is { } life
-            ? (await clerk.GrantLeaseAsync(life, cancellationToken: token)).Id
-            : 0;
+        var lease = 0L;
+        if (new[] { absolute, sliding }.Min() is { } life)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(
+                stored, (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue);
+            var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
+            lease = (await clerk.GrantLeaseAsync(life, id, token)).Id;
+        }
+
         try
         {
             await clerk.ExecuteAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
@@ -85,10 +96,17 @@ internal sealed class RaftKvCache(Clerk clerk, string prefix, TimeProvider clock
 
     public void Remove(string key) => Task.Run(() => RemoveAsync(key)).GetAwaiter().GetResult();
 
+    private static TimeSpan? Finite(TimeSpan? life) => life > _longestLife ? null : life;
+
     private KvKey KeyOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return prefix + key;
+        KvKey whole = prefix + key;
+        if (whole.Length <= _longestKey)
+            return whole;
+        // No text has the byte 0xFF, so no other key is equal to this one.
+        KvKey start = prefix;
+        return new KvKey([.. start.Bytes.Span, 0xFF, .. SHA256.HashData(whole.Bytes.Span)]);
     }
 
     private async Task<KvItem?> FindAsync(string key, CancellationToken token) =>

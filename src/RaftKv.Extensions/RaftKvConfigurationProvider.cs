@@ -13,13 +13,13 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
 
     private readonly KvScan _range = new() { Prefix = prefix };
     private readonly CancellationTokenSource _stop = new();
+    private readonly Lock _gate = new();
     private Task? _watch;
+    private long _reads;
+    private long _shownRead;
 
     public override void Load()
     {
-        // The watch loads all later changes.
-        if (_watch is not null)
-            return;
         var revision = 0L;
         try
         {
@@ -30,14 +30,14 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
         {
             // The watch reads the keys as soon as the store answers.
         }
-        catch
+        catch when (_watch is null)
         {
             // Nobody else disposes a provider that cannot start.
             Dispose();
             throw;
         }
 
-        _watch = Task.Run(() => WatchAsync(revision));
+        _watch ??= Task.Run(() => WatchAsync(revision));
     }
 
     public void Dispose()
@@ -54,20 +54,27 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
     /// <returns>Their revision.</returns>
     private async Task<long> ReadAsync()
     {
+        var read = Interlocked.Increment(ref _reads);
         var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         for (var range = _range; ;)
         {
             var page = await clerk.ScanAsync(range, _stop.Token);
             foreach (var item in page.Items)
             {
-                var name = Encoding.UTF8.GetString(item.Key.Bytes.Span[range.Prefix.Length..]);
+                var name = Encoding.UTF8.GetString(item.Key.Bytes.Span[range.Prefix.Length..]).TrimStart('/');
                 data[name.Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] =
                     Encoding.UTF8.GetString(item.Value.Span);
             }
 
             if (page.Next is null)
             {
-                Data = data;
+                // A reload and the watch may read at the same time. The later one has seen every earlier change.
+                lock (_gate)
+                {
+                    if (read > _shownRead)
+                        (Data, _shownRead) = (data, read);
+                }
+
                 return page.Revision;
             }
 

@@ -15,7 +15,8 @@ internal sealed class RaftKvHealthCheck(Clerk clerk) : IHealthCheck
         }
         catch (KvRejectedException)
         {
-            // This program may not read the key. But the leader has answered.
+            // This program may not read the key. Every server can say that, but only a leader names the members.
+            await clerk.GetMembersAsync(cancellationToken);
         }
 
         return HealthCheckResult.Healthy();

@@ -16,7 +16,7 @@ namespace RaftKv.Client;
 /// <see cref="OperationCanceledException"/> and <see cref="ObjectDisposedException"/>. After each of these, a write was
 /// not and will not be applied. If that is not certain, it throws <see cref="ClerkOutcomeUnknownException"/> instead.
 /// </remarks>
-public sealed partial class Clerk : IAsyncDisposable
+public sealed partial class Clerk : IAsyncDisposable, IDisposable
 {
     private readonly NodePlatform _platform;
     private readonly ClerkOptions _options;
@@ -73,6 +73,9 @@ public sealed partial class Clerk : IAsyncDisposable
     /// <summary>The clock for time-outs and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 
+    /// <summary>Runs an action and blocks the calling thread until its end. A simulated Clerk cannot do that.</summary>
+    internal Action<Func<Task>>? RunBlocking { get; init; }
+
     /// <summary>Canceled when the Clerk is being disposed.</summary>
     internal CancellationToken Closing => _store.Closing;
 
@@ -105,6 +108,18 @@ public sealed partial class Clerk : IAsyncDisposable
             if (_platform.Loop.IsStopped)
                 _loop.EndPostedCalls();
         }
+    }
+
+    /// <summary>
+    /// Like <see cref="DisposeAsync"/>, for callers that cannot await, such as a service container. It waits for the
+    /// end only if the Clerk has a thread of its own.
+    /// </summary>
+    public void Dispose()
+    {
+        if (RunBlocking is null || _platform.Loop.IsCurrent)
+            _ = DisposeAsync().AsTask();
+        else
+            RunBlocking(() => DisposeAsync().AsTask());
     }
 
     /// <inheritdoc cref="ClerkLoop.RunAsync"/>

@@ -106,6 +106,69 @@ public sealed class CacheTests
         Assert.Null(await cache.GetAsync("a"));
     });
 
+    [Fact]
+    public void An_absolute_expiration_holds_while_the_time_of_leases_stands_still() => KvLab.RunFirstSeed(3, lab =>
+    {
+        var client = lab.NewClient();
+        using var services = new ServiceCollection()
+            .AddSingleton(client.Clerk).AddSingleton(client.Time).AddRaftKvCache().BuildServiceProvider();
+        var cache = services.GetRequiredService<IDistributedCache>();
+        var options = new DistributedCacheEntryOptions { AbsoluteExpirationRelativeToNow = TimeSpan.FromSeconds(20) };
+        var set = client.Begin(() => cache.SetAsync("a", _value, options));
+        lab.Await("the entry", () => set.IsDone, TimeSpan.FromSeconds(10));
+        lab.Sleep(TimeSpan.FromSeconds(15));
+        lab.RestartAll();
+        lab.Sleep(TimeSpan.FromSeconds(6));
+        var get = client.Begin(async () =>
+        {
+            Assert.Single((await client.Clerk.ScanAsync("cache/")).Items);
+            Assert.Null(await cache.GetAsync("a"));
+        });
+        lab.Await("the read", () => get.IsDone, TimeSpan.FromSeconds(10));
+    });
+
+    [Fact]
+    public void A_read_renews_no_lease_of_an_absolute_expiration() => Run(async (cache, clerk, time) =>
+    {
+        await cache.SetAsync("a", _value, new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromSeconds(10) });
+        await Task.Delay(TimeSpan.FromSeconds(8), time);
+        Assert.Equal(_value, await cache.GetAsync("a"));
+        await Task.Delay(TimeSpan.FromSeconds(4), time);
+        Assert.Empty(await clerk.GetLeasesAsync());
+    });
+
+    [Fact]
+    public void The_longest_times_mean_for_ever() => Run(async (cache, clerk, _) =>
+    {
+        DistributedCacheEntryOptions[] endless =
+        [
+            new() { AbsoluteExpiration = DateTimeOffset.MaxValue },
+            new() { AbsoluteExpirationRelativeToNow = TimeSpan.MaxValue },
+            new() { SlidingExpiration = TimeSpan.MaxValue },
+        ];
+        foreach (var (at, options) in endless.Index())
+        {
+            await cache.SetAsync($"{at}", _value, options);
+            Assert.Equal(_value, await cache.GetAsync($"{at}"));
+        }
+
+        Assert.Empty(await clerk.GetLeasesAsync());
+    });
+
+    [Fact]
+    public void A_key_may_have_any_length() => Run(async (cache, _, _) =>
+    {
+        string[] keys = [.. ((int[])[1017, 1018, 1019, 1024, 100_000]).Select(length => new string('k', length))];
+        foreach (var key in keys)
+            await cache.SetAsync(key, BitConverter.GetBytes(key.Length), new());
+        foreach (var key in keys)
+        {
+            Assert.Equal(BitConverter.GetBytes(key.Length), await cache.GetAsync(key));
+            await cache.RemoveAsync(key);
+            Assert.Null(await cache.GetAsync(key));
+        }
+    });
+
     private static void Run(Func<IDistributedCache, Clerk, TimeProvider, Task> test) => KvLab.RunFirstSeed(3, lab =>
     {
         var client = lab.NewClient();

@@ -44,6 +44,18 @@ public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode
     }
 
     [Fact]
+    public async Task A_reload_reads_the_store_and_a_prefix_needs_no_slash()
+    {
+        await node.Clerk.PutAsync("reload/Mail/From", "stored");
+        var root = new ConfigurationBuilder().AddRaftKv(node.Address, "reload").Build();
+        Assert.Equal("stored", root["Mail:From"]);
+        root["Mail:From"] = "in memory";
+        root.Reload();
+        Assert.Equal("stored", root["Mail:From"]);
+        ((IDisposable)root).Dispose();
+    }
+
+    [Fact]
     public async Task More_keys_than_fit_into_one_answer_are_read()
     {
         await Task.WhenAll(Enumerable.Range(0, 1500).Select(i => node.Clerk.PutAsync($"many/{i}", "x").AsTask()));

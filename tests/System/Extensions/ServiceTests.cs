@@ -39,6 +39,22 @@ public sealed class ServiceTests(LocalNode node) : IClassFixture<LocalNode>
     }
 
     [Fact]
+    public async Task The_cache_replaces_that_of_MVC_and_the_container_can_be_disposed_without_await()
+    {
+        var registered = new ServiceCollection().AddRaftKv(node.Address);
+        registered.AddControllersWithViews();
+        Clerk clerk;
+        using (var services = registered.AddRaftKvCache("mvc/").BuildServiceProvider())
+        {
+            clerk = services.GetRequiredService<Clerk>();
+            await services.GetRequiredService<IDistributedCache>().SetStringAsync("a", "shared");
+        }
+
+        Assert.NotNull(await node.Clerk.GetAsync("mvc/a"));
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => clerk.GetAsync("a").AsTask());
+    }
+
+    [Fact]
     public async Task The_health_check_fails_while_the_store_does_not_answer()
     {
         var services = new ServiceCollection().AddLogging().AddRaftKv(node.Address);

@@ -199,7 +199,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     /// <remarks>Stale reads use the old state until the new one is complete.</remarks>
     public ISnapshotRestore BeginRestore() => new KvSnapshotRestore(_options, Replace);
 
-    /// <summary>Chooses the id of a lease: positive, and the same on all replicas.</summary>
+    /// <summary>Chooses the id of a lease: positive, odd, and the same on all replicas.</summary>
     private static long LeaseId(LogIndex index, ClientId client) =>
         (long)(HashMixer.Mix(client.Value, (ulong)index.Value) >> 1) | 1;
 
