@@ -11,5 +11,5 @@ if (args is ["bench", ..])
 Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
 PrivateFiles.ForWholeProcess();
-using var traces = TraceExport.Start();
+using var traces = TraceExport.Start(Console.Error);
 return await NodeCommandLine.RunAsync(args, Console.Out, Console.Error);

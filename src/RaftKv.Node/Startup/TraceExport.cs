@@ -1,23 +1,62 @@
+using System.Globalization;
 using OpenTelemetry;
+using OpenTelemetry.Exporter;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 using RaftKv.Diagnostics;
 
 namespace RaftKv.Node.Startup;
 
-/// <summary>Sends traces to a collector, as the environment variables of OpenTelemetry say.</summary>
+/// <summary>
+/// Sends traces to a collector, as the environment variables of OpenTelemetry say. The library's exporter reads only
+/// the variables for all signals. This class adds those for traces, which override them.
+/// </summary>
 internal static class TraceExport
 {
-    private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
+    private const string ForAll = "OTEL_EXPORTER_OTLP_";
+    private const string ForTraces = "OTEL_EXPORTER_OTLP_TRACES_";
 
-    /// <returns>Ends the export; <see langword="null"/> if no endpoint is set.</returns>
-    public static IDisposable? Start() =>
-        string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Endpoint)) ? null : Build();
+    /// <param name="error">Is told why no traces are sent although an endpoint is set.</param>
+    /// <returns>Ends the export; <see langword="null"/> if there is none.</returns>
+    public static IDisposable? Start(TextWriter error)
+    {
+        var exporters = Variables.Read("OTEL_TRACES_EXPORTER") ?? "otlp";
+        if (InForce("ENDPOINT") is not var (variable, endpoint)
+            || !exporters.Contains("otlp", StringComparison.OrdinalIgnoreCase))
+            return null;
+        if (!Uri.TryCreate(endpoint, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+            error.WriteLine($"{variable} must be a URL such as http://collector:4317. No traces are sent.");
+        else if (InForce("PROTOCOL") is (var name, not ("grpc" or "http/protobuf")))
+            error.WriteLine($"{name} must be grpc or http/protobuf. No traces are sent.");
+        else
+            return Build();
+        return null;
+    }
+
+    private static (string Variable, string Value)? InForce(string option) =>
+        Variables.Read(ForTraces + option) is { } own ? (ForTraces + option, own.Trim())
+        : Variables.Read(ForAll + option) is { } common ? (ForAll + option, common.Trim())
+        : null;
 
     // A method of its own, so that the libraries are loaded only if they are needed.
     private static TracerProvider Build() => Sdk.CreateTracerProviderBuilder()
         .ConfigureResource(resource => resource.AddService("raftkv").AddEnvironmentVariableDetector())
         .AddSource(Tracing.SourceName)
-        .AddOtlpExporter()
+        .AddOtlpExporter(Override)
         .Build();
+
+    private static void Override(OtlpExporterOptions options)
+    {
+        // The exporter appends no path to an endpoint that is set here, as the specification demands for this one.
+        if (Variables.Read(ForTraces + "ENDPOINT") is { } endpoint)
+            options.Endpoint = new Uri(endpoint);
+        if (InForce("PROTOCOL") is var (_, protocol))
+            options.Protocol = protocol == "grpc" ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
+        else if (options.Endpoint.AbsolutePath.EndsWith("/v1/traces", StringComparison.Ordinal))
+            options.Protocol = OtlpExportProtocol.HttpProtobuf;
+        options.Headers = Variables.Read(ForTraces + "HEADERS") ?? options.Headers;
+        if (int.TryParse(Variables.Read(ForTraces + "TIMEOUT"), CultureInfo.InvariantCulture, out var milliseconds)
+            && milliseconds > 0)
+            options.TimeoutMilliseconds = milliseconds;
+    }
 }

@@ -1,3 +1,4 @@
+using RaftKv.Node.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -38,5 +39,33 @@ public sealed class TraceTests
             return names.Length == expected.Length;
         });
         Assert.Equal(expected, names);
+    }
+
+    [Fact]
+    public async Task The_endpoint_for_traces_is_enough()
+    {
+        using var collector = new TraceCollector();
+        using var variables = new EnvironmentVariables(
+            ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", $"{collector.Endpoint}v1/traces"));
+        // An operation that finds no node has a span, too.
+        using var client = new ProgramProcess(
+            "client", "--endpoints", $"127.0.0.1:{LoopbackPorts.First(1)}", "--timeout", "1", "get", "greeting");
+        Assert.Equal(1, await client.ExitCodeAsync());
+        await Eventually.HoldsAsync("the span arrives", () => collector.Spans.Any(span => span.Name == "Get"));
+    }
+
+    [Theory]
+    [InlineData("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "collector:4317", "TRACES_ENDPOINT must be a URL")]
+    [InlineData("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json", "must be grpc or http/protobuf")]
+    [InlineData("OTEL_TRACES_EXPORTER", "none", "^$")]
+    public void No_traces_are_sent_if_a_variable_forbids_it_or_is_wrong(string name, string value, string message)
+    {
+        using var collector = new TraceCollector();
+        using var variables = new EnvironmentVariables(
+            ("OTEL_EXPORTER_OTLP_ENDPOINT", collector.Endpoint), (name, value));
+        using var error = new StringWriter();
+        using var export = TraceExport.Start(error);
+        Assert.Null(export);
+        Assert.Matches(message, $"{error}");
     }
 }
