@@ -75,6 +75,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
             {
                 if (request.Name.Length == 0)
                     throw EtcdException.Of(GrpcStatus.InvalidArgument, "role name is empty");
+                RequirePrintable(request.Name);
                 if (users.Roles.Any(role => role.Name == request.Name))
                     throw Unmet("role name already exists");
                 users.Roles.Add(new Role { Name = request.Name });
@@ -145,6 +146,13 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
     private static Role FindRole(UserStore users, string name) =>
         users.Roles.FirstOrDefault(role => role.Name == name) ?? throw Unmet("role name not found");
 
+    /// <summary>Clients print the names of users and roles, one on each line.</summary>
+    private static void RequirePrintable(string name)
+    {
+        if (name.Any(char.IsControl))
+            throw EtcdException.Of(GrpcStatus.InvalidArgument, "the name has a control character");
+    }
+
     private static bool RemovePermission(Role role, ByteString key, ByteString end) =>
         role.Permissions.FirstOrDefault(granted => granted.Key == key && granted.RangeEnd == end) is { } old
         && role.Permissions.Remove(old);
@@ -170,6 +178,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
     {
         if (request.Name.Length == 0)
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
+        RequirePrintable(request.Name);
         var user = new User { Name = request.Name };
         if (request.Options is not { NoPassword: true })
             user.Password = await Passwords.HashAsync(request.Password, call.Cancellation);

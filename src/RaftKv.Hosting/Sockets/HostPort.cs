@@ -14,6 +14,9 @@ internal readonly record struct HostPort(string Host, int Port)
     /// <exception cref="FormatException">The text is not of one of these forms; the message says why.</exception>
     public static HostPort Parse(string text)
     {
+        if (text.IndexOf("://", StringComparison.Ordinal) is >= 0 and var scheme)
+            throw new FormatException(
+                $"'{text}' is a URL, but an address has the form host:port. Leave out '{text[..(scheme + 3)]}'.");
         var colon = text.LastIndexOf(':');
         if (colon <= 0)
             throw new FormatException($"'{text}' is not of the form host:port.");

@@ -15,21 +15,15 @@ internal sealed class ClientOptions
     /// <summary>Port of the first node of a local cluster.</summary>
     public const int FirstPort = 7001;
 
-    /// <summary>The environment variable for <c>--endpoints</c>.</summary>
-    private const string EndpointsVariable = "RAFTKV_ENDPOINTS";
-
-    /// <summary>The environment variable for <c>--cluster-id</c>.</summary>
-    private const string ClusterIdVariable = "RAFTKV_CLUSTER_ID";
-
     /// <summary>The cluster id.</summary>
     public Option<string> Cluster { get; } = ClusterId();
 
     /// <summary>The addresses of the nodes.</summary>
     public Option<string> Endpoints { get; } = new("--endpoints")
     {
-        Description = $"Addresses of the nodes, or of some of them. Overrides {EndpointsVariable}.",
+        Description = $"Addresses of the nodes, or of some of them. Overrides {Variables.Endpoints}.",
         HelpName = "a,b,c",
-        DefaultValueFactory = _ => Environment.GetEnvironmentVariable(EndpointsVariable)
+        DefaultValueFactory = _ => Environment.GetEnvironmentVariable(Variables.Endpoints)
             ?? $"127.0.0.1:{FirstPort},127.0.0.1:{FirstPort + 1},127.0.0.1:{FirstPort + 2}",
         Recursive = true,
     };
@@ -39,13 +33,14 @@ internal sealed class ClientOptions
 
     /// <summary>The CA of the nodes' certificates, which turns TLS on.</summary>
     public Option<string?> CaFile { get; } =
-        TlsFile("--cacert", "RAFTKV_CACERT", "CA of the nodes' certificates (PEM).");
+        TlsFile("--cacert", Variables.CaFile, "CA of the nodes' certificates (PEM).");
 
     /// <summary>The client's certificate.</summary>
-    public Option<string?> CertFile { get; } = TlsFile("--cert", "RAFTKV_CERT", "This client's certificate (PEM).");
+    public Option<string?> CertFile { get; } =
+        TlsFile("--cert", Variables.CertFile, "This client's certificate (PEM).");
 
     /// <summary>The key of the client's certificate.</summary>
-    public Option<string?> KeyFile { get; } = TlsFile("--key", "RAFTKV_KEY", "The private key of --cert (PEM).");
+    public Option<string?> KeyFile { get; } = TlsFile("--key", Variables.KeyFile, "The private key of --cert (PEM).");
 
     /// <summary>The number of the group. A node of the `serve` command has only group 0.</summary>
     public Option<int> Group { get; } = RecursiveGroup();
@@ -65,16 +60,19 @@ internal sealed class ClientOptions
     {
         var cluster = new Option<string>("--cluster-id", "--cluster")
         {
-            Description = $"The cluster's name. Overrides {ClusterIdVariable}.",
+            Description = $"The cluster's name. Overrides {Variables.ClusterId}.",
             HelpName = "ID",
             DefaultValueFactory = _ =>
-                Environment.GetEnvironmentVariable(ClusterIdVariable) ?? RaftKvClient.DefaultClusterId,
+                Variables.Read(Variables.ClusterId) ?? RaftKvClient.DefaultClusterId,
             Recursive = true,
         };
         cluster.Validators.Add(result =>
         {
-            if (result.Tokens is [var token, ..] && string.IsNullOrWhiteSpace(token.Value))
-                result.AddError("--cluster-id is empty.");
+            var (origin, name) = result.Tokens is [var token, ..]
+                ? ("--cluster-id", token.Value)
+                : (Variables.ClusterId, Variables.Read(Variables.ClusterId));
+            if (name is not null && Startup.ClusterName.Problem(name) is { } problem)
+                result.AddError($"{origin} {problem}");
         });
         return cluster;
     }
@@ -140,7 +138,7 @@ internal sealed class ClientOptions
         {
             return RaftKvClient.Connect(change(options));
         }
-        catch (IOException unusable)
+        catch (Exception unusable) when (unusable is IOException or FormatException or ArgumentException)
         {
             throw new UsageException(unusable.Message);
         }
@@ -170,7 +168,7 @@ internal sealed class ClientOptions
         }
 
         var addresses = RaftKvClient.Options(parsed.GetValue(Endpoints)!).Endpoints;
-        var origin = parsed.GetResult(Endpoints) is { Implicit: false } ? "--endpoints" : EndpointsVariable;
+        var origin = parsed.GetResult(Endpoints) is { Implicit: false } ? "--endpoints" : Variables.Endpoints;
         if (addresses.Count == 0)
             throw new UsageException($"{origin} names no address.");
         if (addresses.CountBy(address => address).FirstOrDefault(some => some.Value > 1) is { Key: { } twice })

@@ -10,6 +10,15 @@ namespace RaftKv.Node.Commands;
 /// </summary>
 internal static class EscapedText
 {
+    /// <summary>Escapes only the control characters of a message, so that it stays one line of a log.</summary>
+    public static string ForLog(string message) => !message.Any(char.IsControl)
+        ? message
+        : string.Concat(message.Select(letter => char.IsControl(letter) ? Of($"{letter}") : $"{letter}"));
+
+    /// <summary>Escapes the control characters in each line of a message, so that none commands the terminal.</summary>
+    public static string ForConsole(string message) =>
+        string.Join(Environment.NewLine, message.Split(["\r\n", "\n"], StringSplitOptions.None).Select(ForLog));
+
     public static string Of(string text) => Of(Encoding.UTF8.GetBytes(text));
 
     public static string Of(ReadOnlySpan<byte> bytes)

@@ -25,6 +25,8 @@ internal static class NodeCommandLine
             return await RefuseAsync(parsed, WrongUsage.Describe(parsed), error);
         }
 
+        foreach (var warning in Variables.Warnings())
+            await error.WriteLineAsync(EscapedText.ForConsole(warning));
         var configuration = new InvocationConfiguration
         {
             Output = output,
@@ -47,7 +49,7 @@ internal static class NodeCommandLine
         }
         catch (Exception exception) when (exception is ClerkException or IOException or UnauthorizedAccessException)
         {
-            await error.WriteLineAsync(exception.Message);
+            await error.WriteLineAsync(EscapedText.ForConsole(exception.Message));
             return ExitCode.Failed;
         }
         catch (OperationCanceledException)
@@ -85,7 +87,7 @@ internal static class NodeCommandLine
     private static async Task<int> RefuseAsync(ParseResult parsed, IEnumerable<string> problems, TextWriter error)
     {
         foreach (var problem in problems)
-            await error.WriteLineAsync(problem);
+            await error.WriteLineAsync(EscapedText.ForConsole(problem));
         await error.WriteLineAsync(WrongUsage.HowToGetHelp(parsed));
         return ExitCode.Usage;
     }

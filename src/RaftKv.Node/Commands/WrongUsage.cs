@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 
@@ -15,13 +16,15 @@ internal static class WrongUsage
         var command = parsed.CommandResult.Command;
         var name = Path(command) is { Length: > 0 } path ? $"`{path}`" : "this program";
         var unknown = parsed.Tokens.Where(token => token.Type == TokenType.Argument && IsOption(token.Value)
-            && (parsed.UnmatchedTokens.Contains(token.Value) || Similar(token.Value, Options(command)) is not null))
+            && (parsed.UnmatchedTokens.Contains(token.Value)
+                || Spelling.Similar(token.Value, Options(command)) is not null))
             .Select(token => token.Value).Distinct().ToArray();
         if (unknown.Length > 0)
-            return unknown.Select(option => $"{option} is not an option of {name}.{Advice(option, Options(command))}");
+            return unknown.Select(
+                option => $"{option} is not an option of {name}.{Spelling.Advice(option, Options(command))}");
         var commands = command.Subcommands.Select(each => each.Name).ToArray();
         return parsed.UnmatchedTokens is [var word, ..] && commands.Length > 0
-            ? [$"'{word}' is not a command of {name}.{Advice(word, commands)}"]
+            ? [$"'{word}' is not a command of {name}.{Spelling.Advice(word, commands)}"]
             : parsed.Errors.Select(problem => problem.Message);
     }
 
@@ -45,32 +48,4 @@ internal static class WrongUsage
     private static IEnumerable<string> Options(Command command) => Ancestry(command)
         .SelectMany(each => each.Options.Where(option => each == command || option.Recursive))
         .SelectMany(option => option.Aliases.Prepend(option.Name));
-
-    private static string Advice(string word, IEnumerable<string> known) =>
-        Similar(word, known) is { } similar ? $" Did you mean {similar}?" : "";
-
-    /// <summary>The most similar word, if at most a third of the letters differ.</summary>
-    private static string? Similar(string word, IEnumerable<string> known) => known
-        .Select(candidate => (Candidate: candidate, Distance: Distance(word, candidate)))
-        .Where(found => found.Distance <= word.TrimStart('-').Length / 3)
-        .OrderBy(found => found.Distance).FirstOrDefault().Candidate;
-
-    /// <summary>How many letters must be inserted, deleted or replaced to get the other word.</summary>
-    private static int Distance(string from, string to)
-    {
-        var row = Enumerable.Range(0, to.Length + 1).ToArray();
-        for (var i = 1; i <= from.Length; i++)
-        {
-            var diagonal = row[0];
-            row[0] = i;
-            for (var j = 1; j <= to.Length; j++)
-            {
-                var replaced = diagonal + (from[i - 1] == to[j - 1] ? 0 : 1);
-                diagonal = row[j];
-                row[j] = Math.Min(replaced, Math.Min(row[j], row[j - 1]) + 1);
-            }
-        }
-
-        return row[^1];
-    }
 }

@@ -200,6 +200,7 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
                 options.UseTls(Certificates.ForNodes);
             options.DataDirectory = DataDirectory(id);
             options.LogDirectory = Path.Combine(NodeDirectory(id), "logs");
+            NodeOptionsLoader.Check(options, ConfigFile(id));
             return options;
         }),
     ];
@@ -212,7 +213,10 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
             {
                 PrivateFiles.CreateDirectory(NodeDirectory(node.Id));
                 PrivateFiles.Restrict(NodeDirectory(node.Id));
-                PrivateFiles.Replace(ConfigFile(node.Id), NodeOptionsLoader.ToJson(node));
+                var (file, json) = (ConfigFile(node.Id), NodeOptionsLoader.ToJson(node));
+                // A file that says the same keeps its comments.
+                if (!File.Exists(file) || NodeOptionsLoader.ToJson(NodeOptionsLoader.FromJson(file)) != json)
+                    PrivateFiles.Replace(file, json);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {

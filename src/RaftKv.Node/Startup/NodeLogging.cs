@@ -1,7 +1,10 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using RaftKv.Node.Commands;
 using Serilog;
+using Serilog.Core;
 using Serilog.Debugging;
+using Serilog.Events;
 using Serilog.Extensions.Logging;
 
 namespace RaftKv.Node.Startup;
@@ -23,6 +26,7 @@ internal static class NodeLogging
         var culture = CultureInfo.InvariantCulture;
         var configuration = new LoggerConfiguration()
             .MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel))
+            .Enrich.With(new Escaping())
             .WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: culture);
         if (options.LogDirectory.Length > 0)
         {
@@ -56,6 +60,19 @@ internal static class NodeLogging
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new IOException($"LogDirectory {directory} cannot be written to: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>Keeps a name that a user has chosen from beginning a line of its own in the log.</summary>
+    private sealed class Escaping : ILogEventEnricher
+    {
+        public void Enrich(LogEvent logEvent, ILogEventPropertyFactory propertyFactory)
+        {
+            foreach (var (name, value) in logEvent.Properties.ToArray())
+            {
+                if (value is ScalarValue { Value: string text })
+                    logEvent.AddOrUpdateProperty(new(name, new ScalarValue(EscapedText.ForLog(text))));
+            }
         }
     }
 }

@@ -161,6 +161,8 @@ internal sealed class NodeOptions : IValidatableObject
     /// <inheritdoc/>
     public IEnumerable<ValidationResult> Validate(ValidationContext validationContext)
     {
+        if (ClusterName.Problem(ClusterId) is { } misnamed)
+            yield return Problem(nameof(ClusterId), misnamed);
         if (HeartbeatIntervalMs * 2L > ElectionTimeoutMs)
             yield return Problem(
                 nameof(HeartbeatIntervalMs),
@@ -181,7 +183,7 @@ internal sealed class NodeOptions : IValidatableObject
             yield return Problem(nameof(ListenAddress), unusable);
         foreach (var (id, address) in Members)
         {
-            if (!int.TryParse(id, out var number) || number is < 1 or > MaxId)
+            if (!int.TryParse(id, out var number) || number is < 1 or > MaxId || id != $"{number}")
                 yield return Problem(nameof(Members), $"'{id}' is not an id from 1 to {MaxId}.");
             if (AddressProblem(address) is { } problem)
                 yield return Problem(nameof(Members), $"member {id}: {problem}");

@@ -4,9 +4,6 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Configuration.EnvironmentVariables;
-using Microsoft.Extensions.Configuration.Json;
 
 namespace RaftKv.Node.Startup;
 
@@ -16,7 +13,6 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class NodeOptionsLoader
 {
-    private const string EnvironmentPrefix = "RAFTKV_";
     private const string NotSet = " (not set)";
 
     /// <summary>All options. <see cref="NodeOptions"/> documents them.</summary>
@@ -37,18 +33,19 @@ internal static class NodeOptionsLoader
     /// <summary>Reads and checks the options.</summary>
     /// <param name="file">A JSON file; <see langword="null"/>: none.</param>
     /// <param name="flags">Values by option name, with <c>Members:1</c> for the address of member 1.</param>
+    /// <param name="warn">Is told of settings that have no effect.</param>
     /// <exception cref="UsageException">The file cannot be read, or an option is unknown or invalid.</exception>
-    public static NodeOptions Load(string? file, Dictionary<string, string?> flags)
+    public static NodeOptions Load(string? file, Dictionary<string, string?> flags, Action<string>? warn = null)
     {
-        var configuration = Read(file, flags);
-        var problems = UnknownNames(configuration).ToList();
-        var options = new NodeOptions();
-        foreach (var option in All)
-            Bind(option, options, configuration, problems);
-        if (problems.Count == 0)
-            problems.AddRange(Invalid(options, configuration));
-        if (problems.Count == 0 && Mismatch(options) is { } mismatch)
-            problems.Add(mismatch);
+        Setting[] given =
+        [
+            .. file is null ? [] : SettingsFile.Read(file, $"--config {file}", $"file {Path.GetFileName(file)}"),
+            .. Variables.ForNodes(),
+            .. flags.Select(flag => new Setting(flag.Key, flag.Value, "command line")),
+        ];
+        Setting[] settings = [.. given, .. Variables.FromClients(given, warn ?? (_ => { }))];
+        var options = Bind(settings);
+        var problems = Problems(options, name => Origin(settings, name));
         if (file is null && problems.Exists(problem => problem.Contains(NotSet, StringComparison.Ordinal)))
             problems.Add("No --config FILE is given.");
         return problems.Count == 0 ? options : throw new UsageException(problems);
@@ -58,94 +55,75 @@ internal static class NodeOptionsLoader
     public static string ToJson(NodeOptions options) =>
         JsonSerializer.Serialize(options, NodeOptionsJson.Default.NodeOptions);
 
-    /// <summary>Reads a file without checking the values and without the environment.</summary>
+    /// <summary>Reads a file like <see cref="Load"/>, but without the environment. It may be incomplete.</summary>
     /// <exception cref="UsageException">The file cannot be read, or an option is unknown.</exception>
-    public static NodeOptions FromJson(string file)
+    public static NodeOptions FromJson(string file) => Bind([.. SettingsFile.Read(file, file, $"file {file}")]);
+
+    /// <summary>Checks options that <see cref="FromJson"/> has read.</summary>
+    /// <exception cref="UsageException">An option is invalid.</exception>
+    public static void Check(NodeOptions options, string file)
     {
-        try
-        {
-            return JsonSerializer.Deserialize(File.ReadAllText(file), NodeOptionsJson.Default.NodeOptions)
-                ?? throw new UsageException($"{file} has no options.");
-        }
-        catch (Exception exception) when (exception is JsonException or IOException or UnauthorizedAccessException)
-        {
-            throw new UsageException($"{file}: {Words(exception)}");
-        }
+        if (Problems(options, _ => $" (file {file})") is { Count: > 0 } problems)
+            throw new UsageException(problems);
     }
 
-    private static IConfigurationRoot Read(string? file, Dictionary<string, string?> flags)
+    /// <summary>Converts the settings. A later one overrides an earlier one.</summary>
+    private static NodeOptions Bind(Setting[] settings)
     {
-        var builder = new ConfigurationBuilder();
-        if (Directory.Exists(file))
-            throw new UsageException($"--config {file} is a directory.");
-        if (file is not null && !File.Exists(file))
-            throw new UsageException($"--config {file}: there is no such file.");
-        if (file is not null)
-            builder.AddJsonFile(Path.GetFullPath(file));
-        try
+        var names = All.Select(option => option.Name).ToArray();
+        var problems = settings.Where(setting => !names.Any(setting.IsOf))
+            .Select(setting => $"{setting.Option} is not an option ({setting.Origin})."
+                + Spelling.Advice(setting.Option, names))
+            .Distinct().ToList();
+        var options = new NodeOptions();
+        foreach (var option in All)
         {
-            return builder.AddEnvironmentVariables(EnvironmentPrefix).AddInMemoryCollection(flags).Build();
+            Setting[] own = [.. settings.Where(setting => setting.IsOf(option.Name))];
+            var problem = option.GetValue(options) is Dictionary<string, string> entries
+                ? BindEntries(option, entries, own)
+                : BindValue(option, options, own);
+            if (problem is not null)
+                problems.Add(problem);
         }
-        catch (Exception exception)
-            when (exception is IOException or InvalidDataException or UnauthorizedAccessException)
-        {
-            var cause = exception is InvalidDataException ? exception.GetBaseException() : exception;
-            throw new UsageException($"--config {file}: {Words(cause)}");
-        }
+
+        return problems.Count == 0 ? options : throw new UsageException(problems);
     }
 
-    /// <summary>The message of an error. Lines and columns count from 1, as in editors.</summary>
-    private static string Words(Exception exception)
+    private static string? BindEntries(PropertyInfo option, Dictionary<string, string> entries, Setting[] own)
     {
-        if (exception is not JsonException { LineNumber: { } line, BytePositionInLine: { } column })
-            return exception.Message;
-        var message = exception.Message;
-        foreach (var position in (string[])[" Path: ", " LineNumber: "])
-            if (message.IndexOf(position, StringComparison.Ordinal) is >= 0 and var start)
-                message = message[..start];
-        return $"line {line + 1}, column {column + 1}: {message}";
+        foreach (var setting in own.Where(setting => setting.Entry is not null))
+            entries[setting.Entry!] = setting.Value ?? "";
+        return Array.Find(own, setting => setting is { Entry: null, Value.Length: > 0 }) is { } single
+            ? $"{option.Name} must have an address for each id, such as {{ \"1\": \"host:7001\" }} ({single.Origin})."
+            : null;
     }
 
-    /// <summary>
-    /// Names of unknown options. Environment variables in capitals are ignored because they are meant for others:
-    /// RAFTKV_ENDPOINTS for clients, RAFTKV_SEEDS for tests.
-    /// </summary>
-    private static IEnumerable<string> UnknownNames(IConfigurationRoot configuration) =>
-        from provider in configuration.Providers
-        where provider is JsonConfigurationProvider or EnvironmentVariablesConfigurationProvider
-        from name in provider.GetChildKeys([], null).Distinct()
-        where provider is JsonConfigurationProvider || name.Any(char.IsLower)
-        where !All.Any(option => option.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-        select $"{name} is not an option ({Describe(provider, name)}).";
-
-    private static void Bind(
-        PropertyInfo option, NodeOptions options, IConfigurationRoot configuration, List<string> problems)
+    private static string? BindValue(PropertyInfo option, NodeOptions options, Setting[] own)
     {
-        var section = configuration.GetSection(option.Name);
+        if (Array.Find(own, setting => setting.Entry is not null) is { } nested)
+            return $"{option.Name} must be a single value ({nested.Origin}).";
+        if (own is not [.., { Value: { } value } last])
+            return null;
         try
         {
-            if (option.GetValue(options) is Dictionary<string, string> entries)
-            {
-                foreach (var entry in section.GetChildren())
-                    entries[entry.Key] = entry.Value ?? "";
-            }
-            else if (section.GetChildren().Any())
-            {
-                problems.Add($"{option.Name} must be a single value{Origin(configuration, option.Name)}.");
-            }
-            else if (section.Value is { } value)
-            {
-                option.SetValue(options, option.PropertyType.IsEnum
-                    ? Enum.Parse(option.PropertyType, value, ignoreCase: true)
-                    : Convert.ChangeType(value, option.PropertyType, CultureInfo.InvariantCulture));
-            }
+            option.SetValue(options, option.PropertyType.IsEnum
+                ? Enum.Parse(option.PropertyType, value, ignoreCase: true)
+                : Convert.ChangeType(value, option.PropertyType, CultureInfo.InvariantCulture));
+            return null;
         }
         catch (Exception exception) when (exception is FormatException or OverflowException or ArgumentException)
         {
             var values = Values(option) is { } names ? string.Join(" or ", names) : "a whole number";
-            problems.Add(
-                $"{option.Name} must be {values}, but is '{section.Value}'{Origin(configuration, option.Name)}.");
+            return $"{option.Name} must be {values}, but is '{value}' ({last.Origin}).";
         }
+    }
+
+    private static List<string> Problems(NodeOptions options, Func<string, string> originOf)
+    {
+        var problems = Invalid(options, originOf).ToList();
+        if (problems.Count == 0 && Mismatch(options) is { } mismatch)
+            problems.Add(mismatch);
+        return problems;
     }
 
     [UnconditionalSuppressMessage(
@@ -157,14 +135,14 @@ internal static class NodeOptionsLoader
         return results;
     }
 
-    private static IEnumerable<string> Invalid(NodeOptions options, IConfigurationRoot configuration)
+    private static IEnumerable<string> Invalid(NodeOptions options, Func<string, string> originOf)
     {
         foreach (var result in Validate(options))
         {
             var name = result.MemberNames.First();
             var message = result.ErrorMessage!.Replace($"The field {name} ", "", StringComparison.Ordinal)
                 .Replace($"The {name} field ", "", StringComparison.Ordinal);
-            yield return $"{name}: {message.TrimEnd('.')}{Origin(configuration, name)}.";
+            yield return $"{name}: {message.TrimEnd('.')}{originOf(name)}.";
         }
     }
 
@@ -182,25 +160,11 @@ internal static class NodeOptionsLoader
         }
     }
 
-    private static string Origin(IConfigurationRoot configuration, string name)
-    {
-        var provider = configuration.Providers.LastOrDefault(provider =>
-            provider.TryGet(name, out _) || provider.GetChildKeys([], name).Any());
-        return provider is null ? NotSet : $" ({Describe(provider, name)})";
-    }
-
-    private static string Describe(IConfigurationProvider provider, string name) => provider switch
-    {
-        JsonConfigurationProvider file => $"file {file.Source.Path}",
-        EnvironmentVariablesConfigurationProvider => $"environment {EnvironmentPrefix}{name}",
-        _ => "command line",
-    };
+    private static string Origin(Setting[] settings, string name) =>
+        Array.FindLast(settings, setting => setting.IsOf(name)) is { } last ? $" ({last.Origin})" : NotSet;
 }
 
-/// <summary>Reads and writes the options as JSON.</summary>
-[JsonSourceGenerationOptions(
-    WriteIndented = true,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    UseStringEnumConverter = true)]
+/// <summary>Writes the options as JSON.</summary>
+[JsonSourceGenerationOptions(WriteIndented = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(NodeOptions))]
 internal sealed partial class NodeOptionsJson : JsonSerializerContext;

@@ -23,20 +23,25 @@ internal static class ClerkFailures
             return OutcomeUnknown(asked, why, cause);
         if (cause is not null)
             return cause;
+        var name = Name(asked);
         return budget.Problems switch
         {
-            _ when budget.IsRefused => new ClerkRefusedException($"{asked} was refused by every server: {why}."),
+            _ when budget.IsRefused => new ClerkRefusedException($"{why} ({name} was refused by every server)."),
             { SomeRefuse: true } => new ClerkUnavailableException(
-                $"{asked} was refused by some servers, and the others gave no answer in time: {why}."),
+                $"{name} was refused by some servers, and the others gave no answer in time: {why}."),
             { SomeWereSent: false, IsEmpty: false } => new ClerkUnavailableException(
-                $"{asked} could not be sent to any server: {why}."),
-            _ => new ClerkUnavailableException($"{asked} was not answered in time: {why}."),
+                $"{name} could not be sent to any server: {why}."),
+            _ => new ClerkUnavailableException($"{name} was not answered in time: {why}."),
         };
     }
 
     public static KvRejectedException Rejected(object asked, in KvResult result) =>
-        new($"{asked} was rejected: {result.Detail}.") { Refusal = result.Refusal, Found = result.Value };
+        new($"{result.Detail} ({Name(asked)} was rejected).") { Refusal = result.Refusal, Found = result.Value };
 
     public static ClerkOutcomeUnknownException OutcomeUnknown(object asked, string? why, Exception? cause = null) =>
-        new($"{asked} has an unknown outcome: {why}.", cause);
+        new($"{Name(asked)} has an unknown outcome: {why}.", cause);
+
+    /// <summary>Names a request. A transaction can have a thousand parts, which would bury the reason.</summary>
+    private static string Name(object asked) =>
+        asked is KvRequest { Transaction.Count: > 4 and var parts } ? $"Transaction of {parts} parts" : $"{asked}";
 }

@@ -21,7 +21,7 @@ public sealed class AdministrationTests : IDisposable
     {
         _world.AnswerAdministrator = _ => Reply(KvStatus.Rejected, detail: "n4 is already a member");
         var failure = Assert.Throws<KvRejectedException>(() => _world.Within(0, Change(_world.Clerk())));
-        Assert.Equal("Adding node 4 was rejected: n4 is already a member.", failure.Message);
+        Assert.Equal("n4 is already a member (Adding node 4 was rejected).", failure.Message);
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class ClerkOverRpcTests : IDisposable
         _world.Network.Deliver();
 
         var error = Assert.Throws<ClerkRefusedException>(() => put.Now());
-        Assert.EndsWith("one: n1 does not belong to cluster 'other'.", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("one: n1 does not belong to cluster 'other'", error.Message, StringComparison.Ordinal);
         Assert.Equal(1, _world.Network.Dials);
     }
 

@@ -23,7 +23,7 @@ public sealed class OutcomeTests : IDisposable
 
         var error = Assert.Throws<KvRejectedException>(() => _world.Within(0, Clerk().PutAsync("k", "v")));
 
-        Assert.Equal("Put of 'k' was rejected: the key is too long.", error.Message);
+        Assert.Equal("the key is too long (Put of 'k' was rejected).", error.Message);
         Assert.Single(_world.Attempts);
         Assert.Equal(["1 Put k invoked", "1 Put k failed"], _observer.Lines);
     }
@@ -37,8 +37,8 @@ public sealed class OutcomeTests : IDisposable
         var error = Assert.Throws<ClerkRefusedException>(() => _world.Within(50, Clerk().PutAsync("k", "v")));
 
         Assert.Equal(
-            "Put of 'k' was refused by every server: a: a is of another cluster; b: b is of another cluster; "
-            + "c: c is of another cluster.",
+            "a: a is of another cluster; b: b is of another cluster; c: c is of another cluster "
+            + "(Put of 'k' was refused by every server).",
             error.Message);
         Assert.Equal("1 Put k failed", _observer.Lines[^1]);
     }
@@ -95,7 +95,7 @@ public sealed class OutcomeTests : IDisposable
 
         var error = Assert.Throws<KvRejectedException>(() => _world.Within(0, Clerk().PutAsync("k", "v")));
 
-        Assert.Equal("Put of 'k' was rejected: it takes too many bytes.", error.Message);
+        Assert.Equal("it takes too many bytes (Put of 'k' was rejected).", error.Message);
         Assert.Equal("1 Put k failed", _observer.Lines[^1]);
     }
 

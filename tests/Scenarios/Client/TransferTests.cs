@@ -35,7 +35,7 @@ public sealed class TransferTests : IDisposable
         _world.AnswerAdministrator = _ => Reply(KvStatus.Rejected, detail: "n7 is no voter");
         var failure = Assert.Throws<KvRejectedException>(
             () => _world.Within(0, _world.Clerk().TransferLeadershipAsync()));
-        Assert.Equal("Transferring the leadership was rejected: n7 is no voter.", failure.Message);
+        Assert.Equal("n7 is no voter (Transferring the leadership was rejected).", failure.Message);
         Assert.Equal(new TransferRequest(NodeId.None), Assert.Single(_world.Administered).Request);
     }
 

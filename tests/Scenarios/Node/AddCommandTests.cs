@@ -24,7 +24,7 @@ public sealed class AddCommandTests : IDisposable
 
         Assert.Equal(_founders, _members);
         Assert.StartsWith(
-            "Promoting node 4 was rejected: node 4 has not answered for 4.0 s. So the command has removed node 4 again",
+            "node 4 has not answered for 4.0 s (Promoting node 4 was rejected). So the command has removed node 4",
             _error.ToString(), StringComparison.Ordinal);
     }
 

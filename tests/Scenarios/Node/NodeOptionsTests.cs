@@ -104,7 +104,7 @@ public sealed class NodeOptionsTests : IDisposable
     public void An_unknown_option_in_the_file_is_an_error()
     {
         var problem = Problem(File("""{ "ElectionTimeout": 300 }"""), Good());
-        Assert.Equal("ElectionTimeout is not an option (file node.json).", problem);
+        Assert.Equal("ElectionTimeout is not an option (file node.json). Did you mean ElectionTimeoutMs?", problem);
     }
 
     [Fact]
@@ -121,7 +121,8 @@ public sealed class NodeOptionsTests : IDisposable
     {
         using var environment = new EnvironmentVariables(("RAFTKV_MaxSesions", "5"), ("RAFTKV_NOTHING", "1..2"));
         Assert.Equal(
-            "MaxSesions is not an option (environment RAFTKV_MaxSesions).", Problem(null, Good()));
+            "MaxSesions is not an option (environment RAFTKV_MaxSesions). Did you mean MaxSessions?",
+            Problem(null, Good()));
     }
 
     [Fact]
@@ -136,7 +137,7 @@ public sealed class NodeOptionsTests : IDisposable
         var problem = Problem(File("""{ "Id": "x", "Ide": 1, "Store": { "Kind": "HashMap" } }"""), []);
         Assert.Equal(
             """
-            Ide is not an option (file node.json).
+            Ide is not an option (file node.json). Did you mean Id?
             Id must be a whole number, but is 'x' (file node.json).
             Store must be a single value (file node.json).
             """,

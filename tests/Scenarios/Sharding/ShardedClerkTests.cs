@@ -36,9 +36,9 @@ public sealed class ShardedClerkTests
         Assert.True(moved.Succeeded);
         Assert.Equal("2", await clerk.GetStringAsync("{anna}to"));
         Assert.Equal(
-            "Transaction if () then (Put of 'a', Put of 'b', Put of 'c') else () was rejected: the keys are in several "
-            + "shards, such as 8 and 12. Keys with the same text in braces are in one shard, such as {anna}mail and "
-            + "{anna}name.",
+            "the keys are in several shards, such as 8 and 12. Keys with the same text in braces are in one shard, "
+            + "such as {anna}mail and {anna}name "
+            + "(Transaction if () then (Put of 'a', Put of 'b', Put of 'c') else () was rejected).",
             await RefusalAsync(clerk, KvRequest.Transact(new(
                 [], [.. "abc".Select(key => KvRequest.Put($"{key}", "1"u8.ToArray()))], []))));
     });

@@ -24,6 +24,14 @@ public sealed class UserTests(EtcdNode node) : IClassFixture<EtcdNode>
                 "UserGrantRole", new AuthUserGrantRoleRequest { User = user, Role = role });
         }
 
+        foreach (var add in (string[])["UserAdd", "RoleAdd"])
+        {
+            // Both requests have the name as their first field.
+            var refusal = await Assert.ThrowsAnyAsync<Exception>(
+                () => AuthAsync<AuthRoleAddResponse>(add, new AuthRoleAddRequest { Name = "eve\nroot" }));
+            Assert.Contains("control character", refusal.Message, StringComparison.Ordinal);
+        }
+
         await AuthAsync<AuthEnableResponse>("AuthEnable", new AuthEnableRequest());
         var range = new RangeRequest { Key = Bytes("c"), RangeEnd = Bytes("w") };
         Assert.Equal("3 etcdserver: user name is empty", await ProblemAsync("Range", range, ""));

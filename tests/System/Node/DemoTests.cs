@@ -28,7 +28,7 @@ public sealed class DemoTests : IDisposable
         _rejected = "2.1";
         var (exitCode, _, error) = await DemoAsync("--clients", "3");
         Assert.Equal(1, exitCode);
-        Assert.Matches("^Put of 'demo-[0-9]+' was rejected: not this one\\.\n$", error);
+        Assert.Matches("^not this one [(]Put of 'demo-[0-9]+' was rejected[)]\\.\n$", error);
     }
 
     [Fact]

@@ -15,6 +15,8 @@ internal static class TransactionText
         var part = "then";
         foreach (var word in words)
         {
+            if (word == "if" && part != "if" && compares.Count > 0)
+                throw new UsageException("A transaction has one 'if'. Write all conditions after the first one.");
             if (word is "if" or "then" or "else")
                 part = word;
             else if (part == "if")
@@ -30,11 +32,25 @@ internal static class TransactionText
 
     private static KvCompare Compare(string word)
     {
+        if (HasOperator(word))
+            throw new UsageException(
+                $"'{word}' is none of the conditions KEY=VALUE and !KEY. For \"not equal\", write KEY=VALUE and swap "
+                + "the steps of 'then' and 'else'.");
         if (word is ['!', _, ..])
             return new KvCompare(word[1..], null);
         var (key, value) = Assignment(word, word);
         return new KvCompare(key, value);
     }
+
+    /// <summary>Whether a condition seems to have another operator: <c>a!=1</c>, <c>!a=1</c>.</summary>
+    private static bool HasOperator(string word) => Split(word, '=') switch
+    {
+        (_, null) => false,
+        // A key in Base64 may end with equals signs.
+        (['!', ..], var rest) => rest.Any(letter => letter != '='),
+        ([.., '!' or '<' or '>' or '~' or '^' or ' '], _) or (_, ['=', ..]) => true,
+        _ => false,
+    };
 
     private static KvRequest Operation(string word)
     {

@@ -33,7 +33,8 @@ internal static class CertsCommand
         client.Validators.Add(result =>
         {
             foreach (var name in result.Tokens.Select(token => token.Value).Where(name => !IsFileName(name)))
-                result.AddError($"--client {name}: use letters, digits, '-' and '_', but no name of another file.");
+                result.AddError(
+                    $"--client {name}: use letters, digits, '-' and '_', 64 at most, but no name of another file.");
         });
         var command = new Command("certs", "Make certificates for trials and development.") { directory, host, client };
         command.SetAction(async (parsed, _) =>
@@ -54,7 +55,8 @@ internal static class CertsCommand
         return command;
     }
 
+    // Some file systems ignore letter case, and a common name has 64 characters at most (RFC 5280).
     private static bool IsFileName(string name) =>
-        name.Length > 0 && name is not ("ca" or "node" or "client-ca")
+        name.Length is > 0 and <= 64 && name.ToUpperInvariant() is not ("CA" or "NODE" or "CLIENT-CA")
         && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_');
 }

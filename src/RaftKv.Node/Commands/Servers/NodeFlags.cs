@@ -39,7 +39,7 @@ internal sealed class NodeFlags
             .ToDictionary(flag => flag.Key, flag => parsed.GetValue(flag.Value));
         foreach (var text in parsed.GetValue(_member) ?? [])
             AddMember(set, text);
-        return NodeOptionsLoader.Load(parsed.GetValue(_config), set);
+        return NodeOptionsLoader.Load(parsed.GetValue(_config), set, parsed.InvocationConfiguration.Error.WriteLine);
     }
 
     private static Option<string?> Flag(PropertyInfo option)
@@ -48,7 +48,15 @@ internal sealed class NodeFlags
         var byDefault = string.IsNullOrEmpty(inForce) || inForce == "0" ? "" : $" [default: {inForce}]";
         if (option.PropertyType == typeof(bool))
             byDefault = byDefault.ToLowerInvariant();
-        string[] aliases = option.Name == nameof(NodeOptions.ClusterId) ? ["--cluster"] : [];
+        // The spellings of the client commands.
+        string[] aliases = option.Name switch
+        {
+            nameof(NodeOptions.ClusterId) => ["--cluster"],
+            nameof(NodeOptions.CaFile) => ["--cacert"],
+            nameof(NodeOptions.CertFile) => ["--cert"],
+            nameof(NodeOptions.KeyFile) => ["--key"],
+            _ => [],
+        };
         return new Option<string?>(NodeOptionsLoader.Flag(option), aliases)
         {
             Description = option.GetCustomAttribute<DescriptionAttribute>()!.Description + byDefault,

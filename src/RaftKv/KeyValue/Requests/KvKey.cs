@@ -95,13 +95,18 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     /// <summary>The key as text. Bytes that are not UTF-8 become replacement characters.</summary>
     public override string ToString() => Encoding.UTF8.GetString(_bytes);
 
-    /// <summary>Quotes the key for a message. A long key is shortened.</summary>
+    /// <summary>Quotes the key for a message. A long key is shortened, and control characters are escaped.</summary>
     internal string Quoted()
     {
         var text = ToString();
         if (text.Length <= LongestQuoted)
-            return $"'{text}'";
+            return $"'{Escaped(text)}'";
         var shown = char.IsHighSurrogate(text[LongestQuoted - 1]) ? LongestQuoted - 1 : LongestQuoted;
-        return string.Create(CultureInfo.InvariantCulture, $"'{text[..shown]}…' ({text.Length} characters)");
+        return string.Create(
+            CultureInfo.InvariantCulture, $"'{Escaped(text[..shown])}…' ({text.Length} characters)");
     }
+
+    private static string Escaped(string text) => !text.Any(char.IsControl)
+        ? text
+        : string.Concat(text.Select(letter => char.IsControl(letter) ? $"\\x{(int)letter:x2}" : $"{letter}"));
 }

@@ -1,0 +1,62 @@
+using System.Text;
+using System.Text.Json;
+using Microsoft.Extensions.Configuration;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// Reads a node's JSON file, for every command. It may have comments and trailing commas, and a byte order mark.
+/// </summary>
+internal static class SettingsFile
+{
+    /// <param name="file">The file.</param>
+    /// <param name="name">How messages about the whole file name it.</param>
+    /// <param name="origin">How messages about one value name it.</param>
+    /// <exception cref="UsageException">The file cannot be read, or is no JSON object.</exception>
+    public static IEnumerable<Setting> Read(string file, string name, string origin)
+    {
+        if (Directory.Exists(file))
+            throw new UsageException($"{name} is a directory.");
+        if (!File.Exists(file))
+            throw new UsageException($"{name}: there is no such file.");
+        try
+        {
+            using var json = new MemoryStream(Encoding.UTF8.GetBytes(Text(file)));
+            var sections = new ConfigurationBuilder().AddJsonStream(json).Build().GetChildren();
+            return [.. sections.SelectMany(Leaves).Select(leaf => new Setting(leaf.Path, leaf.Value, origin))];
+        }
+        catch (Exception exception) when (exception
+            is IOException or UnauthorizedAccessException or JsonException or FormatException
+            or InvalidOperationException)
+        {
+            throw new UsageException($"{name}: {Words(exception)}");
+        }
+    }
+
+    private static IEnumerable<IConfigurationSection> Leaves(IConfigurationSection section) =>
+        section.GetChildren().Any() ? section.GetChildren().SelectMany(Leaves) : [section];
+
+    /// <summary>Refuses other encodings. Their letters would silently become others, also in paths.</summary>
+    private static string Text(string file)
+    {
+        var text = File.ReadAllText(file);
+        if (text.AsSpan().IndexOfAny('\uFFFD', '\0') is >= 0 and var wrong)
+            throw new FormatException(
+                $"line {text.AsSpan(0, wrong).Count('\n') + 1} is not UTF-8. Save the file as UTF-8.");
+        return string.IsNullOrWhiteSpace(text)
+            ? throw new FormatException("the file is empty. It must have a JSON object with options.")
+            : text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+    }
+
+    /// <summary>The message of an error. Lines and columns count from 1, as in editors.</summary>
+    private static string Words(Exception exception)
+    {
+        if (exception is not JsonException { LineNumber: { } line, BytePositionInLine: { } column })
+            return exception.Message;
+        var message = exception.Message;
+        foreach (var position in (string[])[" Path: ", " LineNumber: "])
+            if (message.IndexOf(position, StringComparison.Ordinal) is >= 0 and var start)
+                message = message[..start];
+        return $"line {line + 1}, column {column + 1}: {message}";
+    }
+}
