@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using Xunit;
@@ -10,7 +9,7 @@ namespace RaftKv.Scenarios.KeyValue;
 /// <summary>
 /// One sample of everything that the store puts into logs and snapshots. The bytes must not change by accident: a
 /// release that reads them otherwise could not start on its own data. After an intended change, raise the format's
-/// version and record the samples anew with <c>RAFTKV_UPDATE_GOLDEN=1</c>.
+/// version and add samples for it. <c>RAFTKV_UPDATE_GOLDEN=1</c> records new samples, and replaces none.
 /// </summary>
 public sealed class GoldenFormatTests
 {
@@ -19,14 +18,16 @@ public sealed class GoldenFormatTests
     [Fact]
     public void The_stored_format_has_not_changed()
     {
-        var actual = new StringBuilder("sample\tbytes\n");
-        foreach (var (name, bytes) in Samples())
-            actual.Append($"{name}\t{Convert.ToHexString(bytes)}\n");
-
+        string[] lines =
+            ["sample\tbytes", .. Samples().Select(each => $"{each.Name}\t{Convert.ToHexString(each.Bytes)}")];
         var path = Path.Combine(Path.GetDirectoryName(ThisFile())!, "formats.tsv");
         if (Environment.GetEnvironmentVariable("RAFTKV_UPDATE_GOLDEN") == "1")
-            File.WriteAllText(path, actual.ToString());
-        Assert.Equal(File.ReadAllText(path), actual.ToString());
+        {
+            var recorded = File.ReadLines(path).Select(line => line.Split('\t')[0]).ToHashSet();
+            File.AppendAllLines(path, lines.Where(line => !recorded.Contains(line.Split('\t')[0])));
+        }
+
+        Assert.Equal(File.ReadLines(path).Order(), lines.Order());
     }
 
     private static IEnumerable<(string Name, byte[] Bytes)> Samples()

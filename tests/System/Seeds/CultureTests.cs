@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using RaftKv.Sim;
 using Xunit;
@@ -24,7 +25,7 @@ public sealed class CultureTests
         Assert.Equal(Trace(CultureInfo.InvariantCulture), Trace(hostile));
     }
 
-    [Fact]
+    [IcuFact]
     public void A_sweep_has_the_same_hash_with_and_without_cultures()
     {
         var program = typeof(Simulation).Assembly.Location;
@@ -36,9 +37,8 @@ public sealed class CultureTests
         File.WriteAllText(file, cultured);
         try
         {
-            // A machine without ICU has no cultures, so there is nothing to test.
-            if (SweepHash(file, program) is { } hash)
-                Assert.Equal(SweepHash(Path.ChangeExtension(program, "runtimeconfig.json"), program), hash);
+            Assert.Equal(
+                SweepHash(Path.ChangeExtension(program, "runtimeconfig.json"), program), SweepHash(file, program));
         }
         finally
         {
@@ -78,9 +78,17 @@ public sealed class CultureTests
         var errors = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
-        if (errors.Result.Contains("valid ICU package", StringComparison.Ordinal))
-            return null;
         Assert.True(process.ExitCode == 0, errors.Result);
         return JsonDocument.Parse(output.TrimEnd().Split('\n')[^1]).RootElement.GetProperty("hash").GetString();
     }
+}
+
+/// <summary>A test that needs cultures; skipped on a Linux without ICU.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class IcuFactAttribute : FactAttribute
+{
+    public IcuFactAttribute() => Skip = !OperatingSystem.IsLinux()
+        || Enumerable.Range(60, 60).Any(version => NativeLibrary.TryLoad($"libicuuc.so.{version}", out _))
+        ? null
+        : "ICU is not installed.";
 }
