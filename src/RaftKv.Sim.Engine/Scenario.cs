@@ -78,6 +78,7 @@ public abstract class Scenario
         {
             foreach (var line in schedule.Settings.Describe())
                 trace.WriteLine(line);
+            trace.WriteLine(Vocabulary.TraceLegend);
             run.World.Trace.WriteTo(trace);
         }
 

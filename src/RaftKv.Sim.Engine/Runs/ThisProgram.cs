@@ -17,7 +17,10 @@ internal static class ThisProgram
     public static string Location => Assembly.GetEntryAssembly()!.Location;
 
     /// <summary>The command that starts this program from the current folder.</summary>
-    public static string Command => ToolName ?? $"dotnet {Quote(Path.GetRelativePath(".", Location))}";
+    public static string Command => ToolName ?? $"dotnet {Quote(ShortLocation)}";
+
+    private static string ShortLocation =>
+        Path.GetRelativePath(".", Location) is var relative && relative.Length < Location.Length ? relative : Location;
 
     /// <summary>Makes a path one argument of a command that a user may paste into a shell.</summary>
     public static string Quote(string path) =>

@@ -11,6 +11,10 @@ internal partial class Vocabulary
 {
     public static Vocabulary General { get; } = new();
 
+    /// <summary>Explains the columns of a printed trace.</summary>
+    public virtual string TraceLegend =>
+        "Each line has the simulated seconds, the host (- for the world), the kind of the event and its details.";
+
     /// <summary>The kinds of messages between servers that the legend of a picture names.</summary>
     public virtual IReadOnlyList<MessageKindName> MessageKinds => [new("append", "between servers")];
 

@@ -9,16 +9,6 @@ namespace RaftKv.Sim.World;
 /// </remarks>
 internal sealed class Trace
 {
-    /// <summary>Explains the columns. <c>docs/simulation.md</c> has the same text, and a test compares them.</summary>
-    private const string Legend = """
-            1.2345678  n2        deliver     from n1, 63 bytes n1->n2 term 1 #4 votes
-            |          |         |           details; of a message: sender, receiver, term, request number and content
-            |          |         what happened; "node" is a line from a node's log
-            |          where: a node (n), a client (c; audit reads everything at the end) or the world (-)
-            simulated seconds since the start
-        Events without a visible effect have no line.
-        """;
-
     private Queue<TraceLine>? _lines;
     private readonly int _maxLines;
     private long _dropped;
@@ -45,10 +35,9 @@ internal sealed class Trace
     /// <summary>The recorded lines, oldest first.</summary>
     public IReadOnlyCollection<TraceLine> Lines => _lines is null ? [] : _lines;
 
-    /// <summary>Writes the legend, the number of dropped lines, and the lines.</summary>
+    /// <summary>Writes the number of dropped lines, and the lines.</summary>
     public void WriteTo(TextWriter writer)
     {
-        writer.WriteLine(Legend);
         if (_dropped > 0)
             writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"The first {_dropped} lines are not kept."));
         foreach (var line in Lines)

@@ -13,7 +13,7 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
 
     internal override string Name => "cluster";
 
-    internal override string Command => ThisProgram.ToolName ?? "dotnet run -c Release --project src/RaftKv.Sim --";
+    internal override string Command => ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --";
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 

@@ -7,6 +7,16 @@ namespace RaftKv.Sim;
 /// <summary>Interprets the messages and log lines of RaftKv's servers and clients.</summary>
 internal sealed partial class ClusterVocabulary : Vocabulary
 {
+    /// <summary><c>docs/simulation.md</c> has the same text, and a test compares them.</summary>
+    public override string TraceLegend => """
+            1.2345678  n2        deliver     from n1, 63 bytes n1->n2 term 1 #4 votes
+            |          |         |           details; of a message: sender, receiver, term, request number and content
+            |          |         what happened; "node" is a line from a node's log
+            |          where: a node (n), a client (c; audit reads everything at the end) or the world (-)
+            simulated seconds since the start
+        Events without a visible effect have no line.
+        """;
+
     public override IReadOnlyList<MessageKindName> MessageKinds =>
         [new("append", "entries"), new("vote", "votes"), new("snapshot", "snapshots")];
 

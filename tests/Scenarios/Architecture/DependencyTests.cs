@@ -25,15 +25,14 @@ public sealed class DependencyTests
         var folders = Repository.Sources.Select(file => file.Split('/'))
             .Where(path => path is ["src", "RaftKv", _, _, ..]).Select(path => path[2]);
         Assert.Empty(folders.Except([.. written.Keys, "Compatibility"]));
-        Assert.Equal(
-            written.Select(row => Line(row.Key, row.Value)),
-            written.Keys.Select(folder => Line(
-                folder,
-                parts.Where(other => other != folder && (usedByAll.Contains(folder) || !usedByAll.Contains(other))
-                    && !Check(folder, $"RaftKv.{other}").IsSuccessful))));
-
-        static string Line(string folder, IEnumerable<string> uses) =>
-            $"{folder}: {string.Join(' ', uses.Distinct().Order(StringComparer.Ordinal))}";
+        Assert.Empty(
+            from folder in written.Keys
+            from other in parts
+            where other != folder && (usedByAll.Contains(folder) || !usedByAll.Contains(other))
+            let isUsed = !Check(folder, $"RaftKv.{other}").IsSuccessful
+            where isUsed != written[folder].Contains(other)
+            select $"{folder} {(isUsed ? "uses" : "does not use")} {other}");
+        Assert.Empty(written.Values.SelectMany(uses => uses).Except(parts));
     }
 
     [Fact]

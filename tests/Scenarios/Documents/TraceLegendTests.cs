@@ -1,4 +1,4 @@
-using RaftKv.Sim.World;
+using RaftKv.Sim;
 using Xunit;
 
 namespace RaftKv.Scenarios.Documents;
@@ -8,10 +8,9 @@ public sealed class TraceLegendTests
     [Fact]
     public void The_page_and_the_program_show_the_same_trace_legend()
     {
-        using var printed = new StringWriter();
-        new Trace().WriteTo(printed);
+        var printed = ClusterScenario.Instance.Vocabulary.TraceLegend;
         Assert.Contains(
-            $"```\n{printed}```\n", File.ReadAllText(Path.Combine(Repository.Root, "docs/simulation.md")),
+            $"```\n{printed}\n```\n", File.ReadAllText(Path.Combine(Repository.Root, "docs/simulation.md")),
             StringComparison.Ordinal);
     }
 }

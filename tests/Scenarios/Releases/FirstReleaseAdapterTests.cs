@@ -3,10 +3,10 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
-using RaftKv.Scenarios.StateMachines;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using Samples;
 using Xunit;
 
 #pragma warning disable CS0618 // These tests use the obsolete names on purpose.

@@ -2,10 +2,10 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Rpc;
-using RaftKv.Scenarios.StateMachines;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;

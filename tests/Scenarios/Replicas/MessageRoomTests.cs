@@ -3,10 +3,10 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Scenarios.Rpc;
-using RaftKv.Scenarios.StateMachines;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;

@@ -28,7 +28,7 @@ public sealed class ScenarioTests : IDisposable
         var seed = Regex.Match(sweep, $@"^seed (\d+) failed: {Lost}: .*\n  .* replay \1$", RegexOptions.Multiline)
             .Groups[1].Value;
         Run(_shop, ExitCode.Violation, "minimize", seed, "-o", schedule);
-        var replay = Run(_shop, ExitCode.Violation, "replay", schedule);
+        var replay = Run(_shop, ExitCode.Violation, "replay", schedule, "--trace");
         Run(_shop, ExitCode.Violation, "report", schedule, "-o", page);
 
         var file = ScheduleFile.Read(schedule, _shop);
@@ -41,7 +41,7 @@ public sealed class ScenarioTests : IDisposable
         Assert.All(
             [Lost, "Recovering", "\"confirmed\"", "the power failed"],
             text => Assert.Contains(text, html, StringComparison.Ordinal));
-        Assert.DoesNotMatch("(?i)raft(?!kv-schedule|kv-)|election", sweep + replay + File.ReadAllText(schedule));
+        Assert.DoesNotMatch(@"(?i)raft(?!kv)|election|\bterm\b|vote", sweep + replay + File.ReadAllText(schedule));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
 using RaftKv.Server;
+using Samples;
 
 namespace RaftKv.Scenarios.StateMachines;
 

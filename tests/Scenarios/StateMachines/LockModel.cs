@@ -1,4 +1,5 @@
 using RaftKv.Linearizability;
+using Samples;
 
 namespace RaftKv.Scenarios.StateMachines;
 

@@ -11,6 +11,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using Samples;
 
 namespace RaftKv.Scenarios.StateMachines;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
+using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.StateMachines;

@@ -60,16 +60,6 @@ internal sealed class PageProgram(string text) : IDisposable
             File.Copy(library, _directory.File(Path.GetFileName(library)));
     }
 
-    /// <summary>Runs the compiled program.</summary>
-    /// <returns>Its output.</returns>
-    public string Run()
-    {
-        CopyLibraries();
-        var configuration = Path.Combine(AppContext.BaseDirectory, "RaftKv.Scenarios.runtimeconfig.json");
-        var (exitCode, output) = Run("exec", "--runtimeconfig", configuration, _directory.File("program.dll"));
-        return exitCode == 0 ? output : $"{output}exit code {exitCode}";
-    }
-
     /// <summary>The libraries of the repository and their dependencies, and those of a program with a host.</summary>
     private static IEnumerable<string> Libraries() => Directory.GetFiles(AppContext.BaseDirectory, "*.dll")
         .Concat(Directory.GetFiles(Path.GetDirectoryName(typeof(Host).Assembly.Location)!, "Microsoft.Extensions*.dll"))

@@ -194,17 +194,18 @@ public sealed class ProgramTests
     [Fact]
     public void The_tutorial_finds_its_bug_and_none_after_the_fix()
     {
-        var page = Repository.Read("docs/programs.md");
-        string[] texts = [.. page.Split("```csharp\n").Skip(1).Select(rest => rest.Split("```")[0])];
-        using var service = Compile(texts[0]);
-        using var client = Compile(texts[1]);
-        var options = new ProgramOptions { Program = service.Assembly, Client = client.Assembly, Nodes = 1 };
+        var options = new ProgramOptions
+        {
+            Program = SampleRunTests.ProgramOf("samples/WebService/Orders"),
+            Client = SampleRunTests.ProgramOf("samples/WebService/Customer"),
+            Nodes = 1,
+        };
         Assert.Contains(
             OrdinaryPrograms.Run(options, Seeds(1, 8)),
             result => result.Violation?.Contains("orders are lost", StringComparison.Ordinal) == true);
 
-        using var repaired = Compile(
-            texts[0].Replace("file.Flush();", "file.Flush(flushToDisk: true);", StringComparison.Ordinal));
+        using var repaired = Compile(Repository.Read("samples/WebService/Orders/Program.cs")
+            .Replace("file.Flush();", "file.Flush(flushToDisk: true);", StringComparison.Ordinal));
         Assert.All(
             OrdinaryPrograms.Run(options with { Program = repaired.Assembly }, Seeds(1, 8)),
             result => Assert.Null(result.Violation));

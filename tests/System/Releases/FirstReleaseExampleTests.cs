@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using RaftKv.Client;
 using RaftKv.Scenarios.Node;
+using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.Releases;

@@ -5,6 +5,7 @@ using RaftKv.Platform;
 using RaftKv.Scenarios.Replicas;
 using RaftKv.Server;
 using RaftKv.Storage;
+using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.StateMachines;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using RaftKv.Consensus;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace Samples;
 
 /// <summary>The result of a command of a <see cref="LockTable"/>.</summary>
 /// <param name="Done">Whether the command succeeded. It fails if somebody else has the lock.</param>

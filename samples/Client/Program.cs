@@ -1,0 +1,13 @@
+using Samples;
+
+return await Menu.RunAsync(args, new()
+{
+    [nameof(Greeting)] = Greeting.RunAsync,
+    [nameof(Transactions)] = Transactions.RunAsync,
+    [nameof(Tls)] = Tls.RunAsync,
+    [nameof(Leases)] = Leases.RunAsync,
+    [nameof(Locks)] = Locks.RunAsync,
+    [nameof(LockProvider)] = LockProvider.RunAsync,
+    [nameof(Cache)] = Cache.RunAsync,
+    [nameof(SingleInstance)] = SingleInstance.RunAsync,
+});

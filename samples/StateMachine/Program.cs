@@ -1,0 +1,10 @@
+using Samples;
+
+return await Menu.RunAsync(args, new()
+{
+    [nameof(LockServers)] = LockServers.RunAsync,
+    [nameof(RealServer)] = RealServer.RunAsync,
+    [nameof(ManyGroups)] = ManyGroups.RunAsync,
+    [nameof(OwnService)] = OwnService.RunAsync,
+    [nameof(Smallest)] = Smallest.RunAsync,
+});
