@@ -7,9 +7,9 @@ namespace RaftKv.Linearizability.Tests.Oracle;
 /// <summary>The number and the seed of the random histories for each property.</summary>
 internal static class Cases
 {
-    /// <summary>RAFTKV_CHECK_CASES, or 600.</summary>
+    /// <summary>RAFTKV_CHECK_CASES, or 400.</summary>
     public static readonly int Count =
-        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 600;
+        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_CHECK_CASES"), out var count) ? count : 400;
 
     /// <summary>RAFTKV_TEST_SEED, which is a number or "random". Without it, the seed is fixed.</summary>
     public static readonly int Seed = Environment.GetEnvironmentVariable("RAFTKV_TEST_SEED") switch

@@ -88,7 +88,7 @@ public sealed class WorkloadTests
         Assert.InRange(legal, Cases.Count / 5, Cases.Count * 9 / 10);
     }
 
-    /// <summary>Runs operations in turn. Some of them continue from an older state.</summary>
+    /// <summary>Runs operations in turn. Some of them continue from an older state, or from an invented one.</summary>
     private static (List<Operation<Ask, string>> History, string Text) Generate(
         Random random, string name, Func<Random, int, Ask> ask, Rule rule)
     {
@@ -99,7 +99,13 @@ public sealed class WorkloadTests
         for (var i = 0; i < count; i++)
         {
             var asked = ask(random, i);
-            var (next, answer) = rule(random.Next(3) == 0 ? states[random.Next(states.Count)] : states[^1], asked);
+            var state = random.Next(6) switch
+            {
+                0 or 1 => states[random.Next(states.Count)],
+                2 => rule(states[^1], ask(random, i + 1)).Next,
+                _ => states[^1],
+            };
+            var (next, answer) = rule(state, asked);
             long call = 2 * ((2 * i) - random.Next(wide)), @return = (2 * ((2 * i) + random.Next(wide))) + 1;
             var isUnknown = random.Next(100) < unknown;
             if (isUnknown || answer is not null)

@@ -1,0 +1,65 @@
+using System.Text.RegularExpressions;
+using RaftKv.HistoryChecker.Commands;
+using RaftKv.Scenarios.Sim;
+using Xunit;
+
+namespace RaftKv.Scenarios.CheckerPages;
+
+/// <summary>The page of <c>historychecker explain</c>, as a browser lays it out.</summary>
+public sealed partial class ExplanationPageTests(Browser browser) : IClassFixture<Browser>, IDisposable
+{
+    private const string Boxes = """
+        [...document.querySelectorAll('#lanes .op')].map(op => {
+          const box = op.getBoundingClientRect();
+          return { title: op.title, left: box.left, right: box.right, top: box.top };
+        })
+        """;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("historychecker").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [BrowserFact]
+    public async Task Boxes_overlap_if_and_only_if_their_operations_do()
+    {
+        var (small, large) = (Path.Combine(_folder, "small.jsonl"), Path.Combine(_folder, "large.jsonl"));
+        await File.WriteAllTextAsync(small, """
+            {"format":"kv-history-1","model":"kv","ops":5}
+            {"c":1,"f":"put","k":"x","v":"old","t":[0,10]}
+            {"c":1,"f":"put","k":"x","v":"a value that is much too long for its box","t":[11,20]}
+            {"c":1,"f":"put","k":"y","v":"1","t":[15,null]}
+            {"c":3,"f":"get","k":"z","o":null,"t":[20,20]}
+            {"c":2,"f":"get","k":"x","o":"old","t":[21,30]}
+            """);
+        Assert.Equal(0, Run("generate", large, "--clients", "12", "--tick", "200", "--fault", "Stale"));
+        foreach (var file in new[] { small, large })
+        {
+            Assert.Equal(1, Run("explain", file, "-o", file + ".html"));
+            var problems = new List<string>();
+            await using var page = await browser.ShowAsync(await File.ReadAllTextAsync(file + ".html"), problems);
+            await page.FocusAsync("#lanes .core");
+            var boxes = await page.EvaluateExpressionAsync<Box[]>(Boxes);
+            Assert.True(boxes.Length >= 4);
+            foreach (var (one, other) in boxes.SelectMany((one, i) => boxes.Take(i).Select(other => (one, other))))
+            {
+                var overlap = one.Left < other.Right && other.Left < one.Right;
+                var areConcurrent = Time(one, 1) <= Time(other, 2) && Time(other, 1) <= Time(one, 2);
+                Assert.True(overlap == areConcurrent && !(overlap && one.Top == other.Top), $"{one}, {other}");
+            }
+
+            Assert.Empty(problems);
+        }
+    }
+
+    private static int Run(params string[] arguments) => CommandLine.Run(arguments, TextWriter.Null, TextWriter.Null);
+
+    private static long Time(Box box, int group) =>
+        long.TryParse(Interval().Match(box.Title).Groups[group].Value.Replace(",", ""), out var time)
+            ? time
+            : long.MaxValue;
+
+    [GeneratedRegex(@"\[([\d,]+), ([\d,]+|unknown)\]$")]
+    private static partial Regex Interval();
+
+    private sealed record Box(string Title, double Left, double Right, double Top);
+}
