@@ -1,6 +1,5 @@
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
-using RaftKv.Hosting.Threading;
 using RaftKv.Maintenance;
 
 namespace RaftKv.Node.Startup;
@@ -13,7 +12,7 @@ internal sealed class StoppedNode : IDisposable
 {
     private readonly NodeOptions _options;
     private readonly LocalMachine _machine;
-    private readonly List<(string Path, FileDisk Disk)> _survivors = [];
+    private readonly List<(string Path, LocalMachine Lock)> _survivors = [];
 
     /// <summary>Locks the node's directory.</summary>
     /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
@@ -30,23 +29,23 @@ internal sealed class StoppedNode : IDisposable
     public void AddSurvivor(string directory)
     {
         RequireData("--from", directory);
-        _survivors.Add((directory, new FileDisk(directory, (LoopThread)_machine.Platform.Loop)));
+        _survivors.Add((directory, new LocalMachine("survivor", directory)));
     }
 
     /// <summary>Reads the data, and recovers it if the caller agrees.</summary>
     /// <param name="revisionBump">How far the revision moves ahead.</param>
     /// <param name="agrees">Looks at what was found.</param>
-    /// <returns>Whether the node is now the only member of a new cluster.</returns>
-    public Task<bool> RecoverAsync(long revisionBump, Func<StoreRecovery, bool> agrees) =>
+    public Task RecoverAsync(long revisionBump, Func<StoreRecovery, bool> agrees) =>
         _machine.RunAsync(async platform =>
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
             using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, platform.Disk);
-            foreach (var (path, disk) in _survivors)
+            foreach (var (path, _) in _survivors)
             {
                 try
                 {
-                    await recovery.AddSurvivorAsync(disk);
+                    // The survivor's own disk belongs to another loop.
+                    await recovery.AddSurvivorAsync(new PlainFiles(path, isReadOnly: false));
                 }
                 catch (IOException failure)
                 {
@@ -63,7 +62,7 @@ internal sealed class StoppedNode : IDisposable
     public void Dispose()
     {
         _machine.Dispose();
-        _survivors.ForEach(survivor => survivor.Disk.Dispose());
+        _survivors.ForEach(survivor => survivor.Lock.Dispose());
     }
 
     private static void RequireData(string option, string directory)

@@ -45,7 +45,11 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Contains(
             "another cluster",
             await RunAsync(ExitCode.Failed, ["recover", "--from", _directory.File("new"), .. Flags("old")]));
-        await RunAsync(ExitCode.Good, ["recover", "--accept-data-loss", .. Flags("old")]);
+        var survivor = Directory.CreateDirectory(_directory.File("survivor")).FullName;
+        foreach (var file in Directory.GetFiles(_directory.File("old")))
+            File.Copy(file, Path.Combine(survivor, Path.GetFileName(file)));
+        await RunAsync(ExitCode.Good, ["recover", "--accept-data-loss", "--from", survivor, .. Flags("old")])
+            .WaitAsync(TimeSpan.FromMinutes(2));
         foreach (var data in (string[])["old", "new"])
         {
             await ServeAsync(data, async clerk =>
