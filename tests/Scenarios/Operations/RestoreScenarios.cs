@@ -105,6 +105,8 @@ public sealed class RestoreScenarios
         var (before, version) = (written, joined.Shards!.Map!.Version);
         nodes[1].Stop();
         lab.Save(nodes);
+        // The alert for missing backups reads this, although nobody has read the controller.
+        Assert.NotEqual(0, joined.Server!.Node.LastBackupSeconds);
         isOver = true;
         writer();
         var lost = lab.PutAll(nodes, "lost");

@@ -44,7 +44,7 @@ public sealed class BackupScenarios
             var saving = reader.Begin(async () => saved = await ClusterBackup.SaveAsync(
                 reader.Clerk.ReadSnapshotAsync(lab.AddressOf(server)), GroupId.First, disk, "backup"));
             lab.Await("the backup", () => saving.IsDone, _patience);
-            Assert.NotEqual(0, lab.ServerOf(server)!.Replica.Snapshots.LastBackupSeconds);
+            Assert.NotEqual(0, lab.ServerOf(server)!.Node.LastBackupSeconds);
 
             var machine = new KvStateMachine(new KvOptions());
             var read = ClusterBackup.ReadAsync(disk, "backup", machine);

@@ -70,7 +70,7 @@ public sealed class NodeRepairTests
         var (world, cluster) = Start();
         cluster.DamageLog(Victim, world.Choose);
         AwaitRepair(world, cluster);
-        Assert.All([0, 1, 2], at => Assert.Equal(0, cluster.ServerOn(at)!.Replica.Snapshots.LastBackupSeconds));
+        Assert.All([0, 1, 2], at => Assert.Equal(0, cluster.ServerOn(at)!.Node.LastBackupSeconds));
     }
 
     private static (SimWorld World, SimCluster Cluster) Start()

@@ -112,7 +112,7 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
             "The time of the last backup from this node, in seconds since 1970; 0: never.",
-            () => replica.Snapshots.LastBackupSeconds, "s");
+            () => _server.Node.LastBackupSeconds, "s");
     }
 
     private void AddClients()

@@ -99,9 +99,14 @@ internal sealed partial class AdministrationService(
     private async Task<KvReply> ReadSnapshotAsync(IReplica replica, SnapshotRequest request)
     {
         if (!request.IsFirst)
-            return await replica.ReadSnapshotAsync(request) is { } piece
-                ? Answer(piece)
-                : new KvReply(KvStatus.Busy, "the snapshot is not ready yet");
+        {
+            if (await replica.ReadSnapshotAsync(request) is not { } next)
+                return new KvReply(KvStatus.Busy, "the snapshot is not ready yet");
+            if (request.IsBackup && next.Offset + next.Data.Length == next.TotalBytes)
+                node.LastBackupSeconds = node.Time.GetUtcNow().ToUnixTimeSeconds();
+            return Answer(next);
+        }
+
         // After a read barrier, this server has applied every write that was acknowledged before the request.
         var barrier = await replica.ReadAsync();
         return barrier.Status == ReadStatus.Ready

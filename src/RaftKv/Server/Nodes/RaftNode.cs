@@ -87,6 +87,9 @@ public sealed class RaftNode : IDisposable
     /// <summary>Servers that tried to connect but belong to another cluster.</summary>
     internal RefusedServers RefusedServers { get; }
 
+    /// <summary>The time of the last backup of any group, in seconds since 1970; 0: never.</summary>
+    internal long LastBackupSeconds { get; set; }
+
     /// <summary>How many bytes the node has written to its log and to snapshots.</summary>
     internal (long Log, long Snapshots) BytesWritten => (_disk.LogBytesWritten, _disk.SnapshotBytesWritten);
 

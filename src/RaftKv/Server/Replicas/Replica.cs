@@ -54,7 +54,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _watch = new TurnWatch(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _watch, observer);
-        Snapshots = new(this, _raft, machine, persister, options, platform.Time, Notices, recovered.Snapshot);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot);
         Storage = new(this, _raft, persister, Snapshots, Now);
         Outbox = new(send, observer);
         _timer = platform.Time.CreateTimer(static replica => ((Replica<TResult>)replica!).OnTimer(), this,

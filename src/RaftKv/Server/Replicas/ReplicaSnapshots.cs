@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    TimeProvider time, ReplicaNotices notices, SnapshotId recovered)
+    ReplicaNotices notices, SnapshotId recovered)
 {
     private readonly CompactionPolicy _compaction = new(options);
 
@@ -26,9 +26,6 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
     public long NewestBytes => persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
-
-    /// <summary>The time of the last backup, in seconds since 1970; 0: never.</summary>
-    public long LastBackupSeconds { get; private set; }
 
     /// <summary>Starts the snapshot work that the core has asked for.</summary>
     public void Start(Effects effects)
@@ -63,7 +60,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <inheritdoc cref="IReplica.ReadSnapshotAsync"/>
     public async Task<InstallSnapshot?> ReadForClientAsync(SnapshotRequest request)
     {
-        var (snapshot, offset, isBackup) = request;
+        var (snapshot, offset, _) = request;
         if (replica.IsStopped || IsRestoring)
             return null;
         if ((persister.NewestWholeSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
@@ -77,8 +74,6 @@ internal sealed class ReplicaSnapshots<TResult>(
         try
         {
             var chunk = await persister.ReadSnapshotAsync(snapshot, offset);
-            if (isBackup && chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
-                LastBackupSeconds = time.GetUtcNow().ToUnixTimeSeconds();
             return new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
         }
         catch (Exception fault)
