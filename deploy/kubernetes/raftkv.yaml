@@ -71,7 +71,13 @@ spec:
       initContainers:
         - name: found
           image: raftkv
-          command: [sh, -c, 'if [ "$FOUND" = yes ] && [ ! -e /data/raftkv ]; then /app/RaftKv.Node init; fi']
+          command:
+            - sh
+            - -c
+            - |
+              if [ "$FOUND" = yes ] && { [ ! -e /data/raftkv ] || [ -e /data/raftkv/unfinished ]; }; then
+                /app/RaftKv.Node init
+              fi
           env: &env
             - name: RAFTKV_Id
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
