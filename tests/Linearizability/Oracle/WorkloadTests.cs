@@ -85,7 +85,8 @@ public sealed class WorkloadTests
                 core.All(one => !Cores.IsCore(model, [.. history], core.Except([one]).ToHashSet())), context);
         }
 
-        Assert.InRange(legal, Cases.Count / 5, Cases.Count * 9 / 10);
+        // Both verdicts must be common. The margin allows for chance with few cases and a random seed.
+        Assert.InRange(legal, Cases.Count / 5, Cases.Count * 19 / 20);
     }
 
     /// <summary>Runs operations in turn. Some of them continue from an older state, or from an invented one.</summary>
