@@ -13,29 +13,33 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class TraceExport
 {
-    private const string ForAll = "OTEL_EXPORTER_OTLP_";
-    private const string ForTraces = "OTEL_EXPORTER_OTLP_TRACES_";
+    private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
+    private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
+    private const string TracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
+    private const string TracesProtocol = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL";
+    private const string TracesHeaders = "OTEL_EXPORTER_OTLP_TRACES_HEADERS";
+    private const string TracesTimeout = "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT";
 
     /// <param name="error">Is told why no traces are sent although an endpoint is set.</param>
     /// <returns>Ends the export; <see langword="null"/> if there is none.</returns>
     public static IDisposable? Start(TextWriter error)
     {
         var exporters = Variables.Read("OTEL_TRACES_EXPORTER") ?? "otlp";
-        if (InForce("ENDPOINT") is not var (variable, endpoint)
+        if (InForce(TracesEndpoint, Endpoint) is not var (variable, endpoint)
             || !exporters.Contains("otlp", StringComparison.OrdinalIgnoreCase))
             return null;
         if (!Uri.TryCreate(endpoint, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
             error.WriteLine($"{variable} must be a URL such as http://collector:4317. No traces are sent.");
-        else if (InForce("PROTOCOL") is (var name, not ("grpc" or "http/protobuf")))
+        else if (InForce(TracesProtocol, Protocol) is (var name, not ("grpc" or "http/protobuf")))
             error.WriteLine($"{name} must be grpc or http/protobuf. No traces are sent.");
         else
             return Build();
         return null;
     }
 
-    private static (string Variable, string Value)? InForce(string option) =>
-        Variables.Read(ForTraces + option) is { } own ? (ForTraces + option, own.Trim())
-        : Variables.Read(ForAll + option) is { } common ? (ForAll + option, common.Trim())
+    private static (string Variable, string Value)? InForce(string forTraces, string forAll) =>
+        Variables.Read(forTraces) is { } own ? (forTraces, own.Trim())
+        : Variables.Read(forAll) is { } common ? (forAll, common.Trim())
         : null;
 
     // A method of its own, so that the libraries are loaded only if they are needed.
@@ -48,14 +52,14 @@ internal static class TraceExport
     private static void Override(OtlpExporterOptions options)
     {
         // The exporter appends no path to an endpoint that is set here, as the specification demands for this one.
-        if (Variables.Read(ForTraces + "ENDPOINT") is { } endpoint)
+        if (Variables.Read(TracesEndpoint) is { } endpoint)
             options.Endpoint = new Uri(endpoint);
-        if (InForce("PROTOCOL") is var (_, protocol))
+        if (InForce(TracesProtocol, Protocol) is var (_, protocol))
             options.Protocol = protocol == "grpc" ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         else if (options.Endpoint.AbsolutePath.EndsWith("/v1/traces", StringComparison.Ordinal))
             options.Protocol = OtlpExportProtocol.HttpProtobuf;
-        options.Headers = Variables.Read(ForTraces + "HEADERS") ?? options.Headers;
-        if (int.TryParse(Variables.Read(ForTraces + "TIMEOUT"), CultureInfo.InvariantCulture, out var milliseconds)
+        options.Headers = Variables.Read(TracesHeaders) ?? options.Headers;
+        if (int.TryParse(Variables.Read(TracesTimeout), CultureInfo.InvariantCulture, out var milliseconds)
             && milliseconds > 0)
             options.TimeoutMilliseconds = milliseconds;
     }
