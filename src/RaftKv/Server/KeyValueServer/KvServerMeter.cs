@@ -93,7 +93,7 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "raftkv_log_entries", "Entries in the log since the last compaction.",
             () => raft.LastIndex - raft.Log.BaseIndex);
-        Gauge("raftkv_log_bytes", "Payload bytes of these entries.", () => raft.Log.PayloadBytes, "By");
+        Gauge("raftkv_log_bytes", "Payload bytes in the log.", () => raft.Log.PayloadBytes, "By");
         Counter(
             "raftkv_append_entries_sent_total", "AppendEntries messages sent to followers, heartbeats included.",
             () => replica.Outbox.AppendEntriesSent);

@@ -1,0 +1,152 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using System.Reflection;
+using System.Text.RegularExpressions;
+using RaftKv.Node.Startup;
+using RaftKv.Scenarios.Releases;
+using static RaftKv.Scenarios.Reference.Markdown;
+
+namespace RaftKv.Scenarios.Reference;
+
+/// <summary>Writes docs/reference.md from the code.</summary>
+internal static partial class ReferencePage
+{
+    public const string RewriteVariable = "RAFTKV_REWRITE_REFERENCE";
+    public const string RewriteCommand = $"{RewriteVariable}=1 dotnet test tests/Scenarios --filter ReferenceTests";
+
+    /// <summary>The meanings of the names that have no description in the code. The names come from the code.</summary>
+    private static readonly Dictionary<string, string> _meanings = new()
+    {
+        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](operations.md#traces).",
+        ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "`grpc` or `http/protobuf`.",
+        ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "The whole URL for traces. It overrides the general endpoint.",
+        ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "Overrides the general protocol.",
+        ["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] = "Headers for the collector.",
+        ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "The time-out of an export, in milliseconds.",
+        ["OTEL_TRACES_EXPORTER"] = "No traces are sent if it is set and does not name `otlp`.",
+        ["RAFTKV_SIM_CACHE"] = "The folder for the simulator's copies of the .NET runtime.",
+        ["XDG_CACHE_HOME"] = "Without `RAFTKV_SIM_CACHE`, the copies go to `raftkv-sim` in this folder.",
+        ["/"] = "A status page for browsers: all nodes, and the load and last events of this one.",
+        ["/status"] = "The data of that page, as JSON.",
+        ["/livez"] = "200 while the node's loop answers. Use it to restart a process that hangs.",
+        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](operations.md#monitoring).",
+        ["/health"] = "The same as `/readyz`, in etcd's format.",
+        ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
+        ["Good"] = "Success.",
+        ["Failed"] = "An operation failed, a key is absent, or a node stopped because of a fault.",
+        ["Usage"] = "Wrong usage, options or input. A retry does not help.",
+        ["Violation"] = "A property is violated.",
+        ["WrongUsage"] = "Wrong usage.",
+        ["Undecided"] = "No verdict within the limits.",
+        ["Linearizable"] = "The history is linearizable, or the command succeeded.",
+        ["Illegal"] = "The history is not linearizable.",
+        ["BadInput"] = "Wrong usage, or a file that cannot be read.",
+    };
+
+    public static async Task<string> WriteAsync()
+    {
+        var (pages, metrics) = await Surface.ReadHttpPortAsync();
+        var etcdRoutes = await Surface.ReadEtcdRoutesAsync();
+        var programs = Surface.Programs.Select(program =>
+            $"## {program.Name}\n\n{ExitCodes(program.ExitCodes)}{CommandTables.Below(program.Name, program.Root)}");
+        return $"""
+            # Reference
+
+            Commands and exit codes of [raftkv](#raftkv), [raftkv-sim](#raftkv-sim) and
+            [historychecker](#historychecker); [options of a node](#options-of-a-node), [environment
+            variables](#environment-variables), [limits](#limits), [HTTP routes](#http-routes) and [metrics](#metrics).
+
+            A test writes this page from the code: `{RewriteCommand}`.
+
+            {string.Concat(programs)}## Options of a node
+
+            Each option is a name in the file of `--config`, an environment variable (`RAFTKV_MaxSessions`) and a flag.
+            A flag overrides the environment, and the environment overrides the file.
+
+            {NodeOptionTable()}## Environment variables
+
+            {Variables()}## Limits
+
+            A program that hosts a node or a Clerk can change these. `raftkv serve` uses the defaults, except where it
+            has an [option](#options-of-a-node).
+
+            {LimitTables.Adjustable()}These are fixed:
+
+            {LimitTables.Fixed()}## HTTP routes
+
+            At `HttpPort`:
+
+            {Table(["GET", "answer"], pages.Select(path => new[] { Code(path), Meaning(path) }))}At `EtcdPort`:
+
+            {EtcdRoutes(etcdRoutes)}## Metrics
+
+            Names that begin with `etcd_` have etcd's meanings. Counters begin at 0 when the process starts, and indexes
+            at the newest snapshot.
+
+            {Metrics(metrics).TrimEnd()}
+
+            """.ReplaceLineEndings("\n");
+    }
+
+    private static string Meaning(string name) => _meanings.GetValueOrDefault(name)
+        ?? throw new KeyNotFoundException($"Describe '{name}' in {nameof(ReferencePage)}.{nameof(_meanings)}.");
+
+    private static string ExitCodes(Type codes) => Table(
+        ["exit code", "meaning"],
+        codes.GetFields(BindingFlags.Public | BindingFlags.Static)
+            .Select(code => new[] { $"{code.GetRawConstantValue()}", Meaning(code.Name) }));
+
+    private static string NodeOptionTable() => Table(
+        ["option", "flag", "default", "values", "meaning"],
+        from option in NodeOptionsLoader.All
+        let value = option.GetValue(new NodeOptions())
+        let range = option.GetCustomAttribute<RangeAttribute>()
+        select new[]
+        {
+            Code(option.Name),
+            Code(value is IConvertible ? NodeOptionsLoader.Flag(option) : "--member"),
+            value is bool isOn ? (isOn ? "true" : "false")
+                : (value as IConvertible)?.ToString(CultureInfo.InvariantCulture) ?? "",
+            range is null
+                ? string.Join(", ", NodeOptionsLoader.Values(option) ?? [])
+                : $"{range.Minimum} to {range.Maximum}",
+            Text(option.GetCustomAttribute<DescriptionAttribute>()!.Description),
+        });
+
+    private static string Variables()
+    {
+        var options = Surface.Programs.SelectMany(program => CommandTables.AllOptions(program.Root)).ToArray();
+        return Table(
+            ["variable", "meaning"],
+            from name in Surface.Variables()
+            let flag = options.FirstOrDefault(option =>
+                option.Description?.Contains($"Overrides {name}.", StringComparison.Ordinal) == true)
+            select new[] { Code(name), flag is null ? Meaning(name) : $"The default of `{flag.Name}`." });
+    }
+
+    private static string EtcdRoutes(string[] routes) => Table(
+        ["call", "below", "names"],
+        from route in routes.Order(StringComparer.Ordinal)
+        let parts = route.Split(' ')
+        let end = parts[1].LastIndexOf('/') + 1
+        group Code(parts[1][end..]) by (Call: parts[0], Folder: parts[1][..end]) into names
+        select new[] { names.Key.Call, Code(names.Key.Folder), string.Join(", ", names) });
+
+    private static string Metrics(string text) => Table(
+        ["metric", "type", "labels", "meaning"],
+        from family in Family().Matches(text)
+        let name = family.Groups["name"].Value
+        let labels = Label().Matches(family.Groups["samples"].Value).Select(label => label.Value)
+            .Distinct().Where(label => label != "le").Select(Code)
+        select new[]
+        {
+            Code(name), family.Groups["type"].Value, string.Join(", ", labels), Text(family.Groups["help"].Value),
+        });
+
+    [GeneratedRegex(@"# HELP (?<name>\w+) (?<help>.*)\n# TYPE \w+ (?<type>\w+)\n(?<samples>[^#]*)")]
+    private static partial Regex Family();
+
+    [GeneratedRegex("\\w+(?==\")")]
+    private static partial Regex Label();
+}
