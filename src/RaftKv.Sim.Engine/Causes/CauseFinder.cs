@@ -39,6 +39,9 @@ internal sealed class CauseFinder
     /// <summary>Decides whether a future has the same failure as the original run.</summary>
     public Func<SeedResult, bool> IsFailure { get; }
 
+    /// <summary>Asked before every future. True throws <see cref="OperationCanceledException"/>.</summary>
+    public Func<bool>? MustStop { get; set; }
+
     /// <summary>The share of failing futures, by the number of the event before which the futures begin.</summary>
     public IReadOnlyDictionary<long, double> Shares => _shares;
 
@@ -86,8 +89,9 @@ internal sealed class CauseFinder
     /// <param name="fromEvent">The first event with new random choices.</param>
     /// <param name="future">The number of the future, from 1.</param>
     /// <param name="trace">Whether to record the trace.</param>
-    public SeedResult Run(long fromEvent, int future, bool trace = false) =>
-        (_schedule with { Branch = new Branch(fromEvent, (ulong)future, _horizon) })
+    public SeedResult Run(long fromEvent, int future, bool trace = false) => MustStop?.Invoke() == true
+        ? throw new OperationCanceledException()
+        : (_schedule with { Branch = new Branch(fromEvent, (ulong)future, _horizon) })
         .Run(trace ? TextWriter.Null : null, _escapes);
 
     private void Measure(long fromEvent) => _shares[fromEvent] = Share(fromEvent, 1, Futures);

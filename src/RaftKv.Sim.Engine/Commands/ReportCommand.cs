@@ -15,16 +15,26 @@ internal static class ReportCommand
             Description = "Where to write the page (default: failures/seed-SEED.html).",
             HelpName = "FILE",
         };
+        var timeLimit = new Option<double>("--time-limit")
+        {
+            Description = "Stop searching after this time, and write what is known.",
+            HelpName = "SECONDS",
+            DefaultValueFactory = _ => FailureReport.DefaultTimeLimit.TotalSeconds,
+            CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
+        };
         var command = new Command("report", "Explain a failing seed on one page: smallest schedule, picture, cause.")
         {
-            run, output,
+            run, output, timeLimit,
         };
         command.SetAction(parsed =>
         {
             var schedule = parsed.GetRequiredValue(run);
             var page = parsed.GetValue(output) ?? FailureReport.PageOf(schedule.Seed);
             using var escapes = new EscapeDetector();
-            var isWritten = FailureReport.Write(schedule, page, escapes);
+            using var interruption = new Interruption();
+            var isWritten = FailureReport.Write(
+                schedule, page, escapes, TimeSpan.FromSeconds(parsed.GetValue(timeLimit)),
+                () => interruption.HasOccurred);
             parsed.InvocationConfiguration.Output.WriteLine(
                 isWritten ? $"wrote {page}" : $"Seed {schedule.Seed} passes; there is nothing to report.");
             return isWritten ? ExitCode.Violation : ExitCode.Good;

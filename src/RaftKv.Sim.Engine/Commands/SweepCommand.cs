@@ -143,7 +143,7 @@ internal static class SweepCommand
             foreach (var result in sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).Take(reports))
             {
                 var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
-                if (FailureReport.Write(schedule, page, reductionTime: FailureReport.AutomaticReductionTime))
+                if (FailureReport.Write(schedule, page, timeLimit: FailureReport.AutomaticTimeLimit))
                     output.WriteLine($"{page} explains seed {result.Seed}.");
             }
         }

@@ -31,7 +31,7 @@ internal static class TimelineCommand
         path ??= string.Create(CultureInfo.InvariantCulture, $"seed-{schedule.Seed}.html");
         using var escapes = new EscapeDetector();
         var result = schedule.Run(TextWriter.Null, escapes);
-        var timeline = Timeline.Of(result);
+        var timeline = Timeline.Of(result, schedule.Plan);
         File.WriteAllText(
             path,
             path.EndsWith(".mmd", StringComparison.Ordinal) ? Mermaid.Of(timeline) : TimelinePage.Of(timeline));

@@ -92,20 +92,25 @@ internal sealed class Minimizer
     }
 
     /// <summary>Describes each change of the settings that removes the failure, under all timings tried.</summary>
-    public IEnumerable<string> NeededSettings() =>
+    /// <param name="mustStop">Asked before every run. True throws <see cref="OperationCanceledException"/>.</param>
+    public IEnumerable<string> NeededSettings(Func<bool>? mustStop = null) =>
         from simpler in SimplerSettings.StepsOf(Smallest.Scenario).Select(step => step(Smallest)).Distinct()
-        where simpler != Smallest.Settings && !FailingNoises(simpler).Any()
+        where simpler != Smallest.Settings && !FailingNoises(simpler, mustStop).Any()
         select string.Join("; ", Smallest.Settings.ChangesTo(simpler));
 
     /// <summary>Whether most other timings remove the failure, so that any change may remove it by chance.</summary>
-    public bool NeedsExactTiming() => FailingNoises(Smallest.Settings).Count() <= Noises / 3;
+    /// <param name="mustStop">See <see cref="NeededSettings"/>.</param>
+    public bool NeedsExactTiming(Func<bool>? mustStop = null) =>
+        FailingNoises(Smallest.Settings, mustStop).Count() <= Noises / 3;
 
     private static IEnumerable<ulong> FirstNoises(int count) =>
         Enumerable.Range(1, count).Select(noise => (ulong)noise);
 
-    private IEnumerable<ulong> FailingNoises(ScenarioSettings settings) =>
+    private IEnumerable<ulong> FailingNoises(ScenarioSettings settings, Func<bool>? mustStop) =>
         FirstNoises(Noises).Prepend(Smallest.Noise).Distinct()
-        .Where(noise => _isFailure(Run(Smallest with { Settings = settings, Noise = noise }, _escapes)));
+        .Where(noise => mustStop?.Invoke() == true
+            ? throw new OperationCanceledException()
+            : _isFailure(Run(Smallest with { Settings = settings, Noise = noise }, _escapes)));
 
     private void Simplify()
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
@@ -14,8 +13,11 @@ namespace RaftKv.Sim.Reports;
 /// </summary>
 internal static class FailureReport
 {
-    /// <summary>The time limit for the reduction in the reports that sweeps and tests write.</summary>
-    public static readonly TimeSpan AutomaticReductionTime = TimeSpan.FromMinutes(1);
+    /// <summary>The time limit of a report that a user has asked for.</summary>
+    public static readonly TimeSpan DefaultTimeLimit = TimeSpan.FromMinutes(5);
+
+    /// <summary>The time limit of the reports that sweeps and tests write.</summary>
+    public static readonly TimeSpan AutomaticTimeLimit = TimeSpan.FromSeconds(90);
 
     /// <summary>Where the report of a seed goes.</summary>
     public static string PageOf(ulong seed) =>
@@ -25,49 +27,69 @@ internal static class FailureReport
     /// <param name="schedule">The schedule.</param>
     /// <param name="page">The path of the page.</param>
     /// <param name="escapes">The detector of this thread; null: none.</param>
-    /// <param name="reductionTime">The time after which the reduction stops; null: it runs to its end.</param>
+    /// <param name="timeLimit">The time for all steps; null: <see cref="DefaultTimeLimit"/>.</param>
+    /// <param name="isInterrupted">Whether to finish at once; null: never.</param>
     /// <returns>False when the schedule violates nothing: then nothing is written.</returns>
     public static bool Write(
-        Schedule schedule, string page, EscapeDetector? escapes = null, TimeSpan? reductionTime = null)
+        Schedule schedule, string page, EscapeDetector? escapes = null, TimeSpan? timeLimit = null,
+        Func<bool>? isInterrupted = null)
     {
+        var time = new ReportTime(timeLimit ?? DefaultTimeLimit, isInterrupted);
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
             return false;
-        var watch = Stopwatch.StartNew();
-        minimizer.Run(mustStop: () => watch.Elapsed >= reductionTime);
-        Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page);
+        minimizer.Run(mustStop: time.BeginStep(2.0 / 3));
+        Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page, time);
         return true;
     }
 
     /// <summary>Writes the page of a schedule that is reduced already.</summary>
-    public static void Write(Minimizer minimizer, CauseFinder finder, string page)
+    public static void Write(Minimizer minimizer, CauseFinder finder, string page, ReportTime time)
     {
         var failure = finder.Failure with { Trace = [.. finder.Failure.Trace.Where(finder.Failure.ConcernsFailure)] };
         var path = Path.ChangeExtension(page, ".json");
         var file = ScheduleFile.Of(minimizer.Smallest, finder.Failure, finder.Failure.Trace);
         file.Write(path);
-        File.WriteAllText(page, TimelinePage.Of(Timeline.Of(failure) with
-        {
-            Sections =
-            [
-                new("What must hold", failure.Vocabulary.Explain(failure.Property ?? ""), []),
-                new(
-                    "What it takes",
-                    file.Incidents is [] ? "The run fails without any fault."
-                        : minimizer.WasStopped
-                        ? "The run fails with these faults and operations, but it may not need all of them: the time "
-                            + "for the reduction ran out. The first command under 'Go on' continues it."
-                        : "The run fails with these faults and operations alone. Without any one of them, it passes.",
-                    [.. file.Incidents!.Select(line => string.Create(
-                        CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))]),
-                .. Operations(failure),
-                new("The last events", "", [.. LastSteps.Of(failure.Trace, failure.Vocabulary)]),
-                .. Logs(failure),
-                .. Settings(minimizer),
-                Likely(finder),
-                new("Go on", "", [.. Commands(minimizer, ThisProgram.Quote(path))]),
-            ],
-        }));
+        var timeline = Timeline.Of(failure, minimizer.Smallest.Plan);
+        Timeline.Section[] known =
+        [
+            .. Demand(failure),
+            .. timeline.Sections,
+            Incidents(file, minimizer.WasStopped),
+            .. Operations(failure),
+            new("The last events", "", [.. LastSteps.Of(failure.Trace, failure.Vocabulary)]),
+            .. Logs(failure),
+        ];
+        // The searches take many runs. If the process is killed meanwhile, the page has everything else.
+        WritePage([], isComplete: false);
+        var settings = Settings(minimizer, time.BeginStep(1.0 / 3), out var hasSettings);
+        var likely = Likely(finder, time.BeginStep(1), out var hasCause);
+        WritePage([.. settings, likely], hasSettings && hasCause);
+
+        void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(
+            timeline with
+            {
+                Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete)])],
+            }));
     }
+
+    private static IEnumerable<Timeline.Section> Demand(SeedResult failure)
+    {
+        if (failure.Property is { } property && failure.Vocabulary.Explain(property) is var text && text != property)
+            yield return new("What must hold", text, []) { IsAbovePicture = true };
+    }
+
+    private static Timeline.Section Incidents(ScheduleFile file, bool wasStopped) => new(
+        "What it takes",
+        file.Incidents is [] ? "The run fails without any fault."
+            : wasStopped
+            ? "The run fails with these faults and operations, but it may not need all of them: the time "
+                + "for the reduction ran out. The first command under 'Go on' continues it."
+            : "The run fails with these faults and operations alone. Without any one of them, it passes.",
+        [.. file.Incidents!.Select(line => string.Create(
+            CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))])
+    {
+        IsAbovePicture = true,
+    };
 
     /// <summary>If operations contradict each other: everything that clients did with these keys.</summary>
     private static IEnumerable<Timeline.Section> Operations(SeedResult failure)
@@ -86,35 +108,67 @@ internal static class FailureReport
         ? []
         : [new("The logs at the end", "Each server as it was after its last complete turn.", failure.Logs)];
 
-    private static IEnumerable<Timeline.Section> Settings(Minimizer minimizer)
+    private static Timeline.Section[] Settings(Minimizer minimizer, Func<bool> mustStop, out bool isComplete)
     {
-        if (minimizer.NeededSettings().ToArray() is { Length: > 0 } settings)
-            yield return new(
-                "Settings that the failure needs",
-                "Each of these changes removes the failure." + (minimizer.NeedsExactTiming()
-                    ? " But the failure also depends on exact timing, and some changes may only shift that." : ""),
-                settings);
-    }
-
-    private static Timeline.Section Likely(CauseFinder finder)
-    {
-        var found = finder.Find();
-        var text = "The curve shows how often the run still fails if all random choices after a moment are drawn "
-            + "again. " + (found is null ? CauseText.NoDecidingEvent
-                : "The marked event brought the servers into the situation in which they fail. The mistake itself may "
-                + "be in what they did before or after it.");
-        return new("When it became likely", text, found is null ? [] : [.. CauseText.Explain(finder, found)])
+        var (settings, needsTiming) = (new List<string>(), false);
+        isComplete = Completes(() =>
         {
-            Picture = CauseCurve.Of(finder, found),
-        };
+            foreach (var setting in minimizer.NeededSettings(mustStop))
+                settings.Add(setting);
+            needsTiming = settings.Count > 0 && minimizer.NeedsExactTiming(mustStop);
+        });
+        var text = (settings.Count > 0 ? "Each of these changes removes the failure. " : "")
+            + (needsTiming ? "But the failure also depends on exact timing, and some changes may only shift that." : "")
+            + (isComplete ? "" : "The time ran out before all settings and timings were tried.");
+        return text.Length == 0 ? [] : [new("Settings that the failure needs", text.TrimEnd(), settings)];
     }
 
-    private static IEnumerable<string> Commands(Minimizer minimizer, string path)
+    private static Timeline.Section Likely(CauseFinder finder, Func<bool> mustStop, out bool isComplete)
     {
+        const string Title = "When it became likely";
+        const string OutOfTime = "The time ran out before the search for the deciding event was complete.";
+        var (found, lines) = (default(DecidingEvent), new List<string>());
+        finder.MustStop = mustStop;
+        isComplete = Completes(() =>
+        {
+            found = finder.Find();
+            foreach (var line in found is null ? [] : CauseText.Explain(finder, found))
+                lines.Add(line);
+        });
+        // The end of the run is always a point of the curve.
+        if (!isComplete && finder.Shares.Count < 2)
+            return new(Title, OutOfTime, []);
+        var text = "The curve shows how often the run still fails if all random choices after a moment are drawn "
+            + "again. " + (found is not null
+                ? "The marked event brought the servers into the situation in which they fail. The mistake itself may "
+                    + "be in what they did before or after it."
+                : isComplete ? CauseText.NoDecidingEvent : OutOfTime);
+        return new(Title, text, lines) { Picture = CauseCurve.Of(finder, found) };
+    }
+
+    /// <returns>False if the search has run out of time.</returns>
+    private static bool Completes(Action search)
+    {
+        try
+        {
+            search();
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private static IEnumerable<string> Commands(Minimizer minimizer, string file, bool isComplete)
+    {
+        var path = ThisProgram.Quote(file);
         var original = minimizer.Original;
         var program = original.Scenario.Command;
         if (minimizer.WasStopped)
             yield return $"{program} minimize {path} -o {path}    # continue the reduction";
+        if (!isComplete)
+            yield return $"{program} report {path} --time-limit 3600    # search for longer";
         yield return $"{program} replay {path} --trace    # this run";
         yield return $"{program} debug {path} --at 1    # stop in it and look around";
         // On the command line, a bare seed never stands for compiled programs.

@@ -21,6 +21,9 @@ internal partial class Vocabulary
     /// <summary>Returns the kind of a message between servers: the name of its colour in page.css.</summary>
     public virtual string KindOf(string message) => "append";
 
+    /// <summary>Whether a message only answers a heartbeat if its sender has said the same before.</summary>
+    public virtual bool IsHeartbeatIfRepeated(string message) => false;
+
     /// <summary>Removes from a message what the arrow in a picture shows already.</summary>
     public virtual string WithoutAddress(string message) => message;
 

@@ -11,6 +11,8 @@ namespace RaftKv.Sim.Timelines;
 /// </summary>
 internal sealed partial record Timeline
 {
+    private const int StackLinesMost = 100;
+
     public required string Title { get; init; }
     public string? Violation { get; init; }
 
@@ -31,7 +33,16 @@ internal sealed partial record Timeline
     /// <summary>The flushes and other events of the disks.</summary>
     public required IReadOnlyList<Note> Flushes { get; init; }
 
-    /// <summary>The text around the picture. The first section is above it.</summary>
+    /// <summary>The changes of the logs in <see cref="States"/>.</summary>
+    public IEnumerable<LogChange> Logs => TimelineLogs.Of(States);
+
+    /// <summary>The page opens with the time from here to the end; null: with the last moments only.</summary>
+    public long? OpensAt { get; init; }
+
+    /// <summary>Before this time, the picture has only an outline: roles, faults and operations.</summary>
+    public long DetailsFrom { get; init; }
+
+    /// <summary>The text around the picture.</summary>
     [JsonIgnore]
     public IReadOnlyList<Section> Sections { get; init; } = [];
 
@@ -40,14 +51,16 @@ internal sealed partial record Timeline
     public Vocabulary Vocabulary { get; init; } = Vocabulary.General;
 
     /// <summary>Creates a timeline from the trace of a run.</summary>
-    public static Timeline Of(SeedResult result)
+    /// <param name="result">The result of the run.</param>
+    /// <param name="plan">The incidents of a reduced run. The page opens at the first of them.</param>
+    public static Timeline Of(SeedResult result, IReadOnlyList<PlannedIncident>? plan = null)
     {
         // Leave out the repairs that follow the failure.
         var lines = result.Trace.TakeWhile(line => line.Kind != TraceKind.Failure).ToArray();
         string[] hosts = [.. lines.Select(line => line.Node).OfType<string>().Distinct()
             .OrderBy(name => result.Servers.Contains(name) ? 0 : 1).ThenBy(name => name.Length)
             .ThenBy(name => name, StringComparer.Ordinal)];
-        var end = lines.Length == 0 ? 0 : Micros(lines[^1].TimeTicks);
+        var end = Micros(Math.Max(result.FailedAtTicks ?? 0, lines.LastOrDefault().TimeTicks));
         return new Timeline
         {
             Title = $"Seed {result.Seed}",
@@ -55,8 +68,14 @@ internal sealed partial record Timeline
             End = end,
             Lanes = hosts,
             Vocabulary = result.Vocabulary,
-            Messages =
-                [.. lines.Where(line => line.Kind == TraceKind.Deliver).Select(line => Delivered(line, hosts, result))],
+            OpensAt = plan is null ? null : Math.Min(end, Micros(plan.Min(each => (long?)each.AtTicks) ?? 0)),
+            Sections = result.Exception is { } exception
+                ? [new("The exception", "", [.. exception.ReplaceLineEndings("\n").Split('\n').Take(StackLinesMost)])
+                {
+                    IsAbovePicture = true,
+                }]
+                : [],
+            Messages = [.. Delivered(lines, hosts, result)],
             States =
             [
                 .. result.States.Where(change => Micros(change.TimeTicks) <= end && hosts.Contains(change.Node))
@@ -75,7 +94,13 @@ internal sealed partial record Timeline
             Flushes = [.. lines.Where(line => line.Kind == TraceKind.Disk).Select(NoteOf)],
         };
 
-        Note NoteOf(TraceLine line) => new(Lane(hosts, line), Micros(line.TimeTicks), Words(line, result.Vocabulary));
+        Note NoteOf(TraceLine line) => new(
+            Lane(hosts, line), Micros(line.TimeTicks), Words(line, result.Vocabulary), line.Kind switch
+            {
+                TraceKind.Lose => "lost",
+                TraceKind.Fault or TraceKind.Clock => Note.Fault,
+                _ => "note",
+            });
     }
 
     /// <summary>Describes an event in the words of the list below the picture.</summary>
@@ -110,13 +135,20 @@ internal sealed partial record Timeline
         return (line.Text["from ".Length..comma], vocabulary.WithoutAddress(text));
     }
 
-    private static Message Delivered(in TraceLine line, string[] hosts, SeedResult result)
+    private static IEnumerable<Message> Delivered(TraceLine[] lines, string[] hosts, SeedResult result)
     {
-        var (sender, text) = Content(line, result.Vocabulary);
-        var isBetweenServers = result.Servers.Contains(sender) && result.Servers.Contains(line.Node);
-        return new Message(
-            Array.IndexOf(hosts, sender), Lane(hosts, line), Micros(line.SentTicks), Micros(line.TimeTicks),
-            isBetweenServers ? result.Vocabulary.KindOf(text) : "client", text);
+        var vocabulary = result.Vocabulary;
+        var seen = new HashSet<(string, string?, string)>();
+        foreach (var line in lines.Where(line => line.Kind == TraceKind.Deliver))
+        {
+            var (sender, text) = Content(line, vocabulary);
+            var isBetweenServers = result.Servers.Contains(sender) && result.Servers.Contains(line.Node);
+            var isBeat = vocabulary.IsHeartbeatIfRepeated(text)
+                && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text)));
+            yield return new Message(
+                Array.IndexOf(hosts, sender), Lane(hosts, line), Micros(line.SentTicks), Micros(line.TimeTicks),
+                !isBetweenServers ? "client" : isBeat ? "beat" : vocabulary.KindOf(text), text);
+        }
     }
 
     /// <summary>The size of a message, unless nothing else describes it.</summary>
@@ -128,6 +160,9 @@ internal sealed partial record Timeline
     {
         /// <summary>An SVG element between the sentence and the lines.</summary>
         public string Picture { get; init; } = "";
+
+        /// <summary>Whether the section comes before the picture of the run.</summary>
+        public bool IsAbovePicture { get; init; }
     }
 
     /// <summary>A message that arrived. The page draws each kind in its own colour.</summary>
@@ -138,12 +173,18 @@ internal sealed partial record Timeline
         int Lane, long At, string Role, long Term, long Commit, string Text,
         [property: JsonIgnore] IReadOnlyList<NodeLogEntry> Log);
 
+    /// <summary>A change of a log. It is shown from First to Last, and Entries are the new ones.</summary>
+    internal sealed record LogChange(int Lane, long At, long First, long Last, IReadOnlyList<NodeLogEntry> Entries);
+
     /// <summary>A period during which a host, or the network (lane -1), had a fault.</summary>
     internal sealed record Span(int Lane, long From, long To, string What, string Text);
 
     /// <summary>An operation of a client.</summary>
     internal sealed record Operation(int Lane, long From, long To, string Text, string Outcome, bool IsWrong);
 
-    /// <summary>An event without a duration.</summary>
-    internal sealed record Note(int Lane, long At, string Text);
+    /// <summary>An event without a duration. The page draws each kind with its own mark.</summary>
+    internal sealed record Note(int Lane, long At, string Text, string Kind)
+    {
+        public const string Fault = "fault";
+    }
 }

@@ -12,12 +12,14 @@ internal static partial class TimelinePage
     private const int BytesMost = 1_000_000;
     private const int SectionLinesMost = 300;
 
-    /// <summary>The number of sections above the picture.</summary>
-    private const int AbovePicture = 2;
+    /// <summary>How many states, faults and operations of each kind stay from the part without details.</summary>
+    private const int OutlineMost = 400;
+
+    private static readonly string[] _scripts = ["page-data.js", "page-picture.js", "page-logs.js", "page.js"];
 
     private static readonly JsonSerializerOptions _json = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase };
 
-    /// <summary>Returns the page. If it would exceed a megabyte, it shows only the end of the run.</summary>
+    /// <summary>Returns the page. If it would exceed a megabyte, it has details only of the end of the run.</summary>
     public static string Of(Timeline timeline)
     {
         var page = Html(timeline);
@@ -36,10 +38,10 @@ internal static partial class TimelinePage
         {
             "{title}" => WebUtility.HtmlEncode(timeline.Title),
             "{violation}" => WebUtility.HtmlEncode(timeline.Violation ?? "Every property held."),
-            "{above}" => string.Concat(timeline.Sections.Take(AbovePicture).Select(Html)),
-            "{below}" => string.Concat(timeline.Sections.Skip(AbovePicture).Select(Html)),
+            "{above}" => string.Concat(timeline.Sections.Where(each => each.IsAbovePicture).Select(Html)),
+            "{below}" => string.Concat(timeline.Sections.Where(each => !each.IsAbovePicture).Select(Html)),
             "{style}" => Resource("page.css"),
-            "{script}" => Resource("page.js"),
+            "{script}" => string.Join('\n', _scripts.Select(Resource)),
             // The serializer escapes < and >, so the data cannot end its element.
             _ => JsonSerializer.Serialize(timeline, _json),
         });
@@ -55,22 +57,41 @@ internal static partial class TimelinePage
             + (lines.Length == 0 ? "" : $"<pre>{WebUtility.HtmlEncode(lines)}</pre>\n");
     }
 
-    /// <summary>Removes everything that ended before a time. The end stays: the failure is there.</summary>
-    private static Timeline Later(Timeline all, long from) => all with
+    /// <summary>Removes the details before a time. An outline stays, so the first incident is still visible.</summary>
+    private static Timeline Later(Timeline all, long from)
     {
-        Title = string.Create(CultureInfo.InvariantCulture, $"{all.Title}, from {from / 1e6:F3} s on"),
-        Messages = [.. all.Messages.Where(message => message.Arrived >= from)],
-        States =
-        [
-            // The last earlier state of each server still holds.
-            .. all.States.Where(state => state.At < from).GroupBy(state => state.Lane).Select(lane => lane.Last()),
-            .. all.States.Where(state => state.At >= from),
-        ],
-        Spans = [.. all.Spans.Where(span => span.To >= from)],
-        Operations = [.. all.Operations.Where(operation => operation.To >= from || operation.IsWrong)],
-        Notes = [.. all.Notes.Where(note => note.At >= from)],
-        Flushes = [.. all.Flushes.Where(flush => flush.At >= from)],
-    };
+        var earlier = all.States.Where(state => state.At < from).ToArray();
+        return all with
+        {
+            Title = string.Create(CultureInfo.InvariantCulture, $"{all.Title}, with details from {from / 1e6:F3} s on"),
+            DetailsFrom = from,
+            Messages = [.. all.Messages.Where(message => message.Arrived >= from)],
+            States =
+            [
+                .. RoleChanges(earlier).TakeLast(OutlineMost).Select(state => state with { Commit = 0, Log = [] }),
+                // The last earlier state of each server still holds.
+                .. earlier.GroupBy(state => state.Lane).Select(lane => lane.Last()).OrderBy(state => state.At),
+                .. all.States.Where(state => state.At >= from),
+            ],
+            Spans = WithOutline(all.Spans, span => span.To >= from, _ => true),
+            Operations = WithOutline(all.Operations, each => each.To >= from || each.IsWrong, _ => true),
+            Notes = WithOutline(all.Notes, note => note.At >= from, note => note.Kind == Timeline.Note.Fault),
+            Flushes = [.. all.Flushes.Where(flush => flush.At >= from)],
+        };
+
+        static T[] WithOutline<T>(IReadOnlyList<T> items, Func<T, bool> isDetail, Func<T, bool> isOutline) =>
+            [.. items.Where(item => !isDetail(item) && isOutline(item)).Take(OutlineMost), .. items.Where(isDetail)];
+    }
+
+    private static IEnumerable<Timeline.State> RoleChanges(IEnumerable<Timeline.State> states)
+    {
+        var roles = new Dictionary<int, (string, long)>();
+        foreach (var state in states.Where(state => roles.GetValueOrDefault(state.Lane) != (state.Role, state.Term)))
+        {
+            roles[state.Lane] = (state.Role, state.Term);
+            yield return state;
+        }
+    }
 
     private static string Resource(string name)
     {

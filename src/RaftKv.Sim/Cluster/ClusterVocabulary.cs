@@ -31,6 +31,9 @@ internal sealed partial class ClusterVocabulary : Vocabulary
         bool Has(string words) => message.Contains(words, StringComparison.Ordinal);
     }
 
+    public override bool IsHeartbeatIfRepeated(string message) =>
+        message.Contains("has entries", StringComparison.Ordinal);
+
     public override string WithoutAddress(string message) => Address().Replace(message, "");
 
     public override string WithoutCounters(string text) => Counters().Replace(text, "");

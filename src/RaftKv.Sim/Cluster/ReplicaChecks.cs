@@ -14,7 +14,8 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
 {
     private Raft? _raft;
     private (Role Role, Term Term, LogIndex Commit) _traced;
-    private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm)? _shown;
+    private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm)? _shape;
+    private NodeState? _shown;
 
     /// <summary>The server's group, for the trace.</summary>
     public GroupId Group { get; init; }
@@ -38,6 +39,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     public void Started(Raft raft)
     {
         _raft = raft;
+        Show(raft);
         checks.Started(raft, state());
         TurnEnded();
     }
@@ -52,10 +54,15 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
         _raft = null;
     }
 
-    public override void Sending(in Message message) => checks.Sending(_raft!, message);
+    public override void Sending(in Message message)
+    {
+        Show(_raft!);
+        checks.Sending(_raft!, message);
+    }
 
     public override void Applied(in LogEntry entry)
     {
+        Show(_raft!);
         checks.Applied(_raft!, entry, state());
         OnApplied?.Invoke();
     }
@@ -79,15 +86,8 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         if (_raft is null)
             return;
+        Show(_raft);
         checks.Observe(_raft);
-        if (scheduler is { Trace.States: { } states, Current: { } loop }
-            && (_raft.Role, _raft.Term, _raft.CommitIndex, _raft.LastIndex, _raft.Log.LastTerm) is var shape
-            && shape != _shown)
-        {
-            _shown = shape;
-            states.Add(new StateChange(scheduler.NowTicks, loop.Name, RaftState.Of(_raft), (int)Group.Value));
-        }
-
         var now = (_raft.Role, _raft.Term, _raft.CommitIndex);
         if (now == _traced)
             return;
@@ -96,5 +96,17 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
             _raft.CommitIndex.Value,
             $"{(Group == GroupId.First ? "" : $"{Group}: ")}{_raft.Role} in term {_raft.Term}, "
             + $"commit {_raft.CommitIndex}, last {_raft.LastIndex}, durable {_raft.DurableIndex}");
+    }
+
+    /// <summary>Call this before a check, so that the picture shows the state that the check refuses.</summary>
+    private void Show(Raft raft)
+    {
+        if (scheduler is not { Trace.States: { } states, Current: { } loop })
+            return;
+        var shape = (raft.Role, raft.Term, raft.CommitIndex, raft.LastIndex, raft.Log.LastTerm);
+        if (shape == _shape)
+            return;
+        (_shape, _shown) = (shape, RaftState.Of(raft, _shown));
+        states.Add(new StateChange(scheduler.NowTicks, loop.Name, _shown, (int)Group.Value));
     }
 }

@@ -13,7 +13,7 @@ namespace RaftKv.Scenarios.Documents;
 public sealed partial class LessonTests
 {
     private const string Page = "docs/learn.md";
-    private const int MaxLines = 32;
+    private const int MaxLines = 20;
 
     [Fact]
     public void Every_picture_shows_what_its_run_does()

@@ -32,7 +32,7 @@ public sealed class SweepTests
 
         var page = Path.Combine(Repository.Root, FailureReport.PageOf(first.Seed));
         var isExplained = FailureReport.Write(
-            Schedule.Of(first.Seed), page, reductionTime: FailureReport.AutomaticReductionTime);
+            Schedule.Of(first.Seed), page, timeLimit: FailureReport.AutomaticTimeLimit);
         Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
             + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
     }

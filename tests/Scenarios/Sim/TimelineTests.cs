@@ -51,7 +51,18 @@ public sealed class TimelineTests
         Assert.Superset(new HashSet<string> { "append", "beat", "client", "vote" }, kinds);
         var page = TimelinePage.Of(_timeline);
         Assert.All(
-            kinds.Append("snapshot"), kind => Assert.Contains($"#view .{kind}{{", page, StringComparison.Ordinal));
+            kinds.Append("snapshot"), kind => Assert.Contains($".message.{kind}{{", page, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_answer_that_says_nothing_new_counts_as_a_heartbeat()
+    {
+        var answers = _timeline.Messages.Where(each => each.Text.Contains("has entries", StringComparison.Ordinal))
+            .GroupBy(each => (each.From, each.To, _result.Vocabulary.WithoutCounters(each.Text))).ToArray();
+
+        Assert.Contains(answers, same => same.Count() > 1);
+        Assert.All(answers, same => Assert.Equal(
+            ["append", .. same.Skip(1).Select(_ => "beat")], same.Select(each => each.Kind)));
     }
 
     [Fact]
@@ -92,11 +103,13 @@ public sealed class TimelineTests
         var page = TimelinePage.Of(_timeline with
         {
             States = [.. _timeline.States.SelectMany(state => Enumerable.Repeat(state, 200))],
+            Spans = [new(0, 1, 2, "paused", "the first incident")],
             Sections = [new("Long", "", [.. Enumerable.Repeat(new string('x', 100), 20_000)])],
         });
 
         Assert.InRange(Encoding.UTF8.GetByteCount(page), 10_000, 1_000_000);
-        Assert.Matches(@"<h1>Seed 3, from [\d.]+ s on</h1>", page);
+        Assert.Matches(@"<h1>Seed 3, with details from [\d.]+ s on</h1>", page);
+        Assert.Contains("the first incident", page, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -109,7 +122,8 @@ public sealed class TimelineTests
             var minimizer = Minimizer.Of(brief, HasLeader)!;
             minimizer.Run();
 
-            FailureReport.Write(minimizer, CauseFinder.Of(minimizer.Smallest, HasLeader)!, page);
+            FailureReport.Write(
+                minimizer, CauseFinder.Of(minimizer.Smallest, HasLeader)!, page, new ReportTime(TimeSpan.FromDays(1)));
 
             Assert.Contains("What it takes", File.ReadAllText(page), StringComparison.Ordinal);
             // Every future elects a leader.
@@ -137,7 +151,7 @@ public sealed class TimelineTests
             var page = Path.Combine(folder.FullName, "seed.html");
             var failing = Schedule.Of(3) with { Until = "Leader in term" };
 
-            Assert.True(FailureReport.Write(failing, page, reductionTime: TimeSpan.Zero));
+            Assert.True(FailureReport.Write(failing, page, timeLimit: TimeSpan.Zero));
 
             Assert.Contains("may not need all of them", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("continue the reduction", File.ReadAllText(page), StringComparison.Ordinal);

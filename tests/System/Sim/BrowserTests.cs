@@ -62,6 +62,62 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
     }
 
     [BrowserFact]
+    public async Task The_page_opens_with_the_first_incident_and_the_failure_in_view()
+    {
+        await using var page = await ShowAsync(_timeline with { OpensAt = 100, Spans = [new(0, 100, 200, "x", "")] });
+
+        Assert.Single(await TextsAsync(page, "#view .span"));
+        Assert.Single(await TextsAsync(page, "#view .end"));
+    }
+
+    [BrowserFact]
+    public async Task Labels_are_whole_and_lie_on_top_of_their_boxes_on_wide_and_narrow_screens()
+    {
+        await using var page = await ShowAsync(_timeline);
+
+        foreach (var width in (int[])[1400, 360])
+        {
+            await page.SetViewportAsync(new ViewPortOptions { Width = width, Height = 1600 });
+            await page.Keyboard.PressAsync("a");
+
+            Assert.NotEmpty(await TextsAsync(page, "#view .label"));
+            // From end to end, the topmost shape below a label is the same box: no arrow, and no neighbour.
+            Assert.Empty(await page.EvaluateExpressionAsync<string[]>("""
+                [...document.querySelectorAll('#view .label')].filter(label => {
+                  const {left, right, top, bottom} = label.getBoundingClientRect(), below = new Set();
+                  for (let x = left; x < right; x += 4) below.add(document.elementFromPoint(x, (top + bottom) / 2));
+                  return below.size !== 1 || [...below][0].tagName !== 'rect';
+                }).map(label => label.textContent)
+                """));
+            Assert.InRange(await page.EvaluateExpressionAsync<int>("document.documentElement.scrollWidth"), 0, width);
+        }
+    }
+
+    [BrowserFact]
+    public async Task The_logs_show_the_chosen_moment_and_their_texts_stay_text()
+    {
+        NodeLogEntry first = new(1, 1, "first"), lost = new(2, 1, "<i>lost</i>"), kept = new(2, 2, "kept");
+        await using var page = await ShowAsync(_timeline with
+        {
+            States =
+            [
+                new(0, 0, "Leader", 1, 1, "", [first, lost]),
+                new(0, _timeline.End * 3 / 4, "Follower", 2, 2, "", [first, kept]),
+            ],
+            Spans = [],
+        });
+        Assert.Equal(["1", "2"], await TextsAsync(page, "#logs td.committed"));
+
+        await page.Keyboard.PressAsync("a");
+        await page.ClickAsync("#view .Leader");
+        await page.HoverAsync("#logs td.entry:not(.committed)");
+
+        Assert.Equal(["1", "1", "leader, term 1"], await TextsAsync(page, "#logs td"));
+        Assert.Equal(["entry 2 of term 1: <i>lost</i>"], await TextsAsync(page, "#tip"));
+        Assert.Contains("entry 2 of term 1: <i>lost</i>", await TextsAsync(page, "#contents li"));
+    }
+
+    [BrowserFact]
     public async Task The_keyboard_still_works_after_it_has_switched_a_checkbox()
     {
         await using var page = await ShowAsync(_timeline);

@@ -75,4 +75,8 @@ public sealed record KvCommand(
 
     /// <summary>The value that is written; otherwise empty.</summary>
     public ReadOnlyMemory<byte> Value => Request.Value;
+
+    /// <summary>Reads the command in a log entry. Its values are slices of <paramref name="data"/>.</summary>
+    /// <exception cref="InvalidDataException">The bytes are not a command of the key-value store.</exception>
+    public static KvCommand Decode(ReadOnlyMemory<byte> data) => KvCommandCodec.Decode(data);
 }

@@ -1,0 +1,67 @@
+// The first of the four scripts of the page. They are joined into one module.
+
+const byId = id => document.getElementById(id);
+const run = JSON.parse(byId('data').textContent);
+const svg = byId('view'), tip = byId('tip');
+const seconds = micros => (micros / 1e6).toFixed(6) + ' s';
+const roles = new Map([
+  ['Leader', 'leader'], ['Candidate', 'candidate'], ['PreCandidate', 'pre-candidate'], ['Follower', 'follower']]);
+const hasTerms = run.states.some(state => state.term > 0);
+const ofTerm = term => hasTerms ? ` of term ${term}` : '';
+const termClass = term => `term term${term && (term - 1) % 6 + 1}`;
+// The roles of a scenario are any words. Without terms, each role has a colour.
+const ownRoles = [...new Set(run.states.map(state => state.role))].filter(role => !roles.has(role));
+const bandClass = (role, term) =>
+  `band ${roles.has(role) ? role : ''} ${termClass(hasTerms ? term : ownRoles.indexOf(role) + 1)}`;
+const roleText = ({role, term}) => (roles.get(role) ?? role) + (hasTerms ? `, term ${term}` : '');
+const inLane = (items, lane) => items.filter(item => item.lane === lane);
+
+function html(name, attributes, ...children) {
+  return fill(document.createElement(name), attributes, children);
+}
+
+function shape(name, attributes, ...children) {
+  return fill(document.createElementNS('http://www.w3.org/2000/svg', name), attributes, children);
+}
+
+function fill(made, attributes, children) {
+  for (const key in attributes) made.setAttribute(key, attributes[key]);
+  made.append(...children);
+  return made;
+}
+
+const ruler = document.createElement('canvas').getContext('2d');
+function widthOf(text, font = '12px') {
+  ruler.font = `${font} system-ui, sans-serif`;
+  return ruler.measureText(text).width;
+}
+
+// The events, each once and in order. The arrow keys and the list step through them.
+
+const events = [
+  ...run.messages.map(m => ({at: m.arrived, kind: m.kind, message: m,
+    text: `${run.lanes[m.from] ?? '?'} → ${run.lanes[m.to]}  ${m.text}  (sent at ${seconds(m.sent)})`})),
+  ...run.logs.filter(change => change.entries.length).map(c => ({at: c.at, kind: 'log', text: describeChange(c)})),
+  ...run.states.map(s => ({at: s.at, kind: 'state', text: `${run.lanes[s.lane]}  ${s.text}`})),
+  ...run.operations.map(o => ({at: o.from, kind: 'operation', operation: o, isWrong: o.isWrong,
+    text: `${o.text}  (${o.outcome} at ${seconds(o.to)})`})),
+  ...run.spans.map(s => ({at: s.from, kind: 'span', span: s,
+    text: `${s.lane < 0 ? '' : run.lanes[s.lane] + '  '}${s.what}: ${s.text}, until ${seconds(s.to)}`})),
+  ...run.notes.map(n => ({at: n.at, kind: n.kind, lane: n.lane, text: n.text})),
+  ...run.flushes.map(f => ({at: f.at, kind: 'flush', lane: f.lane, text: f.text})),
+].sort((a, b) => a.at - b.at);
+events.push(run.violation ? {at: run.end, kind: 'failure', isWrong: true, text: run.violation}
+  : {at: run.end, kind: 'end', text: 'The run ends.'});
+
+function describeChange({lane, entries}) {
+  const {index, term, text} = entries.at(-1);
+  return `${run.lanes[lane]}  has ${entries.length > 1 ? `${entries.length} new entries, up to ` : ''}`
+    + `entry ${index}${ofTerm(term)}: ${text}`;
+}
+
+const isCluster = run.states.some(state => roles.has(state.role));
+const hiddenKinds = new Set(['beat', 'lost', ...isCluster ? ['note'] : []]);
+const isDrawn = event => !hiddenKinds.has(event.kind);
+// Log lines crowd the picture, but they explain the list.
+const isListed = event => event.kind === 'note' || isDrawn(event);
+let from = 0, to = 1, chosen = events.at(-1);

@@ -1,0 +1,146 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using RaftKv.Sim;
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.Reports;
+using RaftKv.Sim.Timelines;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim;
+
+/// <summary>What a report says, and how long it may search.</summary>
+public sealed class ReportTests : IDisposable
+{
+    /// <summary>The failure with its incidents, the check of the reduced schedule, and the trace.</summary>
+    private const int RunsWithoutSearch = 3;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly Counter _scenario = new();
+
+    private string Page => _directory.File("report.html");
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public void The_time_limit_ends_every_search_and_the_page_says_so()
+    {
+        using var output = new StringWriter();
+
+        Assert.True(FailureReport.Write(_scenario.ScheduleOf(1), Page, timeLimit: TimeSpan.Zero));
+
+        Assert.Equal(RunsWithoutSearch, _scenario.Runs);
+        Assert.All(
+            ["may not need all of them", "before all settings", "before the search for the deciding", "--time-limit"],
+            text => Assert.Contains(text, File.ReadAllText(Page), StringComparison.Ordinal));
+        Assert.Equal(
+            ExitCode.WrongUsage, _scenario.RunCommandLine(["report", "1", "--time-limit", "0"], output, output));
+    }
+
+    [Fact]
+    public void A_report_can_be_stopped_after_any_run_and_exists_during_its_searches()
+    {
+        Assert.True(FailureReport.Write(_scenario.ScheduleOf(1), Page));
+        var all = _scenario.Runs;
+        Assert.DoesNotContain("ran out", File.ReadAllText(Page), StringComparison.Ordinal);
+
+        for (var last = 1; last < all; last = (last * 2) + 1)
+        {
+            var (scenario, existed) = (new Counter(), false);
+            File.Delete(Page);
+
+            FailureReport.Write(scenario.ScheduleOf(1), Page, isInterrupted: () =>
+            {
+                existed = File.Exists(Page);
+                return scenario.Runs >= last;
+            });
+
+            Assert.True(existed);
+            Assert.InRange(scenario.Runs, last, last + RunsWithoutSearch - 1);
+            Assert.Contains("search for longer", File.ReadAllText(Page), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public void A_report_opens_at_its_first_incident_and_shows_the_stack_above_the_picture()
+    {
+        FailureReport.Write(_scenario.ScheduleOf(1), Page);
+
+        var page = File.ReadAllText(Page);
+        var plan = ScheduleFile.Read(Path.ChangeExtension(Page, ".json"), _scenario).Schedule.Plan!;
+        using var data = JsonDocument.Parse(Regex.Match(page, "id=\"data\">(.*)</script>").Groups[1].Value);
+        Assert.Equal(3, plan.Count);
+        Assert.Equal(Timeline.Micros(plan[0].AtTicks), data.RootElement.GetProperty("opensAt").GetInt64());
+        Assert.Matches(
+            @"<pre>System.OverflowException: &lt;b&gt;three\n +at .*Counter[\s\S]*<svg id=""view""", page);
+    }
+
+    [Fact]
+    public void The_picture_ends_at_the_failure_even_if_no_line_of_the_trace_is_there()
+    {
+        var result = _scenario.ScheduleOf(1).Run(TextWriter.Null);
+
+        var timeline = Timeline.Of(result with { Trace = [.. result.Trace.Take(1)] });
+
+        Assert.Equal(Timeline.Micros(result.FailedAtTicks!.Value), timeline.End);
+    }
+
+    [Fact]
+    public void The_logs_say_what_each_entry_contains()
+    {
+        var logs = Timeline.Of(Simulation.Run(Schedule.Of(3), TextWriter.Null)).Logs;
+
+        string[] texts = [.. logs.SelectMany(change => change.Entries).Select(entry => entry.Text)];
+        Assert.StartsWith("members (n1", texts[0], StringComparison.Ordinal);
+        Assert.Contains("empty, begins the term", texts);
+        Assert.Contains(texts, text => text.StartsWith("Put of 'fresh' with ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_change_of_a_log_has_only_the_new_entries()
+    {
+        NodeLogEntry first = new(1, 1, "a"), second = new(2, 1, "b"), other = new(2, 2, "c");
+
+        var changes = TimelineLogs.Of(
+            [State(0, first), State(0, first, second), State(1, first, second), State(1, first, other), State(9)]);
+
+        Assert.Equal(
+            ["1..1 a", "1..2 b", "1..2 c", "10..9 "],
+            changes.Select(each => $"{each.First}..{each.Last} {string.Concat(each.Entries.Select(one => one.Text))}"));
+
+        static Timeline.State State(long commit, params NodeLogEntry[] log) => new(0, 0, "Leader", 1, commit, "", log);
+    }
+
+    [Fact]
+    public void A_diagram_keeps_names_and_texts_from_being_syntax()
+    {
+        var timeline = Timeline.Of(_scenario.ScheduleOf(1).Run(TextWriter.Null));
+
+        var diagram = Mermaid.Of(timeline with { Violation = $"<b>a;{new string('x', 154)}😀" });
+
+        Assert.Contains("participant host_0 as end\n", diagram, StringComparison.Ordinal);
+        Assert.EndsWith($": ‹b>a,{new string('x', 154)}…\n", diagram, StringComparison.Ordinal);
+    }
+
+    private sealed record CounterSettings(int Limit) : ScenarioSettings;
+
+    /// <summary>Throws at its third operation.</summary>
+    private sealed class Counter : Scenario<CounterSettings>
+    {
+        public int Runs { get; private set; }
+
+        protected override IEnumerable<Func<CounterSettings, CounterSettings>> Simplifications =>
+            [old => old with { Limit = int.MaxValue }];
+
+        protected override CounterSettings Draw(IDecisions choose) => new(Limit: 3) { Faults = new() };
+
+        protected override void Run(ScenarioRun run, CounterSettings settings)
+        {
+            Runs++;
+            var (node, count) = (run.World.AddNode("end", _ => { }), 0);
+            run.Repeat("count", node, TimeSpan.FromMilliseconds(100), (_, _) =>
+                ++count == settings.Limit ? throw new OverflowException("<b>three") : Task.CompletedTask);
+            run.RunWithFaults(node);
+        }
+    }
+}
