@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using RaftKv.Scenarios.Documents;
 using Xunit;
@@ -35,7 +36,19 @@ public sealed class InterruptTests
             sweep.Kill(entireProcessTree: true);
         }
 
-        bool IsBusyWorker(Process process) => process.SessionId == sweep.Id && process.Id != sweep.Id
-            && process.TotalProcessorTime > TimeSpan.FromSeconds(2);
+        // The processes that build the server program are in the same session, and end at any time.
+        bool IsBusyWorker(Process process)
+        {
+            try
+            {
+                return process.SessionId == sweep.Id && process.TotalProcessorTime > TimeSpan.FromSeconds(2)
+                    && File.ReadAllText($"/proc/{process.Id}/cmdline")
+                        .Contains("RaftKv.Sim.Engine.dll", StringComparison.Ordinal);
+            }
+            catch (Exception ended) when (ended is IOException or InvalidOperationException or Win32Exception)
+            {
+                return false;
+            }
+        }
     }
 }
