@@ -12,11 +12,13 @@ using Xunit;
 namespace RaftKv.Scenarios.Releases;
 
 /// <summary>Today's servers start on the directories and backups that real nodes of each release wrote.</summary>
-public sealed class StoredDataTests
+public sealed class StoredDataTests : IDisposable
 {
     private static readonly StorageOptions _storage = new() { SegmentBytes = 4096 };
     private readonly SimWorld _world = new(1);
     private readonly FakeLogger _log = new();
+
+    public void Dispose() => _log.Dispose();
 
     [Fact]
     public void The_store_of_34dd2e9_opens() => Run(async platform =>

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using RaftKv.Client;
 using RaftKv.Scenarios.Node;
-using Samples;
 using Xunit;
 
 namespace RaftKv.Scenarios.Releases;
