@@ -95,6 +95,24 @@ public sealed class IdentityScenarios
     });
 
     [Fact]
+    public void A_blank_node_refuses_other_clusters_from_the_first_message_on() => Run(lab =>
+    {
+        var (first, second) = (lab.Found(1), lab.Found(1));
+        var blank = lab.NewMachine(2);
+        Add(lab, first, blank);
+        blank.Serve(joins: true);
+        var raft = blank.Server!.Replica.Raft;
+        lab.Await("the first message", () => raft.Leader != NodeId.None);
+        Stop(first);
+        Assert.Equal(LogIndex.Zero, raft.Log.LastIndex);
+
+        Add(lab, second, blank);
+        lab.Sleep(5);
+        Assert.Equal(LogIndex.Zero, raft.Log.LastIndex);
+        Assert.Contains("another cluster", second[0].Server!.Node.Links.RefusalOf(blank.Member.Id));
+    });
+
+    [Fact]
     public void A_node_that_has_joined_keeps_its_shards_when_another_store_takes_the_addresses() => Run(lab =>
     {
         var founders = lab.Found(1, shards: 2);

@@ -68,8 +68,11 @@ internal sealed class OperatorLab
     {
         Machine[] machines = [.. Enumerable.Range(1, nodes).Select(NewMachine)];
         foreach (var machine in machines)
+        {
             Init(machine, MembersOf(machines), shards);
-        Serve(machines);
+            machine.Serve(shards);
+        }
+
         return machines;
     }
 

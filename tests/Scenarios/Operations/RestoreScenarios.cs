@@ -98,8 +98,12 @@ public sealed class RestoreScenarios
         var (written, isOver) = (0, false);
         var writer = lab.Begin(nodes, async clerk =>
         {
-            for (; !isOver; written++)
+            while (!isOver)
+            {
                 await clerk.PutAsync($"later{written}", "");
+                written++;
+                await Task.Delay(TimeSpan.FromMilliseconds(50), clerk.Time);
+            }
         });
         lab.Await("some writes", () => written > 10);
         var (before, version) = (written, joined.Shards!.Map!.Version);
