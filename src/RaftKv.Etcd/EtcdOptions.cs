@@ -31,6 +31,12 @@ public sealed record EtcdOptions
     /// </summary>
     public int MaxConnections { get; init; } = 1024;
 
+    /// <summary>
+    /// The most memory for the responses of large ranges. A range that needs more is refused with "too many requests",
+    /// unless it is the only one. Default: a fifth of the memory that the process may use.
+    /// </summary>
+    public long MaxRangeMemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5;
+
     /// <summary>The address for clients.</summary>
     internal string Url
     {

@@ -68,8 +68,8 @@ public sealed class EtcdServer : IDisposable
         var limit = new ConnectionLimit(options, log);
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         var application = new EtcdApplication(
-            [.. Methods(store, members, users, log), .. health.Methods], Pages(health, options.Metrics), users.Find,
-            log, stopping.Token);
+            [.. Methods(store, members, users, options, log), .. health.Methods], Pages(health, options.Metrics),
+            users.Find, log, stopping.Token);
         var etcd = new EtcdServer(
             CreateHost(options, limit), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null))
         {
@@ -109,20 +109,22 @@ public sealed class EtcdServer : IDisposable
         _stopping.Dispose();
     }
 
-    private static Method[] Methods(Store store, OtherMembers members, UserDirectory users, ILogger log)
+    private static Method[] Methods(
+        Store store, OtherMembers members, UserDirectory users, EtcdOptions options, ILogger log)
     {
+        var ranges = new RangeReader(store, options.MaxRangeMemoryBytes);
         var leases = new LeaseService(store);
-        var line = new WaitingLine(store);
+        var line = new WaitingLine(store, ranges);
         var cluster = new ClusterService(store, members, log);
         return
         [
-            .. new KeyService(store).Methods,
+            .. new KeyService(store, ranges).Methods,
             .. new WatchService(store).Methods,
             .. leases.Methods,
             .. new LockService(store, line, leases).Methods,
             .. new ElectionService(store, line).Methods,
             .. cluster.Methods,
-            .. new MaintenanceService(store, cluster).Methods,
+            .. new MaintenanceService(store, ranges, cluster).Methods,
             .. new AuthService(store, users, log).Methods,
         ];
     }

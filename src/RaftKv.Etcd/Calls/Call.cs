@@ -13,6 +13,9 @@ internal abstract class Call : IDisposable
     /// </summary>
     public const int MaxRequestBytes = 3 * 512 * 1024;
 
+    /// <summary>The bytes of a long response that are sent at a time.</summary>
+    protected const int ChunkBytes = 64 * 1024;
+
     private readonly PipeWriter _writer;
     private readonly CancellationTokenSource? _deadline;
 
@@ -61,13 +64,25 @@ internal abstract class Call : IDisposable
     /// <summary>Adds a response. The end of the call sends it.</summary>
     public abstract void Write(IMessage response);
 
-    /// <summary>
-    /// Sends a response at once. Completes when the client's connection has room for more, so a slow client slows only
-    /// its own call.
-    /// </summary>
-    public async ValueTask WriteAsync(IMessage response)
+    /// <summary>Adds a response with a long list, and sends it in chunks, so it is never encoded as a whole.</summary>
+    /// <param name="response">The response without the list. It must have another field.</param>
+    /// <param name="field">The number of the list's field.</param>
+    /// <param name="items">The items of the list. They may be enumerated twice.</param>
+    public abstract Task WriteListAsync(IMessage response, int field, IEnumerable<IMessage> items);
+
+    /// <summary>Sends a response at once. See <see cref="FlushAsync"/>.</summary>
+    public ValueTask WriteAsync(IMessage response)
     {
         Write(response);
+        return FlushAsync();
+    }
+
+    /// <summary>
+    /// Sends the responses so far. Completes when the client's connection has room for more, so a slow client slows
+    /// only its own call.
+    /// </summary>
+    public async ValueTask FlushAsync()
+    {
         var flushed = await _writer.FlushAsync(Cancellation);
         if (flushed.IsCompleted)
             throw new OperationCanceledException("The client has left.");

@@ -6,6 +6,7 @@ using System.Text;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Calls;
 
@@ -73,6 +74,26 @@ internal sealed class GrpcCall : Call
     {
         WritePrefix(response.CalculateSize());
         response.WriteTo(_writer);
+    }
+
+    public override async Task WriteListAsync(IMessage response, int field, IEnumerable<IMessage> items)
+    {
+        var bytes = response.CalculateSize() + items.Sum(
+            item => (long)CodedOutputStream.ComputeTagSize(field) + CodedOutputStream.ComputeMessageSize(item));
+        if (bytes > int.MaxValue)
+            throw new EtcdException(
+                GrpcStatus.ResourceExhausted,
+                $"grpc: trying to send message larger than max ({bytes} vs. {int.MaxValue})");
+        WritePrefix((int)bytes);
+        response.WriteTo(_writer);
+        foreach (var item in items)
+        {
+            WriteVarint(WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited));
+            WriteVarint((uint)item.CalculateSize());
+            item.WriteTo(_writer);
+            if (_writer.UnflushedBytes >= ChunkBytes)
+                await FlushAsync();
+        }
     }
 
     public override ValueTask EndAsync(EtcdException? failure)
@@ -150,6 +171,13 @@ internal sealed class GrpcCall : Call
         var announced = BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
         length = announced <= MaxRequestBytes ? (int)announced : throw EtcdException.TooLarge();
         return true;
+    }
+
+    private void WriteVarint(uint number)
+    {
+        var writer = new SpanWriter(_writer.GetSpan(SpanWriter.MaxVarintBytes));
+        writer.Varint(number);
+        _writer.Advance(writer.Written);
     }
 
     private void WritePrefix(int length)

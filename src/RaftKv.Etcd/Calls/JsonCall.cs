@@ -68,6 +68,22 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         Write(isStream ? $"{{\"result\":{text}}}\n" : text);
     }
 
+    public override async Task WriteListAsync(IMessage response, int field, IEnumerable<IMessage> items)
+    {
+        _response.Headers.ContentType = "application/json";
+        Write($"{_formatter.Format(response)[..^1].TrimEnd()}, \"{response.Descriptor.Fields[field].Name}\": [");
+        var separator = " ";
+        foreach (var item in items)
+        {
+            Write(separator + _formatter.Format(item));
+            separator = ", ";
+            if (_writer.UnflushedBytes >= ChunkBytes)
+                await FlushAsync();
+        }
+
+        Write(" ] }");
+    }
+
     public override async ValueTask EndAsync(EtcdException? failure)
     {
         if (failure is null)

@@ -35,10 +35,19 @@ internal sealed record Method(string Path, string[] JsonPaths, bool IsStream, Fu
         where TRequest : class, IMessage<TRequest>
         where TResponse : IMessage<TResponse> =>
         new(path, Split(jsonPaths), IsStream: false, async call =>
+            call.Write(await answer(await call.ReadAsync(parser) ?? throw NoRequest(), call)));
+
+    /// <summary>Creates a method with one request, which writes its one response itself.</summary>
+    public static Method Writing<TRequest>(
+        string path, string jsonPaths, MessageParser<TRequest> parser, Action<Access, TRequest> permit,
+        Func<TRequest, Call, Task> answer)
+        where TRequest : class, IMessage<TRequest> =>
+        new(path, Split(jsonPaths), IsStream: false, async call =>
         {
-            var request = await call.ReadAsync(parser)
-                ?? throw new EtcdException(GrpcStatus.Internal, "the call has no request");
-            call.Write(await answer(request, call));
+            var request = await call.ReadAsync(parser) ?? throw NoRequest();
+            if (call.Access is { } access)
+                permit(access, request);
+            await answer(request, call);
         });
 
     /// <summary>Creates a method with many requests or responses. It checks the permissions itself.</summary>
@@ -57,6 +66,8 @@ internal sealed record Method(string Path, string[] JsonPaths, bool IsStream, Fu
 
     /// <summary>Permits a request to administrators only.</summary>
     public static void ForAdministrators<T>(Access access, T request) => access.Administrate();
+
+    private static EtcdException NoRequest() => new(GrpcStatus.Internal, "the call has no request");
 
     private static string[] Split(string paths) => paths.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -5,11 +5,11 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>KV</c>: reads, writes, transactions and compaction.</summary>
-internal sealed class KeyService(Store store)
+internal sealed class KeyService(Store store, RangeReader ranges)
 {
     public IEnumerable<Method> Methods =>
     [
-        Method.Unary("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser,
+        Method.Writing("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser,
             (access, request) => access.Read(request.Key, request.RangeEnd), RangeAsync),
         Method.Unary("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser,
             (access, request) => access.Write(request), PutAsync),
@@ -21,10 +21,10 @@ internal sealed class KeyService(Store store)
             CompactAsync),
     ];
 
-    private ValueTask<RangeResponse> RangeAsync(RangeRequest request, Call call)
+    private Task RangeAsync(RangeRequest request, Call call)
     {
         RangeConversion.Check(request);
-        return store.RangeAsync(request, call.Cancellation);
+        return ranges.AnswerAsync(request, call);
     }
 
     private async ValueTask<PutResponse> PutAsync(PutRequest request, Call call)

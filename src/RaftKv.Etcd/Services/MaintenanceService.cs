@@ -9,7 +9,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Maintenance</c>: status, comparison of members, change of leader.</summary>
-internal sealed class MaintenanceService(Store store, ClusterService cluster)
+internal sealed class MaintenanceService(Store store, RangeReader ranges, ClusterService cluster)
 {
     /// <summary>
     /// The version of etcd whose behaviour clients may expect. From this one on, Kubernetes asks for the progress of
@@ -71,7 +71,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
         var hash = new XxHash3();
         long revision = 0;
         var all = new KvScan { Revision = Math.Max(request.Revision, 0) };
-        await foreach (var result in store.ReadPagesAsync(all, call.Cancellation))
+        await foreach (var result in ranges.ReadPagesAsync(all, call.Cancellation))
         {
             revision = revision == 0 ? result.Revision : revision;
             foreach (var item in result.Page!.Items)

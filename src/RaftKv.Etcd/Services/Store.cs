@@ -1,5 +1,5 @@
-using System.Runtime.CompilerServices;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
@@ -20,6 +20,8 @@ namespace RaftKv.Etcd.Services;
 internal sealed class Store(
     KvServer server, Clerk clerk, NodePlatform platform, ClusterIdentity identity, string address)
 {
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+
     private readonly ReadOptions _stale = new() { Consistency = ReadConsistency.Stale, Servers = [address] };
     private readonly RequestBatches _batches = new(server, clerk, platform);
 
@@ -62,6 +64,35 @@ internal sealed class Store(
         }
     }
 
+    /// <summary>Runs an action on the node's loop, without waiting for it.</summary>
+    public void Post(Action action) => platform.Loop.Post(_ => action(), null);
+
+    /// <summary>Reads this member's state on the loop, once it has history and no snapshot is replacing it.</summary>
+    /// <exception cref="EtcdException">The node has stopped.</exception>
+    public Task<T> ReadStateAsync<T>(Func<KvServer, T> read, CancellationToken cancellationToken) =>
+        OnLoopAsync(async server =>
+        {
+            while ((await server.Replica.ReadStaleAsync()).Status != ReadStatus.Ready
+                || !server.StateMachine.HasHistory)
+            {
+                if (server.Replica.IsStopped)
+                    throw EtcdException.Stopped();
+                await Task.Delay(_pause, platform.Time);
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+
+            try
+            {
+                return read(server);
+            }
+            catch (IOException fault)
+            {
+                // A value could not be read from the disk.
+                server.Replica.Fail(fault);
+                throw EtcdException.Stopped();
+            }
+        });
+
     /// <summary>Waits for the Clerk, and words its failure for etcd's clients.</summary>
     /// <exception cref="EtcdException">The cluster refused the request, or there was no leader in time.</exception>
     public static async ValueTask<T> AskAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken)
@@ -96,54 +127,6 @@ internal sealed class Store(
                 ? Clerk.ReadAsync(request, _stale, cancellationToken)
                 : new ValueTask<KvResult>(_batches.ExecuteAsync(request, cancellationToken)),
             cancellationToken);
-
-    /// <summary>Reads a range page by page, all at the same revision.</summary>
-    /// <param name="range">The range. Its limit is that of all pages together; 0: none.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <param name="isSerializable">Whether the read may show an earlier state.</param>
-    public async IAsyncEnumerable<KvResult> ReadPagesAsync(
-        KvScan range, [EnumeratorCancellation] CancellationToken cancellationToken, bool isSerializable = false)
-    {
-        while (true)
-        {
-            var result = await ExecuteAsync(KvRequest.Scan(range), cancellationToken, isSerializable);
-            yield return result;
-            var (items, next) = (result.Page!.Items.Count, result.Page.Next);
-            if (next is null || items == range.Limit)
-                yield break;
-            range = range with
-            {
-                From = next,
-                Limit = range.Limit > 0 ? range.Limit - items : 0,
-                Revision = range.Revision > 0 ? range.Revision : result.Revision,
-            };
-        }
-    }
-
-    /// <summary>Reads a range in as many steps as necessary.</summary>
-    public async ValueTask<(KvPage Page, long Revision)> ScanAsync(
-        KvScan range, CancellationToken cancellationToken, bool isSerializable = false)
-    {
-        KvResult first = default;
-        List<KvItem>? items = null;
-        await foreach (var result in ReadPagesAsync(range, cancellationToken, isSerializable))
-        {
-            if (first.Page is null)
-                first = result;
-            else
-                (items ??= [.. first.Page.Items]).AddRange(result.Page!.Items);
-        }
-
-        return (items is null ? first.Page! : first.Page! with { Items = items }, first.Revision);
-    }
-
-    /// <summary>Reads a range as a client asks for it.</summary>
-    public async ValueTask<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
-    {
-        var (page, revision) = await ScanAsync(
-            RangeConversion.ToScan(request), cancellationToken, request.Serializable);
-        return RangeConversion.ToResponse(request, page, Header(revision));
-    }
 
     /// <summary>Runs a transaction that was made here, so it is known to be valid.</summary>
     public async ValueTask<TxnResponse> TransactAsync(TxnRequest request, CancellationToken cancellationToken)

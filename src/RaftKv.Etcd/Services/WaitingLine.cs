@@ -12,7 +12,7 @@ namespace RaftKv.Etcd.Services;
 /// Those who want a lock or an election: a key for each below its name, on the owner's lease. The key that was created
 /// first has it. <c>etcdctl lock</c> and the libraries of clients use the same keys, so all of them exclude each other.
 /// </summary>
-internal sealed class WaitingLine(Store store)
+internal sealed class WaitingLine(Store store, RangeReader ranges)
 {
     /// <summary>Checks that a user may read the keys of a name.</summary>
     public static void PermitReading(Access access, ByteString name) => access.Read(First(name), End(name));
@@ -123,7 +123,13 @@ internal sealed class WaitingLine(Store store)
     private async ValueTask<(List<KvItem> Keys, long Revision)> ReadAsync(
         ByteString name, CancellationToken cancellationToken)
     {
-        var (page, revision) = await store.ScanAsync(new KvScan { Prefix = Prefix(name) }, cancellationToken);
-        return ([.. page.Items.OrderBy(item => item.CreateRevision)], revision);
+        var (keys, revision) = (new List<KvItem>(), 0L);
+        await foreach (var result in ranges.ReadPagesAsync(new KvScan { Prefix = Prefix(name) }, cancellationToken))
+        {
+            keys.AddRange(result.Page!.Items);
+            revision = result.Revision;
+        }
+
+        return ([.. keys.OrderBy(item => item.CreateRevision)], revision);
     }
 }
