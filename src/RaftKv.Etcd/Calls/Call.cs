@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Runtime.ExceptionServices;
 using Google.Protobuf;
 using RaftKv.Etcd.Users;
 
@@ -17,24 +18,23 @@ internal abstract class Call : IDisposable
     protected const int ChunkBytes = 64 * 1024;
 
     private readonly PipeWriter _writer;
-    private readonly CancellationTokenSource? _deadline;
+    private readonly CancellationTokenSource _ending;
+    private readonly CancellationToken _aborted;
+    private EtcdException? _reason;
 
     /// <param name="writer">The body of the response.</param>
     /// <param name="timeout">How long the client waits; <see langword="null"/>: as long as it takes.</param>
     /// <param name="aborted">Ends when the client has left.</param>
     protected Call(PipeWriter writer, TimeSpan? timeout, CancellationToken aborted)
     {
-        _writer = writer;
-        Cancellation = aborted;
-        if (timeout is not { } patience)
-            return;
-        _deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        _deadline.CancelAfter(patience);
-        Cancellation = _deadline.Token;
-        Aborted = aborted;
+        (_writer, _aborted) = (writer, aborted);
+        _ending = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+        if (timeout is { } deadline)
+            _ending.CancelAfter(deadline);
+        Cancellation = _ending.Token;
     }
 
-    /// <summary>Ends when the client has left or its deadline has passed.</summary>
+    /// <summary>Ends when the client has left, its deadline has passed, or the server ends the call.</summary>
     public CancellationToken Cancellation { get; }
 
     /// <summary>Finds out what the owner of a token may do.</summary>
@@ -49,11 +49,6 @@ internal abstract class Call : IDisposable
 
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }
-
-    /// <summary>Whether the client waits no longer.</summary>
-    protected bool IsPastDeadline => _deadline is { IsCancellationRequested: true } && !Aborted.IsCancellationRequested;
-
-    private CancellationToken Aborted { get; }
 
     /// <summary>Reads the next request of the stream.</summary>
     /// <returns><see langword="null"/> when the client sends no more.</returns>
@@ -92,11 +87,46 @@ internal abstract class Call : IDisposable
     /// <param name="failure">Why it failed; <see langword="null"/> if it succeeded.</param>
     public abstract ValueTask EndAsync(EtcdException? failure);
 
+    /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>
+    public CancellationTokenRegistration FailOn(Func<EtcdException> reason, CancellationToken happening) =>
+        happening.Register(() =>
+        {
+            _reason ??= reason();
+            _ending.Cancel();
+        });
+
+    /// <summary>
+    /// Receives and sends at the same time. A failure of one side cancels the other. Both have ended when this returns,
+    /// because the server gives the call's buffers to the next call of the connection.
+    /// </summary>
+    public async Task RunDuplexAsync(Func<Task> receive, Func<Task> send)
+    {
+        Exception? first = null;
+        await Task.WhenAll(RunAsync(receive), RunAsync(send));
+        if (first is not null)
+            ExceptionDispatchInfo.Throw(first);
+
+        async Task RunAsync(Func<Task> side)
+        {
+            try
+            {
+                await side();
+            }
+#pragma warning disable CA1031 // It is thrown again when both sides have ended.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                Interlocked.CompareExchange(ref first, failure, null);
+                await _ending.CancelAsync();
+            }
+        }
+    }
+
     /// <summary>Releases the timer of the deadline.</summary>
-    public void Dispose() => _deadline?.Dispose();
+    public void Dispose() => _ending.Dispose();
 
     /// <summary>The failure that a client sees when its call was cancelled.</summary>
-    public EtcdException Cancelled() => IsPastDeadline
+    public EtcdException Cancelled() => _reason ?? (_ending.IsCancellationRequested && !_aborted.IsCancellationRequested
         ? new EtcdException(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
-        : new EtcdException(GrpcStatus.Cancelled, "context canceled");
+        : new EtcdException(GrpcStatus.Cancelled, "context canceled"));
 }

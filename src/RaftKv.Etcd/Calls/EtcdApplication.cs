@@ -55,10 +55,9 @@ internal sealed class EtcdApplication(
         var aborted = context.GetRequiredFeature<IHttpRequestLifetimeFeature>().RequestAborted;
         var method = (isGrpc ? _grpc : _json).GetValueOrDefault(request.Path);
         var isStream = method is { IsStream: true };
-        using var ending = isStream ? CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping) : null;
         using Call call = isGrpc
-            ? new GrpcCall(context, ending?.Token ?? aborted) { LogIn = logIn }
-            : new JsonCall(context, isStream, ending?.Token ?? aborted) { LogIn = logIn };
+            ? new GrpcCall(context, aborted) { LogIn = logIn }
+            : new JsonCall(context, isStream, aborted) { LogIn = logIn };
         await RunAsync(method, call, request.Path);
     }
 
@@ -69,6 +68,7 @@ internal sealed class EtcdApplication(
         {
             if (method is null)
                 throw EtcdException.Unimplemented($"unknown method {path}");
+            using var onStop = method.IsStream ? call.FailOn(EtcdException.Stopped, stopping) : default;
             await method.RunAsync(call);
         }
         catch (EtcdException expected)

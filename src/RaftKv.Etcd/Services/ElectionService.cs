@@ -77,29 +77,28 @@ internal sealed class ElectionService(Store store, WaitingLine line)
             return;
         if (call.Access is { } access)
             WaitingLine.PermitReading(access, request.Name);
-        var (leader, revision) = await line.FirstAsync(request.Name, call.Cancellation);
-        if (leader is { } present)
-            await SendAsync(present, revision);
-        await foreach (var change in line.ChangesAsync(request.Name, revision + 1, call.Cancellation))
+        KvItem? told = null;
+        while (true)
         {
-            // A read of the present leader has these changes already.
-            if (change.Revision <= revision)
-                continue;
-            if (leader is { } known && change.Key == known.Key && !change.IsDelete)
+            var (leader, revision) = await line.FirstAsync(request.Name, call.Cancellation);
+            if (leader is { } present && (present.Key, present.ModRevision) != (told?.Key, told?.ModRevision))
+                await TellAsync(present, revision);
+            await foreach (var change in line.ChangesAsync(request.Name, revision + 1, call.Cancellation))
             {
-                leader = change.Item;
-                await SendAsync(change.Item, change.Revision);
-            }
-            else if (leader is null || change.Key == leader.Value.Key)
-            {
-                (leader, revision) = await line.FirstAsync(request.Name, call.Cancellation);
-                if (leader is { } next)
-                    await SendAsync(next, revision);
+                if (leader is { } known && change.Key != known.Key)
+                    continue;
+                if (leader is null || change.IsDelete)
+                    break;
+                await TellAsync(change.Item, change.Revision);
             }
         }
 
-        ValueTask SendAsync(KvItem kv, long at) => call.WriteAsync(
-            new LeaderResponse { Header = store.Header(at), Kv = RangeConversion.ToKeyValue(kv) });
+        ValueTask TellAsync(KvItem kv, long at)
+        {
+            told = kv;
+            return call.WriteAsync(
+                new LeaderResponse { Header = store.Header(at), Kv = RangeConversion.ToKeyValue(kv) });
+        }
     }
 
     private static KvRequest Delete(LeaderKey leader) => KvRequest.Delete(RangeConversion.ToKey(leader.Key));

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
-using RaftKv.Client;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
@@ -61,7 +61,8 @@ internal sealed class WaitingLine(Store store, RangeReader ranges)
             var before = keys.FindLast(item => item.CreateRevision < own.CreateRevision);
             if (before.Key is null)
                 return revision;
-            await foreach (var change in ChangesAsync(KvScan.Of(before.Key), revision + 1, cancellationToken))
+            var key = ByteString.CopyFrom(before.Key.Span);
+            await foreach (var change in ChangesAsync(key, ByteString.Empty, revision + 1, cancellationToken))
                 if (change.IsDelete)
                     break;
         }
@@ -76,9 +77,9 @@ internal sealed class WaitingLine(Store store, RangeReader ranges)
         return (keys.Count > 0 ? keys[0] : null, revision);
     }
 
-    /// <summary>Reports the changes of all keys of a name.</summary>
+    /// <summary>Reports the changes of all keys of a name, until a compaction has removed some.</summary>
     public IAsyncEnumerable<KvEvent> ChangesAsync(ByteString name, long from, CancellationToken cancellationToken) =>
-        ChangesAsync(new KvScan { Prefix = Prefix(name) }, from, cancellationToken);
+        ChangesAsync(First(name), End(name), from, cancellationToken);
 
     /// <summary>Changes or deletes a key if it is still the same.</summary>
     /// <returns>The revision; <see langword="null"/> if the key is gone or was created anew.</returns>
@@ -98,25 +99,22 @@ internal sealed class WaitingLine(Store store, RangeReader ranges)
 
     private static KvKey Prefix(ByteString name) => RangeConversion.ToKey(First(name));
 
-    /// <summary>Goes on when there is a leader again.</summary>
+    /// <summary>Reports changes until a compaction has removed some. The caller must then read again.</summary>
     private async IAsyncEnumerable<KvEvent> ChangesAsync(
-        KvScan range, long from, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ByteString key, ByteString end, long from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        using var watches = new WatchSet(store);
+        var request = new WatchCreateRequest { Key = key, RangeEnd = end, StartRevision = from };
+        await watches.AskAsync(new WatchRequest { CreateRequest = request }, denial: null, cancellationToken);
         while (true)
         {
-            KvEvents events;
-            try
+            foreach (var batch in await watches.TakeAsync(cancellationToken))
             {
-                events = await store.Clerk.ReadEventsAsync(range, from, TimeSpan.FromSeconds(30), cancellationToken);
+                if (batch.Head.Canceled)
+                    yield break;
+                foreach (var change in batch.Changes)
+                    yield return change;
             }
-            catch (ClerkUnavailableException)
-            {
-                continue;
-            }
-
-            foreach (var change in events.Changes)
-                yield return change;
-            from = Math.Max(from, events.Revision + 1);
         }
     }
 

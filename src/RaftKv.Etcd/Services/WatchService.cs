@@ -1,16 +1,62 @@
+using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
 internal sealed class WatchService(Store store)
 {
+    private static readonly ByteString _zero = ByteString.CopyFrom(0);
+
     public IEnumerable<Method> Methods =>
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", async call =>
         {
-            await using var stream = new WatchStream(store, call);
-            await stream.RunAsync();
+            using var watches = new WatchSet(store);
+            await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches));
         }),
     ];
+
+    /// <summary>Reads the requests. Their end does not end the watches.</summary>
+    private static async Task ReceiveAsync(Call call, WatchSet watches)
+    {
+        while (await call.ReadAsync(WatchRequest.Parser) is { } request)
+        {
+            if (request.CreateRequest is { Key.IsEmpty: true } all)
+                all.Key = _zero;
+            var denial = request.CreateRequest is { } create ? Denial(call, create) : null;
+            await watches.AskAsync(request, denial, call.Cancellation);
+        }
+    }
+
+    private static async Task SendAsync(Call call, WatchSet watches)
+    {
+        while (true)
+        {
+            var batches = await watches.TakeAsync(call.Cancellation);
+            foreach (var response in batches.SelectMany(batch => batch.ToResponses(Call.MaxRequestBytes)))
+            {
+                call.Write(response);
+                if (response.Fragment)
+                    await call.FlushAsync();
+            }
+
+            if (batches.Count > 0)
+                await call.FlushAsync();
+        }
+    }
+
+    private static string? Denial(Call call, WatchCreateRequest request)
+    {
+        try
+        {
+            call.Access?.Read(request.Key, request.RangeEnd);
+            return null;
+        }
+        catch (EtcdException denied)
+        {
+            return $"rpc error: code = {denied.Status} desc = {denied.Message}";
+        }
+    }
 }

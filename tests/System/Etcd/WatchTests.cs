@@ -101,6 +101,77 @@ public sealed class WatchTests(EtcdNode node) : IClassFixture<EtcdNode>
         Assert.True((await stream.ReadAsync())!.Created);
     }
 
+    [Fact]
+    public async Task Progress_does_not_overtake_the_changes_of_a_slow_client_after_a_compaction()
+    {
+        for (var i = 0; i < 16; i++)
+            await node.PutAsync($"slow/{i}", new string('x', 1_000_000));
+        await using var stream = await OpenAsync();
+        await CreateAsync(stream, new() { Key = Bytes("slow/"), RangeEnd = EndOf("slow/"), PrevKv = true });
+        await node.PutAsync("other", "");
+        await node.CompactAsync(await node.PutAsync("other", ""));
+        // The connection has no room for this response.
+        await node.DeleteAllAsync("slow/");
+        var last = await node.PutAsync("slow/last", "");
+        await stream.WriteAsync(new WatchRequest { ProgressRequest = new WatchProgressRequest() });
+        long seen = 0;
+        WatchResponse response;
+        while ((response = (await stream.ReadAsync())!).WatchId >= 0)
+            seen = response.Events[^1].Kv.ModRevision;
+        Assert.Equal((last, last), (seen, response.Header.Revision));
+    }
+
+    [Fact]
+    public async Task A_client_that_is_ahead_of_the_member_gets_no_progress()
+    {
+        var start = await node.PutAsync("ahead", "") + 2;
+        await using var stream = await OpenAsync();
+        await CreateAsync(stream, new() { Key = Bytes("ahead"), StartRevision = start });
+        await stream.WriteAsync(new WatchRequest { ProgressRequest = new WatchProgressRequest() });
+        await CreateAsync(stream, new() { Key = Bytes("another") });
+        await node.PutAsync("ahead", "too early");
+        await node.PutAsync("ahead", "wanted");
+        Assert.Equal(start, Assert.Single((await stream.ReadAsync())!.Events).Kv.ModRevision);
+    }
+
+    [Theory]
+    [InlineData(false, "5 False")]
+    [InlineData(true, "2 True, 2 True, 1 False")]
+    public async Task A_large_revision_comes_in_fragments_on_request(bool fragment, string expected)
+    {
+        for (var i = 0; i < 5; i++)
+            await node.PutAsync($"fragment/{i}", new string('x', 600_000));
+        await using var stream = await OpenAsync();
+        var request = new WatchCreateRequest { Key = Bytes("fragment/"), RangeEnd = EndOf("fragment/"), PrevKv = true };
+        await CreateAsync(stream, new(request) { Fragment = fragment });
+        await node.DeleteAllAsync("fragment/");
+        var parts = new List<WatchResponse>();
+        do
+            parts.Add((await stream.ReadAsync())!);
+        while (parts[^1].Fragment);
+        Assert.Equal(expected, string.Join(", ", parts.Select(part => $"{part.Events.Count} {part.Fragment}")));
+    }
+
+    [Fact]
+    public async Task A_watch_from_a_compacted_revision_is_cancelled_and_frees_its_id()
+    {
+        var first = await node.PutAsync("compacted", "");
+        await node.CompactAsync(await node.PutAsync("compacted", ""));
+        await using var stream = await OpenAsync();
+        await CreateAsync(stream, new() { Key = Bytes("compacted"), StartRevision = first, WatchId = 7 });
+        var response = (await stream.ReadAsync())!;
+        Assert.Equal((7, true, first + 1), (response.WatchId, response.Canceled, response.CompactRevision));
+        await CreateAsync(stream, new() { Key = Bytes("compacted"), WatchId = 7 });
+    }
+
+    /// <summary>Creates a watch, and checks that the next response confirms it.</summary>
+    private static async Task CreateAsync(GrpcClient.Stream<WatchResponse> stream, WatchCreateRequest request)
+    {
+        await stream.WriteAsync(new WatchRequest { CreateRequest = request });
+        var response = (await stream.ReadAsync())!;
+        Assert.Equal((true, false), (response.Created, response.Canceled));
+    }
+
     private static ValueTask CreateAsync(GrpcClient.Stream<WatchResponse> stream, string key, long id) =>
         stream.WriteAsync(new WatchRequest
         {

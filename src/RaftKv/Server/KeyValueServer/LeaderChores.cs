@@ -43,7 +43,7 @@ internal sealed class LeaderChores : IDisposable
         DoNext();
         // Without a leader, nothing changes here. Another server may know more.
         if (_server.Replica.Raft.Leader == NodeId.None)
-            _server.Watches.WakeAll();
+            _server.Watches.WakeRequests();
         else
             _server.Watches.Expire();
         _timer.Change(_interval, Timeout.InfiniteTimeSpan);

@@ -53,7 +53,27 @@ internal sealed class WaitingWatches
     /// <returns>The revision from which on to read. Earlier ones have nothing in the range.</returns>
     public Task<long> WaitAsync(KvScan range, long revision, long deadline, CancellationToken disconnected)
     {
-        var waiting = new Waiting(range, revision);
+        var completion = new TaskCompletionSource<long>();
+        var waiting = Subscribe(range, revision, completion.SetResult);
+        waiting.NeedsLeader = true;
+        // Most requests are woken long before their deadline. Forget those.
+        if (_deadlines.Count > 2 * Count + MostPerTurn)
+            _deadlines = new(_deadlines.UnorderedItems.Where(item => item.Element.List is not null));
+        _deadlines.Enqueue(waiting, deadline);
+        waiting.OnDisconnect = disconnected.Register(() => Wake(waiting, revision));
+        return completion.Task;
+    }
+
+    /// <summary>
+    /// Like <see cref="WaitAsync"/>, but without a deadline, and also while there is no leader. So a compaction cannot
+    /// overtake an idle subscriber.
+    /// </summary>
+    /// <param name="range">The range.</param>
+    /// <param name="revision">The first revision that is wanted.</param>
+    /// <param name="woken">Called once, with the revision from which on to read.</param>
+    public Waiting Subscribe(KvScan range, long revision, Action<long> woken)
+    {
+        var waiting = new Waiting(range, revision, woken);
         var end = range.End;
         if (range.Single is { } key)
             Add(waiting, (key, false));
@@ -62,13 +82,11 @@ internal sealed class WaitingWatches
         else
             (waiting.List = _others).AddLast(waiting.Place);
         Count++;
-        // Most requests are woken long before their deadline. Forget those.
-        if (_deadlines.Count > 2 * Count + MostPerTurn)
-            _deadlines = new(_deadlines.UnorderedItems.Where(item => item.Element.List is not null));
-        _deadlines.Enqueue(waiting, deadline);
-        waiting.OnDisconnect = disconnected.Register(() => Wake(waiting, revision));
-        return waiting.Task;
+        return waiting;
     }
+
+    /// <summary>Wakes a subscriber now.</summary>
+    public void Cancel(Waiting waiting) => Wake(waiting, waiting.Revision);
 
     /// <summary>Wakes the requests whose time is over.</summary>
     public void Expire()
@@ -81,12 +99,16 @@ internal sealed class WaitingWatches
         }
     }
 
-    /// <summary>Wakes all requests, because the state was replaced or this server stops or has no leader.</summary>
-    public void WakeAll()
+    /// <summary>Wakes all requests and subscribers, because the state was replaced or this server stops.</summary>
+    public void WakeAll() => WakeAll(static _ => true);
+
+    /// <summary>Wakes the requests, because this server has no leader.</summary>
+    public void WakeRequests() => WakeAll(static waiting => waiting.NeedsLeader);
+
+    private void WakeAll(Func<Waiting, bool> which)
     {
-        foreach (var list in _byStart.Values.Append(_others).ToArray())
-            while (list.First is { } first)
-                Wake(first.Value, _seen + 1);
+        foreach (var waiting in _byStart.Values.Append(_others).SelectMany(list => list).Where(which).ToArray())
+            Wake(waiting, _seen + 1);
     }
 
     private void OnChanged(long first)
@@ -189,13 +211,13 @@ internal sealed class WaitingWatches
     }
 
     /// <summary>A request that waits.</summary>
-    private sealed class Waiting
+    public sealed class Waiting
     {
-        private readonly TaskCompletionSource<long> _completion = new();
+        private readonly Action<long> _woken;
 
-        public Waiting(KvScan range, long revision)
+        public Waiting(KvScan range, long revision, Action<long> woken)
         {
-            (Range, Revision) = (range, revision);
+            (Range, Revision, _woken) = (range, revision, woken);
             Place = new LinkedListNode<Waiting>(this);
         }
 
@@ -214,8 +236,9 @@ internal sealed class WaitingWatches
 
         public CancellationTokenRegistration OnDisconnect { get; set; }
 
-        public Task<long> Task => _completion.Task;
+        /// <summary>Whether the wait ends when this server has no leader.</summary>
+        public bool NeedsLeader { get; set; }
 
-        public void Complete() => _completion.SetResult(Revision);
+        public void Complete() => _woken(Revision);
     }
 }
