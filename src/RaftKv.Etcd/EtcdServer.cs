@@ -114,14 +114,14 @@ public sealed class EtcdServer : IDisposable
     {
         var ranges = new RangeReader(store, options.MaxRangeMemoryBytes);
         var leases = new LeaseService(store);
-        var line = new WaitingLine(store, ranges);
+        var line = new WaitingLine(store, ranges, leases);
         var cluster = new ClusterService(store, members, log);
         return
         [
             .. new KeyService(store, ranges).Methods,
             .. new WatchService(store).Methods,
             .. leases.Methods,
-            .. new LockService(store, line, leases).Methods,
+            .. new LockService(store, line).Methods,
             .. new ElectionService(store, line).Methods,
             .. cluster.Methods,
             .. new MaintenanceService(store, ranges, cluster).Methods,

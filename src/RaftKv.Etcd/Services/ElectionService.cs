@@ -22,7 +22,7 @@ internal sealed class ElectionService(Store store, WaitingLine line)
     ];
 
     private static KvRequest Put(LeaderKey leader, ByteString value) =>
-        KvRequest.Put(RangeConversion.ToKey(leader.Key), value.Memory) with { Lease = leader.Lease };
+        KvRequest.Put(RangeConversion.ToKey(leader.Key), value.Memory) with { KeepLease = true };
 
     private static EtcdException NotLeader() => new(GrpcStatus.Unknown, "election: not leader");
 
@@ -34,7 +34,7 @@ internal sealed class ElectionService(Store store, WaitingLine line)
             Name = request.Name,
             Key = own.Key,
             Rev = own.CreateRevision,
-            Lease = request.Lease,
+            Lease = own.Lease,
         };
         try
         {

@@ -6,11 +6,8 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>v3lockpb.Lock</c>.</summary>
-internal sealed class LockService(Store store, WaitingLine line, LeaseService leases)
+internal sealed class LockService(Store store, WaitingLine line)
 {
-    /// <summary>The lease for a client that has none, in seconds. Nobody renews it.</summary>
-    private const long OwnLeaseTtl = 60;
-
     public IEnumerable<Method> Methods =>
     [
         Method.Unary("/v3lockpb.Lock/Lock", "lock/lock", LockRequest.Parser,
@@ -21,10 +18,7 @@ internal sealed class LockService(Store store, WaitingLine line, LeaseService le
 
     private async ValueTask<LockResponse> LockAsync(LockRequest request, Call call)
     {
-        var lease = request.Lease != 0
-            ? request.Lease
-            : (await leases.GrantAsync(OwnLeaseTtl, 0, call.Cancellation)).Lease.Id;
-        var own = await line.JoinAsync(request.Name, lease, ByteString.Empty, call.Cancellation);
+        var own = await line.JoinAsync(request.Name, request.Lease, ByteString.Empty, call.Cancellation);
         try
         {
             var revision = await line.WaitAsync(request.Name, own, call.Cancellation);

@@ -12,8 +12,11 @@ namespace RaftKv.Etcd.Services;
 /// Those who want a lock or an election: a key for each below its name, on the owner's lease. The key that was created
 /// first has it. <c>etcdctl lock</c> and the libraries of clients use the same keys, so all of them exclude each other.
 /// </summary>
-internal sealed class WaitingLine(Store store, RangeReader ranges)
+internal sealed class WaitingLine(Store store, RangeReader ranges, LeaseService leases)
 {
+    /// <summary>The lease for a client that has none, in seconds. Nobody renews it.</summary>
+    private const long OwnLeaseTtl = 60;
+
     /// <summary>Checks that a user may read the keys of a name.</summary>
     public static void PermitReading(Access access, ByteString name) => access.Read(First(name), End(name));
 
@@ -24,11 +27,13 @@ internal sealed class WaitingLine(Store store, RangeReader ranges)
         access.Write(First(name), End(name));
     }
 
-    /// <summary>Creates the key of a lease, if it does not exist.</summary>
+    /// <summary>Creates the key of a lease, if it does not exist. A client without a lease gets one.</summary>
     /// <returns>The key as it is now.</returns>
     public async ValueTask<Protocol.KeyValue> JoinAsync(
         ByteString name, long lease, ByteString value, CancellationToken cancellationToken)
     {
+        if (lease == 0)
+            lease = (await leases.GrantAsync(OwnLeaseTtl, 0, cancellationToken)).Lease.Id;
         var own = Encoding.UTF8.GetBytes(lease.ToString("x", CultureInfo.InvariantCulture));
         var key = new KvKey([.. Prefix(name).Bytes.Span, .. own]);
         var result = await store.ExecuteAsync(

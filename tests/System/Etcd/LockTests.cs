@@ -51,6 +51,21 @@ public sealed class LockTests(EtcdNode node) : IClassFixture<EtcdNode>
         Assert.Equal("2 election: not leader", late.Message);
     }
 
+    [Fact]
+    public async Task Campaigns_without_a_lease_get_one_and_exclude_each_other()
+    {
+        var first = (await CampaignAsync()).Leader;
+        var second = CampaignAsync();
+        await Eventually.HoldsAsync("both joined", async () => second.IsCompleted || await CountAsync("bare/") == 2);
+        Assert.False(second.IsCompleted);
+        await node.Client.CallAsync(
+            "/etcdserverpb.Lease/LeaseRevoke", new LeaseRevokeRequest { ID = first.Lease }, LeaseRevokeResponse.Parser);
+        Assert.NotEqual(first.Key, (await second).Leader.Key);
+
+        Task<CampaignResponse> CampaignAsync() => node.Client.CallAsync(
+            "/v3electionpb.Election/Campaign", new CampaignRequest { Name = Bytes("bare") }, CampaignResponse.Parser);
+    }
+
     private Task<LockResponse> LockAsync(params (string Name, string Value)[] headers) => node.Client.CallAsync(
         "/v3lockpb.Lock/Lock", new LockRequest { Name = Bytes("lock") }, LockResponse.Parser, headers);
 
