@@ -60,7 +60,8 @@ public sealed class EtcdServer : IDisposable
             server.ExecuteAsync);
         var stopping = new CancellationTokenSource();
         var identity = new ClusterIdentity(node.ClusterId, server);
-        var store = new Store(server, clerk, platform, identity, node.Address);
+        var state = new MemberState(server, node.Replica.Raft.ElectionTimeout);
+        var store = new Store(server, clerk, platform, identity, node.Address, state);
         var members = new OtherMembers(server, platform, node.ClusterId, options.Url);
         var users = new UserDirectory(EtcdUsers.RulesOf(server, platform), store, members);
         var health = new HealthService(
@@ -69,9 +70,12 @@ public sealed class EtcdServer : IDisposable
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         var application = new EtcdApplication(
             [.. Methods(store, members, users, options, log), .. health.Methods], Pages(health, options.Metrics),
-            users.Find, log, stopping.Token);
-        var etcd = new EtcdServer(
-            CreateHost(options, limit), clerk, stopping, () => platform.Loop.Post(_ => members.Dispose(), null))
+            users.Find, state, log, stopping.Token);
+        var etcd = new EtcdServer(CreateHost(options, limit), clerk, stopping, () => store.Post(() =>
+        {
+            members.Dispose();
+            state.Dispose();
+        }))
         {
             Routes = application.Routes,
         };

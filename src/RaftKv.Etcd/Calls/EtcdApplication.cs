@@ -10,12 +10,14 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="methods">All methods.</param>
 /// <param name="pages">All pages, by path.</param>
 /// <param name="logIn">Finds out what the owner of a token may do.</param>
+/// <param name="member">Ends calls that this member cannot serve.</param>
 /// <param name="log">Receives unexpected exceptions.</param>
 /// <param name="stopping">Ends the streams, so that their clients go to another member.</param>
 internal sealed class EtcdApplication(
     IReadOnlyList<Method> methods,
     IReadOnlyDictionary<string, Func<Task<Page>>> pages,
     Func<string?, Access?> logIn,
+    MemberState member,
     ILogger log,
     CancellationToken stopping) : IHttpApplication<IFeatureCollection>
 {
@@ -68,6 +70,14 @@ internal sealed class EtcdApplication(
         {
             if (method is null)
                 throw EtcdException.Unimplemented($"unknown method {path}");
+            if (member.Removed.IsCancellationRequested)
+                throw EtcdException.Stopped();
+            if (call.RequiresLeader && !member.HasLeader)
+                throw EtcdException.NoLeader();
+            using var onRemoval = method.Waits ? call.FailOn(EtcdException.Stopped, member.Removed) : default;
+            using var onLoss = method.IsStream && call.RequiresLeader
+                ? call.FailOn(EtcdException.NoLeader, member.LeaderLost)
+                : default;
             using var onStop = method.IsStream ? call.FailOn(EtcdException.Stopped, stopping) : default;
             await method.RunAsync(call);
         }

@@ -33,6 +33,9 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// <summary>The server is stopping. Clients go to another one.</summary>
     public static EtcdException Stopped() => Of(GrpcStatus.Unavailable, "server stopped");
 
+    /// <summary>This member knows no leader. Clients end their watches, and go to another one.</summary>
+    public static EtcdException NoLeader() => Of(GrpcStatus.Unavailable, "no leader");
+
     /// <summary>The server does not support the call.</summary>
     public static EtcdException Unimplemented(string what) => new(GrpcStatus.Unimplemented, what);
 }

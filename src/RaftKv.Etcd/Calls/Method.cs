@@ -10,6 +10,9 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="RunAsync">Reads the requests and writes the responses.</param>
 internal sealed record Method(string Path, string[] JsonPaths, bool IsStream, Func<Call, Task> RunAsync)
 {
+    /// <summary>Whether a call may wait for changes without a time limit.</summary>
+    public bool Waits { get; init; } = IsStream;
+
     /// <summary>Creates a method with one request and one response.</summary>
     /// <param name="path">The path of a gRPC call.</param>
     /// <param name="jsonPaths">The paths of a JSON call, separated by spaces.</param>

@@ -61,6 +61,15 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             ? url[Scheme.Length..]
             : throw EtcdException.Of(GrpcStatus.InvalidArgument, "a member needs one peer URL, http://HOST:PORT");
 
+    /// <summary>Refuses the changes for which etcd has a text. The leader checks everything again.</summary>
+    private static void Check(MemberChange change, Configuration members)
+    {
+        if (members.Members.Any(member => member.Id != change.Id && member.Address == change.Address))
+            throw EtcdException.Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
+        if (change.Kind == MemberChangeKind.Promote && members.Find(change.Id) is { Role: MemberRole.Voter })
+            throw EtcdException.Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
+    }
+
     /// <summary>Creates a method that changes a member, for administrators only.</summary>
     private Method Change<TRequest, TResponse>(
         string name, MessageParser<TRequest> parser, Func<TRequest, Task<MemberChange>> toChange,
@@ -73,8 +82,11 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             Method.ForAdministrators, async (request, call) =>
             {
                 var change = await toChange(request);
-                await Store.AskAsync(
-                    store.Clerk.ChangeMembersAsync([change], cancellationToken: call.Cancellation), call.Cancellation);
+                Check(change, await ConfigurationAsync());
+                // etcd's clients add a member before they start it. No majority needs a learner.
+                var force = change.Kind == MemberChangeKind.AddLearner;
+                await store.AskAsync(
+                    store.Clerk.ChangeMembersAsync([change], force, call.Cancellation), call.Cancellation);
                 EtcdLog.Administered(log, call.Access?.Name ?? "anybody", $"{change}");
                 var response = await AnswerAsync(setHeader, members);
                 complete?.Invoke(response, store.Identity.Of(change.Id));

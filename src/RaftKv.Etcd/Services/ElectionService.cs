@@ -11,7 +11,7 @@ internal sealed class ElectionService(Store store, WaitingLine line)
     public IEnumerable<Method> Methods =>
     [
         Method.Unary("/v3electionpb.Election/Campaign", "election/campaign", CampaignRequest.Parser,
-            (access, request) => WaitingLine.Permit(access, request.Name), CampaignAsync),
+            (access, request) => WaitingLine.Permit(access, request.Name), CampaignAsync) with { Waits = true },
         Method.Unary("/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser,
             (access, request) => access.Write(Required(request.Leader).Key, ByteString.Empty), ProclaimAsync),
         Method.Unary("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser,

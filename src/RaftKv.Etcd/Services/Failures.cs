@@ -16,11 +16,12 @@ internal static class Failures
     public static EtcdException MemberNotFound() => EtcdException.Of(GrpcStatus.NotFound, "member not found");
 
     /// <summary>The failure of a call whose request to the store has failed.</summary>
-    public static EtcdException Of(ClerkException failure) => failure switch
+    /// <remarks>After "no leader", clients end their watches. So it must not stand for overload.</remarks>
+    public static EtcdException Of(ClerkException failure, bool hasLeader) => failure switch
     {
         KvRejectedException refused => Of(refused),
-        ClerkOutcomeUnknownException => EtcdException.Of(GrpcStatus.Unavailable, "request timed out"),
-        _ => EtcdException.Of(GrpcStatus.Unavailable, "no leader"),
+        not ClerkOutcomeUnknownException when !hasLeader => EtcdException.NoLeader(),
+        _ => EtcdException.Of(GrpcStatus.Unavailable, "request timed out"),
     };
 
     private static EtcdException Of(KvRejectedException refused) => refused.Refusal?.Reason switch

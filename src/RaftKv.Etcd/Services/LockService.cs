@@ -11,7 +11,7 @@ internal sealed class LockService(Store store, WaitingLine line)
     public IEnumerable<Method> Methods =>
     [
         Method.Unary("/v3lockpb.Lock/Lock", "lock/lock", LockRequest.Parser,
-            (access, request) => WaitingLine.Permit(access, request.Name), LockAsync),
+            (access, request) => WaitingLine.Permit(access, request.Name), LockAsync) with { Waits = true },
         Method.Unary("/v3lockpb.Lock/Unlock", "lock/unlock", UnlockRequest.Parser,
             (access, request) => access.Write(request.Key, ByteString.Empty), UnlockAsync),
     ];

@@ -102,16 +102,22 @@ internal sealed class MaintenanceService(Store store, RangeReader ranges, Cluste
 
     private async ValueTask<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, Call call)
     {
-        try
-        {
-            var successor = await cluster.FindAsync(request.TargetID);
-            await store.Clerk.TransferLeadershipAsync(successor.Value, call.Cancellation);
-        }
-        catch (Exception failure) when (failure is EtcdException or KvRejectedException)
-        {
-            throw EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
-        }
+        return await store.AskAsync(TransferAsync(), call.Cancellation)
+            ? new MoveLeaderResponse { Header = store.Header(await store.RevisionAsync()) }
+            : throw EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
 
-        return new MoveLeaderResponse { Header = store.Header(await store.RevisionAsync()) };
+        async ValueTask<bool> TransferAsync()
+        {
+            try
+            {
+                var successor = await cluster.FindAsync(request.TargetID);
+                await store.Clerk.TransferLeadershipAsync(successor.Value, call.Cancellation);
+                return true;
+            }
+            catch (Exception failure) when (failure is EtcdException or KvRejectedException)
+            {
+                return false;
+            }
+        }
     }
 }

@@ -17,8 +17,9 @@ namespace RaftKv.Etcd.Services;
 /// <param name="platform">The node's platform.</param>
 /// <param name="identity">The ids of the cluster and this member.</param>
 /// <param name="address">This member's address in the cluster.</param>
+/// <param name="state">Whether this member has a leader.</param>
 internal sealed class Store(
-    KvServer server, Clerk clerk, NodePlatform platform, ClusterIdentity identity, string address)
+    KvServer server, Clerk clerk, NodePlatform platform, ClusterIdentity identity, string address, MemberState state)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
@@ -95,7 +96,7 @@ internal sealed class Store(
 
     /// <summary>Waits for the Clerk, and words its failure for etcd's clients.</summary>
     /// <exception cref="EtcdException">The cluster refused the request, or there was no leader in time.</exception>
-    public static async ValueTask<T> AskAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken)
+    public async ValueTask<T> AskAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken)
     {
         try
         {
@@ -107,7 +108,7 @@ internal sealed class Store(
         }
         catch (ClerkException failure)
         {
-            throw Failures.Of(failure);
+            throw Failures.Of(failure, state.HasLeader);
         }
         catch (ObjectDisposedException)
         {
