@@ -1,6 +1,8 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.ExceptionServices;
 using Google.Protobuf;
+using Microsoft.AspNetCore.Http.Features;
 using RaftKv.Etcd.Users;
 
 namespace RaftKv.Etcd.Calls;
@@ -17,17 +19,20 @@ internal abstract class Call : IDisposable
     /// <summary>The bytes of a long response that are sent at a time.</summary>
     protected const int ChunkBytes = 64 * 1024;
 
+    private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
     private readonly CancellationTokenSource _ending;
     private readonly CancellationToken _aborted;
     private EtcdException? _reason;
 
-    /// <param name="writer">The body of the response.</param>
+    /// <param name="features">The request and the response.</param>
     /// <param name="timeout">How long the client waits; <see langword="null"/>: as long as it takes.</param>
     /// <param name="aborted">Ends when the client has left.</param>
-    protected Call(PipeWriter writer, TimeSpan? timeout, CancellationToken aborted)
+    protected Call(IFeatureCollection features, TimeSpan? timeout, CancellationToken aborted)
     {
-        (_writer, _aborted) = (writer, aborted);
+        _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
+        _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
+        _aborted = aborted;
         _ending = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         if (timeout is { } deadline)
             _ending.CancelAfter(deadline);
@@ -53,8 +58,28 @@ internal abstract class Call : IDisposable
     /// <summary>Reads the next request of the stream.</summary>
     /// <returns><see langword="null"/> when the client sends no more.</returns>
     /// <exception cref="EtcdException">The request is malformed or too large.</exception>
-    public abstract ValueTask<T?> ReadAsync<T>(MessageParser<T> parser)
-        where T : class, IMessage<T>;
+    public async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        while (true)
+        {
+            var read = await _reader.ReadAsync(Cancellation);
+            var (buffer, length) = (read.Buffer, 0L);
+            try
+            {
+                if (TryParse(parser, buffer, read.IsCompleted, out length) is { } request)
+                    return request;
+                if (read.IsCompleted)
+                    return null;
+            }
+            finally
+            {
+                // Also after a failure: the connection's next call must not find a read in progress.
+                var consumed = buffer.GetPosition(length);
+                _reader.AdvanceTo(consumed, length > 0 ? consumed : buffer.End);
+            }
+        }
+    }
 
     /// <summary>Adds a response. The end of the call sends it.</summary>
     public abstract void Write(IMessage response);
@@ -129,4 +154,14 @@ internal abstract class Call : IDisposable
     public EtcdException Cancelled() => _reason ?? (_ending.IsCancellationRequested && !_aborted.IsCancellationRequested
         ? new EtcdException(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
         : new EtcdException(GrpcStatus.Cancelled, "context canceled"));
+
+    /// <summary>Decodes the first request of a buffer.</summary>
+    /// <param name="parser">The parser of the request.</param>
+    /// <param name="buffer">The unread bytes.</param>
+    /// <param name="isComplete">Whether the client sends no more.</param>
+    /// <param name="length">The bytes of the request.</param>
+    /// <returns><see langword="null"/> if the buffer has no whole request.</returns>
+    protected abstract T? TryParse<T>(
+        MessageParser<T> parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
+        where T : class, IMessage<T>;
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Users;
@@ -21,6 +22,9 @@ internal sealed class EtcdApplication(
     ILogger log,
     CancellationToken stopping) : IHttpApplication<IFeatureCollection>
 {
+    /// <summary>etcd serves JSON under this name, too.</summary>
+    private const string OldJsonRoot = "/v3beta/";
+
     private static readonly Page _notFound = new(
         Page.Json, """{"error":"Not Found","message":"Not Found","code":5}""", 404);
 
@@ -55,7 +59,11 @@ internal sealed class EtcdApplication(
         }
 
         var aborted = context.GetRequiredFeature<IHttpRequestLifetimeFeature>().RequestAborted;
-        var method = (isGrpc ? _grpc : _json).GetValueOrDefault(request.Path);
+        var method = isGrpc
+            ? _grpc.GetValueOrDefault(request.Path)
+            : _json.GetValueOrDefault(request.Path.StartsWith(OldJsonRoot, StringComparison.Ordinal)
+                ? $"/v3/{request.Path[OldJsonRoot.Length..]}"
+                : request.Path);
         var isStream = method is { IsStream: true };
         using Call call = isGrpc
             ? new GrpcCall(context, aborted) { LogIn = logIn }
@@ -88,6 +96,10 @@ internal sealed class EtcdApplication(
         catch (OperationCanceledException)
         {
             failure = stopping.IsCancellationRequested ? EtcdException.Stopped() : call.Cancelled();
+        }
+        catch (BadHttpRequestException malformed)
+        {
+            failure = new EtcdException(GrpcStatus.InvalidArgument, $"the request is malformed: {malformed.Message}");
         }
         catch (IOException)
         {

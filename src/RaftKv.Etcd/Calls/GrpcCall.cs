@@ -19,24 +19,13 @@ internal sealed class GrpcCall : Call
     private const int PrefixBytes = 5;
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
-    private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
 
     public GrpcCall(IFeatureCollection features, CancellationToken aborted)
-        : this(
-            features,
-            features.GetRequiredFeature<IHttpRequestFeature>().Headers,
-            features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer,
-            aborted)
+        : base(features, Timeout(features.GetRequiredFeature<IHttpRequestFeature>().Headers["grpc-timeout"]), aborted)
     {
-    }
-
-    private GrpcCall(
-        IFeatureCollection features, IHeaderDictionary headers, PipeWriter writer, CancellationToken aborted)
-        : base(writer, Timeout(headers["grpc-timeout"]), aborted)
-    {
-        (_headers, _writer) = (headers, writer);
-        _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
+        _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
+        _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         features.GetRequiredFeature<IHttpResponseFeature>().Headers.ContentType = "application/grpc";
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
     }
@@ -48,27 +37,6 @@ internal sealed class GrpcCall : Call
     /// <summary>Whether a request is a gRPC call.</summary>
     public static bool Is(IHttpRequestFeature request) =>
         ((string?)request.Headers.ContentType)?.StartsWith("application/grpc", StringComparison.Ordinal) == true;
-
-    public override async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser)
-        where T : class
-    {
-        while (true)
-        {
-            var read = await _reader.ReadAsync(Cancellation);
-            var buffer = read.Buffer;
-            if (TryReadLength(buffer, out var length) && buffer.Length >= PrefixBytes + length)
-            {
-                var body = buffer.Slice(PrefixBytes, length);
-                var message = Parse(parser, body);
-                _reader.AdvanceTo(body.End);
-                return message;
-            }
-
-            _reader.AdvanceTo(buffer.Start, buffer.End);
-            if (read.IsCompleted)
-                return buffer.IsEmpty ? null : throw new EtcdException(GrpcStatus.Internal, "the request is cut off");
-        }
-    }
 
     public override void Write(IMessage response)
     {
@@ -144,6 +112,16 @@ internal sealed class GrpcCall : Call
         }
 
         return escaped.ToString();
+    }
+
+    protected override T? TryParse<T>(
+        MessageParser<T> parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
+        where T : class
+    {
+        length = TryReadLength(buffer, out var body) && buffer.Length >= PrefixBytes + body ? PrefixBytes + body : 0;
+        return length > 0 ? Parse(parser, buffer.Slice(PrefixBytes, body))
+            : isComplete && !buffer.IsEmpty ? throw new EtcdException(GrpcStatus.Internal, "the request is cut off")
+            : null;
     }
 
     private static T Parse<T>(MessageParser<T> parser, in ReadOnlySequence<byte> body)

@@ -13,7 +13,7 @@ namespace RaftKv.Etcd.Calls;
 /// A call by JSON. A call with one response gets it as the body; a stream gets one object a line, each flushed at once.
 /// </summary>
 internal sealed class JsonCall(IFeatureCollection features, bool isStream, CancellationToken aborted)
-    : Call(features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer, timeout: null, aborted)
+    : Call(features, timeout: null, aborted)
 {
     // Base64 makes keys and values a third longer.
     private const int MaxJsonBytes = MaxRequestBytes / 3 * 4 + 64 * 1024;
@@ -26,39 +26,11 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private static readonly JsonWriterOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly IHeaderDictionary _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
     private readonly IHttpResponseFeature _response = features.GetRequiredFeature<IHttpResponseFeature>();
-    private readonly PipeReader _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
     private readonly PipeWriter _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
-    private bool _hasRead;
 
     public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
 
     public override bool RequiresLeader => _headers["Grpc-Metadata-hasleader"] == "true";
-
-    public override async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser)
-        where T : class
-    {
-        while (true)
-        {
-            var read = await _reader.ReadAsync(Cancellation);
-            var buffer = read.Buffer;
-            var consumed = ObjectLength(buffer, read.IsCompleted);
-            if (consumed > 0)
-            {
-                var message = Parse(parser, buffer.Slice(0, consumed));
-                _reader.AdvanceTo(buffer.GetPosition(consumed));
-                _hasRead = true;
-                return message;
-            }
-
-            if (buffer.Length > MaxJsonBytes)
-                throw EtcdException.TooLarge();
-            _reader.AdvanceTo(buffer.Start, buffer.End);
-            if (!read.IsCompleted)
-                continue;
-            // An empty body is an empty request, but it does not continue a stream.
-            return _hasRead || isStream ? null : parser.ParseFrom([]);
-        }
-    }
 
     public override void Write(IMessage response)
     {
@@ -119,6 +91,20 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         await _writer.FlushAsync(CancellationToken.None);
     }
 
+    protected override T? TryParse<T>(
+        MessageParser<T> parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
+        where T : class
+    {
+        length = ObjectLength(buffer, isComplete);
+        if ((length > 0 ? length : buffer.Length) > MaxJsonBytes)
+            throw EtcdException.TooLarge();
+        if (length == 0)
+            // An empty body is an empty request, but it does not continue a stream.
+            return isComplete && !isStream ? parser.ParseFrom([]) : null;
+        var request = Parse(parser, buffer.Slice(0, length));
+        return request.CalculateSize() <= MaxRequestBytes ? request : throw EtcdException.TooLarge();
+    }
+
     /// <summary>The length of the first JSON object; 0 if it is not complete.</summary>
     private static long ObjectLength(in ReadOnlySequence<byte> buffer, bool isComplete)
     {
@@ -139,12 +125,34 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     {
         try
         {
-            return (T)_parser.Parse(Encoding.UTF8.GetString(json), parser.ParseFrom([]).Descriptor);
+            return (T)_parser.Parse(QuoteNumbers(json), parser.ParseFrom([]).Descriptor);
         }
-        catch (Exception malformed) when (malformed is InvalidProtocolBufferException or InvalidOperationException)
+        catch (Exception malformed) when (
+            malformed is InvalidProtocolBufferException or InvalidJsonException or InvalidOperationException)
         {
             throw Malformed(malformed.Message);
         }
+    }
+
+    /// <summary>The parser reads a number as a double, which rounds ids. It reads a number in quotes exactly.</summary>
+    private static string QuoteNumbers(in ReadOnlySequence<byte> json)
+    {
+        var text = new StringBuilder();
+        var reader = new Utf8JsonReader(json);
+        long copied = 0;
+        while (reader.Read())
+        {
+            // The number of an enum must have no quotes.
+            if (reader.TokenType != JsonTokenType.Number || reader.TryGetInt32(out _))
+                continue;
+            text.Append(Encoding.UTF8.GetString(json.Slice(copied, reader.TokenStartIndex - copied))).Append('"');
+            copied = reader.BytesConsumed;
+            text.Append(Encoding.UTF8.GetString(json.Slice(reader.TokenStartIndex, copied - reader.TokenStartIndex)));
+            text.Append('"');
+        }
+
+        var rest = Encoding.UTF8.GetString(json.Slice(copied));
+        return copied == 0 ? rest : text.Append(rest).ToString();
     }
 
     private static EtcdException Malformed(string detail) =>

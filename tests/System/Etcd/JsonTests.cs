@@ -1,0 +1,34 @@
+using RaftKv.Etcd.Protocol;
+using Xunit;
+
+namespace RaftKv.Scenarios.Etcd;
+
+public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
+{
+    [Theory]
+    [InlineData("v3", "7587862072907194899", 7587862072907194899)]
+    [InlineData("v3", "9223372036854775807", long.MaxValue)]
+    [InlineData("v3", "\"9007199254740993\"", 9007199254740993)]
+    [InlineData("v3beta", "17", 17)]
+    public async Task Numbers_are_exact(string root, string id, long expected)
+    {
+        var (_, body) = await node.PostAsync($"{root}/lease/grant", $$"""{"é": 1.5, "ID":{{id}}, "TTL": 60.0}""");
+        var granted = LeaseGrantResponse.Parser.ParseJson(body);
+        Assert.Equal((expected, 60), (granted.ID, granted.TTL));
+    }
+
+    [Theory]
+    [InlineData("""{"key":"YQ==","lease":1e400}""")]
+    [InlineData("""{"key":"YQ==","lease":9223372036854775808}""")]
+    [InlineData("""{"key":"YQ==","lease":1.5}""")]
+    [InlineData("""{"key":"YQ==","value":"\ud800"}""")]
+    [InlineData("""{"key":"not base64"}""")]
+    [InlineData("""{"key":"YQ==",""")]
+    [InlineData("[]")]
+    public async Task An_unreadable_body_is_an_error(string request)
+    {
+        var (status, body) = await node.PostAsync("v3/kv/put", request);
+        Assert.Equal(400, status);
+        Assert.Contains("malformed", body, StringComparison.Ordinal);
+    }
+}
