@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
@@ -11,6 +12,9 @@ internal sealed class LeaseService(Store store)
     /// <summary>The shortest and the longest time to live in seconds, as in etcd with its default options.</summary>
     private const long MinTtl = 2;
     private const long MaxTtl = 9_000_000_000;
+
+    /// <summary>The most renewals of one stream that are in progress.</summary>
+    private const int RenewalsAtATime = 256;
 
     public IEnumerable<Method> Methods =>
     [
@@ -71,20 +75,35 @@ internal sealed class LeaseService(Store store)
             : throw Failures.LeaseNotFound();
     }
 
-    private async Task KeepAliveAsync(Call call)
+    /// <summary>Begins renewals without waiting for earlier ones, so they share flushes. Answers in order.</summary>
+    private Task KeepAliveAsync(Call call)
     {
-        while (await call.ReadAsync(LeaseKeepAliveRequest.Parser) is { } request)
+        var renewals = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(RenewalsAtATime);
+        return call.RunDuplexAsync(ReceiveAsync, SendAsync);
+
+        async Task ReceiveAsync()
         {
-            var result = request.ID > 0
-                ? await store.ExecuteAsync(KvRequest.RenewLease(request.ID), call.Cancellation)
-                : default;
-            await call.WriteAsync(new LeaseKeepAliveResponse
-            {
-                Header = store.Header(result.Revision),
-                ID = request.ID,
-                TTL = result is { Succeeded: true, Leases: [var lease] } ? Seconds(lease.Ttl) : 0,
-            });
+            while (await call.ReadAsync(LeaseKeepAliveRequest.Parser) is { } request)
+                await renewals.Writer.WriteAsync(RenewAsync(request.ID, call.Cancellation), call.Cancellation);
+            renewals.Writer.Complete();
         }
+
+        async Task SendAsync()
+        {
+            await foreach (var renewal in renewals.Reader.ReadAllAsync(call.Cancellation))
+                await call.WriteAsync(await renewal);
+        }
+    }
+
+    private async Task<LeaseKeepAliveResponse> RenewAsync(long id, CancellationToken cancellationToken)
+    {
+        var result = id > 0 ? await store.ExecuteAsync(KvRequest.RenewLease(id), cancellationToken) : default;
+        return new LeaseKeepAliveResponse
+        {
+            Header = store.Header(result.Revision),
+            ID = id,
+            TTL = result is { Succeeded: true, Leases: [var lease] } ? Seconds(lease.Ttl) : 0,
+        };
     }
 
     private async ValueTask<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Call call)
