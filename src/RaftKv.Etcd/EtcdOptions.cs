@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd;
 
@@ -32,6 +33,17 @@ public sealed record EtcdOptions
     public int MaxConnections { get; init; } = 1024;
 
     /// <summary>
+    /// The longest request, at most 7 MiB. Default 1.5 MiB. The store's <see cref="KvLimits"/> for keys, values and
+    /// transactions apply to this API only where they differ from their defaults.
+    /// </summary>
+    public int MaxRequestBytes { get; init; } = 3 * 512 * 1024;
+
+    /// <summary>
+    /// The most compares of a transaction, and the most operations in each of its branches; at most 3,000. Default 128.
+    /// </summary>
+    public int MaxTransactionOperations { get; init; } = 128;
+
+    /// <summary>
     /// The most memory for the responses of large ranges. A range that needs more is refused with "too many requests",
     /// unless it is the only one. Default: a fifth of the memory that the process may use.
     /// </summary>
@@ -47,5 +59,14 @@ public sealed record EtcdOptions
                 host = $"[{host}]";
             return $"{(Tls is null ? "http" : "https")}://{host}:{EndPoint.Port}";
         }
+    }
+
+    internal void Validate()
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxRequestBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRequestBytes, KvLimits.HighestEtcdBytes);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxTransactionOperations);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxTransactionOperations, 3000);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxRangeMemoryBytes);
     }
 }

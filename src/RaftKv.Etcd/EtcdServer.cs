@@ -39,10 +39,12 @@ public sealed class EtcdServer : IDisposable
     /// <param name="node">The options of that server.</param>
     /// <param name="platform">The node's platform.</param>
     /// <param name="options">The options of the API.</param>
+    /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<EtcdServer> StartAsync(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdOptions options)
     {
+        options.Validate();
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         var clerk = Clerk.InNode(
             platform,
@@ -70,7 +72,7 @@ public sealed class EtcdServer : IDisposable
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         var application = new EtcdApplication(
             [.. Methods(store, members, users, options, log), .. health.Methods], Pages(health, options.Metrics),
-            users.Find, state, log, stopping.Token);
+            users.Find, options.MaxRequestBytes, state, log, stopping.Token);
         var etcd = new EtcdServer(CreateHost(options, limit), clerk, stopping, () => store.Post(() =>
         {
             members.Dispose();
@@ -122,7 +124,7 @@ public sealed class EtcdServer : IDisposable
         var cluster = new ClusterService(store, members, log);
         return
         [
-            .. new KeyService(store, ranges).Methods,
+            .. new KeyService(store, ranges, options.MaxTransactionOperations).Methods,
             .. new WatchService(store).Methods,
             .. leases.Methods,
             .. new LockService(store, line).Methods,

@@ -10,12 +10,6 @@ namespace RaftKv.Etcd.Calls;
 /// <summary>One call of a client. gRPC and JSON differ below this class only.</summary>
 internal abstract class Call : IDisposable
 {
-    /// <summary>
-    /// The longest request, as in etcd. The length is known before the request is read, and a longer one is refused
-    /// without reading it.
-    /// </summary>
-    public const int MaxRequestBytes = 3 * 512 * 1024;
-
     /// <summary>The bytes of a long response that are sent at a time.</summary>
     protected const int ChunkBytes = 64 * 1024;
 
@@ -41,6 +35,9 @@ internal abstract class Call : IDisposable
 
     /// <summary>Ends when the client has left, its deadline has passed, or the server ends the call.</summary>
     public CancellationToken Cancellation { get; }
+
+    /// <summary>See <see cref="EtcdOptions.MaxRequestBytes"/>.</summary>
+    public required int MaxRequestBytes { get; init; }
 
     /// <summary>Finds out what the owner of a token may do.</summary>
     public required Func<string?, Access?> LogIn { private get; init; }

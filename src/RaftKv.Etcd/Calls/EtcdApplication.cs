@@ -11,6 +11,7 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="methods">All methods.</param>
 /// <param name="pages">All pages, by path.</param>
 /// <param name="logIn">Finds out what the owner of a token may do.</param>
+/// <param name="maxRequestBytes">The longest request.</param>
 /// <param name="member">Ends calls that this member cannot serve.</param>
 /// <param name="log">Receives unexpected exceptions.</param>
 /// <param name="stopping">Ends the streams, so that their clients go to another member.</param>
@@ -18,6 +19,7 @@ internal sealed class EtcdApplication(
     IReadOnlyList<Method> methods,
     IReadOnlyDictionary<string, Func<Task<Page>>> pages,
     Func<string?, Access?> logIn,
+    int maxRequestBytes,
     MemberState member,
     ILogger log,
     CancellationToken stopping) : IHttpApplication<IFeatureCollection>
@@ -66,8 +68,8 @@ internal sealed class EtcdApplication(
                 : request.Path);
         var isStream = method is { IsStream: true };
         using Call call = isGrpc
-            ? new GrpcCall(context, aborted) { LogIn = logIn }
-            : new JsonCall(context, isStream, aborted) { LogIn = logIn };
+            ? new GrpcCall(context, aborted) { LogIn = logIn, MaxRequestBytes = maxRequestBytes }
+            : new JsonCall(context, isStream, aborted) { LogIn = logIn, MaxRequestBytes = maxRequestBytes };
         await RunAsync(method, call, request.Path);
     }
 

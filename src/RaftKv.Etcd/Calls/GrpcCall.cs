@@ -17,6 +17,10 @@ namespace RaftKv.Etcd.Calls;
 internal sealed class GrpcCall : Call
 {
     private const int PrefixBytes = 5;
+
+    /// <summary>etcd has another error for a request that exceeds its limit by more than this.</summary>
+    private const int OverheadBytes = 512 * 1024;
+
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
     private readonly PipeWriter _writer;
@@ -137,7 +141,7 @@ internal sealed class GrpcCall : Call
         }
     }
 
-    private static bool TryReadLength(in ReadOnlySequence<byte> buffer, out int length)
+    private bool TryReadLength(in ReadOnlySequence<byte> buffer, out int length)
     {
         length = 0;
         if (buffer.Length < PrefixBytes)
@@ -147,6 +151,10 @@ internal sealed class GrpcCall : Call
         if (prefix[0] != 0)
             throw EtcdException.Unimplemented("compressed requests are not supported");
         var announced = BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
+        if (announced > MaxRequestBytes + OverheadBytes)
+            throw new EtcdException(
+                GrpcStatus.ResourceExhausted,
+                $"grpc: received message larger than max ({announced} vs. {MaxRequestBytes + OverheadBytes})");
         length = announced <= MaxRequestBytes ? (int)announced : throw EtcdException.TooLarge();
         return true;
     }

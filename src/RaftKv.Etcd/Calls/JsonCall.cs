@@ -15,9 +15,6 @@ namespace RaftKv.Etcd.Calls;
 internal sealed class JsonCall(IFeatureCollection features, bool isStream, CancellationToken aborted)
     : Call(features, timeout: null, aborted)
 {
-    // Base64 makes keys and values a third longer.
-    private const int MaxJsonBytes = MaxRequestBytes / 3 * 4 + 64 * 1024;
-
     private static readonly JsonFormatter _formatter =
         new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
 
@@ -96,7 +93,8 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         where T : class
     {
         length = ObjectLength(buffer, isComplete);
-        if ((length > 0 ? length : buffer.Length) > MaxJsonBytes)
+        // Base64 makes keys and values a third longer.
+        if ((length > 0 ? length : buffer.Length) > (MaxRequestBytes / 3 * 4) + (64 * 1024))
             throw EtcdException.TooLarge();
         if (length == 0)
             // An empty body is an empty request, but it does not continue a stream.

@@ -13,6 +13,9 @@ internal static class Failures
 
     public static EtcdException LeaseNotFound() => EtcdException.Of(GrpcStatus.NotFound, "requested lease not found");
 
+    public static EtcdException TooManyOperations() =>
+        EtcdException.Of(GrpcStatus.InvalidArgument, "too many operations in txn request");
+
     public static EtcdException MemberNotFound() => EtcdException.Of(GrpcStatus.NotFound, "member not found");
 
     /// <summary>The failure of a call whose request to the store has failed.</summary>
@@ -34,6 +37,9 @@ internal static class Failures
         KvReason.KeyNotFound => EtcdException.Of(GrpcStatus.InvalidArgument, "key not found"),
         KvReason.StoreFull => EtcdException.Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded"),
         KvReason.ValueTooLong or KvReason.ReadsTooMuch => EtcdException.TooLarge(),
+        // The store's limits that do not depend on its state have only a text.
+        null when refused.Message.Contains(" bytes; the limit ", StringComparison.Ordinal) => EtcdException.TooLarge(),
+        null when refused.Message.Contains(" operations; the limit ", StringComparison.Ordinal) => TooManyOperations(),
         null => EtcdException.Of(GrpcStatus.InvalidArgument, refused.Message),
         _ => EtcdException.Of(GrpcStatus.ResourceExhausted, refused.Message),
     };

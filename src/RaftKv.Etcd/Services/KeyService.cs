@@ -5,7 +5,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>KV</c>: reads, writes, transactions and compaction.</summary>
-internal sealed class KeyService(Store store, RangeReader ranges)
+internal sealed class KeyService(Store store, RangeReader ranges, int maxOperations)
 {
     public IEnumerable<Method> Methods =>
     [
@@ -43,7 +43,7 @@ internal sealed class KeyService(Store store, RangeReader ranges)
 
     private ValueTask<TxnResponse> TransactAsync(TxnRequest request, Call call)
     {
-        TransactionCheck.Check(request);
+        TransactionCheck.Check(request, maxOperations);
         return store.TransactAsync(request, call.Cancellation);
     }
 

@@ -29,7 +29,7 @@ internal sealed class RangeView : IDisposable
     {
         if (_isLost)
             return null;
-        var result = _machine.Query(KvRequest.Scan(_unread));
+        var result = _machine.Query(KvRequest.Scan(_unread) with { IsOfEtcd = true });
         var page = result.Page ?? throw new InvalidOperationException(result.Detail);
         var changed = _before.TakeWhile(old => page.Next is null || old.Key < page.Next).ToList();
         if (changed.Count > 0)

@@ -122,12 +122,15 @@ internal sealed class Store(
     /// <param name="isSerializable">Whether a read may show an earlier state.</param>
     /// <exception cref="EtcdException">See <see cref="AskAsync"/>.</exception>
     public ValueTask<KvResult> ExecuteAsync(
-        KvRequest request, CancellationToken cancellationToken, bool isSerializable = false) =>
-        AskAsync(
+        KvRequest request, CancellationToken cancellationToken, bool isSerializable = false)
+    {
+        request = request with { IsOfEtcd = true };
+        return AskAsync(
             isSerializable
                 ? Clerk.ReadAsync(request, _stale, cancellationToken)
                 : new ValueTask<KvResult>(_batches.ExecuteAsync(request, cancellationToken)),
             cancellationToken);
+    }
 
     /// <summary>Runs a transaction that was made here, so it is known to be valid.</summary>
     public async ValueTask<TxnResponse> TransactAsync(TxnRequest request, CancellationToken cancellationToken)

@@ -11,9 +11,6 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 internal static class TransactionCheck
 {
-    /// <summary>The most compares, and the most operations of a branch.</summary>
-    public const int MaxOperations = 128;
-
     public static void Check(PutRequest put)
     {
         if (put.Key.IsEmpty)
@@ -31,9 +28,9 @@ internal static class TransactionCheck
     }
 
     /// <exception cref="EtcdException">The transaction is invalid.</exception>
-    public static void Check(TxnRequest request)
+    public static void Check(TxnRequest request, int maxOperations)
     {
-        CheckOperations(request, MaxOperations);
+        CheckOperations(request, maxOperations);
         FindWrites(request.Success);
         FindWrites(request.Failure);
     }
@@ -42,7 +39,7 @@ internal static class TransactionCheck
     {
         var count = Math.Max(request.Compare.Count, Math.Max(request.Success.Count, request.Failure.Count));
         if (count > most)
-            throw EtcdException.Of(GrpcStatus.InvalidArgument, "too many operations in txn request");
+            throw Failures.TooManyOperations();
         if (request.Compare.Any(compare => compare.Key.IsEmpty))
             throw Failures.EmptyKey();
         foreach (var operation in request.Success.Concat(request.Failure))

@@ -35,7 +35,7 @@ internal sealed class WatchService(Store store)
         while (true)
         {
             var batches = await watches.TakeAsync(call.Cancellation);
-            foreach (var response in batches.SelectMany(batch => batch.ToResponses(Call.MaxRequestBytes)))
+            foreach (var response in batches.SelectMany(batch => batch.ToResponses(call.MaxRequestBytes)))
             {
                 call.Write(response);
                 if (response.Fragment)

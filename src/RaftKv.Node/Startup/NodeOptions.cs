@@ -75,6 +75,19 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(1, 1_000_000)]
     public int EtcdMaxConnections { get; set; } = 1024;
 
+    [Description("Longest request of the etcd v3 API in bytes.")]
+    [Range(1, KvLimits.HighestEtcdBytes)]
+    public int EtcdMaxRequestBytes { get; set; } = 3 * 512 * 1024;
+
+    [Description("Maximum number of compares in a transaction of the etcd v3 API, and of operations in each branch.")]
+    [Range(1, 3000)]
+    public int EtcdMaxTransactionOperations { get; set; } = 128;
+
+    [Description("Memory in MiB for large ranges that etcd's clients read at the same time. 0: 20 % of the memory that "
+        + "the process may use.")]
+    [Range(0, 1024 * 1024 * 1024)]
+    public int EtcdRangeMegabytes { get; set; }
+
     [Description("Number of shards of a new store, each with its own leader. The data directory stores it. "
         + "0: the store has no shards.")]
     [Range(0, ShardMap.MaxShards)]
@@ -124,11 +137,12 @@ internal sealed class NodeOptions : IValidatableObject
     [EnumDataType(typeof(KvStoreKind))]
     public KvStoreKind Store { get; set; } = KvStoreKind.HashMap;
 
-    [Description("Longest key in bytes of UTF-8. The leader's setting applies.")]
+    [Description("Longest key in bytes of UTF-8. The leader's setting applies. The default does not limit etcd's "
+        + "clients.")]
     [Range(1, 64 * 1024)]
     public int MaxKeyBytes { get; set; } = 1024;
 
-    [Description("Longest value in bytes. The leader's setting applies.")]
+    [Description("Longest value in bytes. The leader's setting applies. The default does not limit etcd's clients.")]
     [Range(1, 7 * 1024 * 1024)]
     public int MaxValueBytes { get; set; } = 1024 * 1024;
 
@@ -238,12 +252,15 @@ internal sealed class NodeOptions : IValidatableObject
             return null;
         var address = IPAddress.Parse(EtcdAddress);
         var isAny = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
-        return new EtcdOptions
+        var options = new EtcdOptions
         {
             EndPoint = new IPEndPoint(address, EtcdPort),
             MaxConnections = FileHandles.ForClients(EtcdMaxConnections),
             AdvertisedHost = isAny ? HostPort.Parse(Members[$"{Id}"]).Host : null,
+            MaxRequestBytes = EtcdMaxRequestBytes,
+            MaxTransactionOperations = EtcdMaxTransactionOperations,
         };
+        return EtcdRangeMegabytes > 0 ? options with { MaxRangeMemoryBytes = (long)EtcdRangeMegabytes << 20 } : options;
     }
 
     /// <summary>The members that found the cluster.</summary>

@@ -58,11 +58,31 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public Task<RpcResult> CallAsync(
         GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var call = SendAsync(group, command, timeout, cancellationToken);
+        return command.Request.IsOfEtcd && !IsOpen ? RepeatIfTooNewAsync() : call;
+
+        // The server's version is known only when the connection is open.
+        async Task<RpcResult> RepeatIfTooNewAsync()
+        {
+            var result = await call;
+            return result.Reply?.Status == KvStatus.Rejected && LacksEtcdRules && !_disposed
+                ? await SendAsync(group, command, timeout, cancellationToken)
+                : result;
+        }
+    }
+
+    private bool LacksEtcdRules => IsOpen && _dialer.Version < ProtocolVersions.WithEtcdRules;
+
+    private Task<RpcResult> SendAsync(
+        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
         var correlation = ++_lastCorrelation;
         if (command.Trace is not null && !(IsOpen && _dialer.Version >= ProtocolVersions.WithTraces))
             command = command with { Trace = null };
+        if (command.Request.IsOfEtcd && LacksEtcdRules)
+            command = command with { Request = command.Request with { IsOfEtcd = false } };
         return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)
             ? Call(correlation, frame, timeout, cancellationToken)
             : Failed(RpcOutcome.TooLarge, problem);

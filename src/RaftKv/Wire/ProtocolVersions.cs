@@ -12,8 +12,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers accept traced requests.</summary>
     public const int WithTraces = 3;
 
+    /// <summary>The first version whose servers know the limits and the rules of etcd's requests.</summary>
+    public const int WithEtcdRules = 4;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithTraces);
+    public static ProtocolVersions Supported { get; } = new(1, WithEtcdRules);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

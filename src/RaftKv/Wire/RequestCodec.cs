@@ -10,6 +10,7 @@ internal static class RequestCodec
     private const int KeepValue = 1;
     private const int KeepLease = 2;
     private const int ReturnPrevious = 4;
+    private const int OfEtcd = 8;
 
     public static Protocol.Request ToProtocol(KvRequest request)
     {
@@ -20,7 +21,7 @@ internal static class RequestCodec
             Value = UnsafeByteOperations.UnsafeWrap(request.Value),
             Lease = request.Lease,
             Options = (request.KeepValue ? KeepValue : 0) | (request.KeepLease ? KeepLease : 0)
-                | (request.ReturnPrevious ? ReturnPrevious : 0),
+                | (request.ReturnPrevious ? ReturnPrevious : 0) | (request.IsOfEtcd ? OfEtcd : 0),
             Revision = request.Revision,
             TimeMs = (long)request.Time.TotalMilliseconds,
         };
@@ -60,7 +61,9 @@ internal static class RequestCodec
         var isTransaction = reader.TryMessage(6, out var transaction);
         var (lease, options) = (reader.Number(7), reader.SmallNumber(8));
         var (revision, timeMs) = (reader.Number(9), reader.Number(10));
-        if (!reader.IsAtEnd || options is < 0 or > (KeepValue | KeepLease | ReturnPrevious)
+        if ((options & OfEtcd) != 0)
+            maxOperations = KvLimits.HighestTransactionOperations;
+        if (!reader.IsAtEnd || options is < 0 or > (KeepValue | KeepLease | ReturnPrevious | OfEtcd)
             || timeMs < 0 || timeMs > (long)KvLimits.LongestLease.TotalMilliseconds)
             error = Malformed("a request", encoded);
         else if (operation is < KvOperation.Get or > KvOperation.Watch)
@@ -88,6 +91,7 @@ internal static class RequestCodec
                 KeepValue = (options & KeepValue) != 0,
                 KeepLease = (options & KeepLease) != 0,
                 ReturnPrevious = (options & ReturnPrevious) != 0,
+                IsOfEtcd = (options & OfEtcd) != 0,
                 Revision = revision,
                 Time = TimeSpan.FromMilliseconds(timeMs),
             };

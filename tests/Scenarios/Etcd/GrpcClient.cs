@@ -58,6 +58,9 @@ internal sealed class GrpcClient(string endpoint) : IDisposable
     {
         private System.IO.Stream? _body;
 
+        /// <summary>Completes when the server has begun to answer.</summary>
+        public Task Begun => answer;
+
         public ValueTask WriteAsync(IMessage request) => requests.Messages.Writer.WriteAsync(request);
 
         public void EndRequests() => requests.Messages.Writer.TryComplete();

@@ -25,7 +25,20 @@ public class LocalNode : IAsyncLifetime
 
     internal Clerk Clerk { get; private set; } = null!;
 
-    private NodeOptions Options => new()
+    /// <summary>Changes the options before the node starts.</summary>
+    internal Action<NodeOptions>? Configure { get; init; }
+
+    private NodeOptions Options
+    {
+        get
+        {
+            var options = Defaults;
+            Configure?.Invoke(options);
+            return options;
+        }
+    }
+
+    private NodeOptions Defaults => new()
     {
         Id = 1,
         Members = { ["1"] = Address },

@@ -3,7 +3,6 @@ using System.Reflection;
 using System.Xml.Linq;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Etcd.Calls;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -40,9 +39,9 @@ internal static class LimitTables
             ["distance of a new id from the highest one", Number(ConfigurationChange.MaxIdStep)],
             ["shards, and the highest id of a node with shards", Number(ShardMap.MaxShards)],
             ["length of `ClusterId`", Bytes(StorageIdentity.MaxClusterIdBytes)],
-            ["keys that one command deletes or compares as a range", Number(KvLimits.HighestDeletedKeys)],
+            ["keys that a Clerk deletes or compares as a range", Number(KvLimits.HighestDeletedKeys)],
             ["depth of nested transactions", Number(KvTransaction.MaxDepth)],
-            ["a request to the etcd API", Bytes(Call.MaxRequestBytes)],
+            ["what a transaction of the etcd API reads", Bytes(KvLimits.HighestEtcdBytes)],
             ["fewest file handles with which a node starts", Number(FileHandles.Fewest)],
         ]);
 

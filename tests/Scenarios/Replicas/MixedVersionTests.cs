@@ -47,6 +47,56 @@ public sealed class MixedVersionTests
         Assert.Equal([4, 5], CommandVersions());
     }
 
+    [Fact]
+    public void Rules_of_etcd_apply_only_after_the_last_server_was_upgraded_and_never_to_a_Clerk()
+    {
+        Array.Fill(_versions, new ProtocolVersions(1, ProtocolVersions.WithTraces));
+        foreach (var member in _members.Members)
+            _world.AddNode(member.Address, platform => _ = StartAsync(member, platform)).Start();
+        Until(() => _servers.All(server => server?.StateMachine.HasHistory == true));
+        for (var upgraded = 0; upgraded < 3; upgraded++)
+        {
+            Assert.True(Execute(Nested($"a{upgraded}", "unwritten") with { IsOfEtcd = true }).Result.Succeeded);
+            var early = Execute(Nested("b", "b") with { IsOfEtcd = true });
+            Assert.Equal(KvStatus.Busy, early.Status);
+            Assert.DoesNotContain(6, CommandVersions());
+
+            _versions[upgraded] = ProtocolVersions.Supported;
+            _world.Nodes[upgraded].Crash(isPowerLoss: true);
+            _servers[upgraded] = null;
+            _world.Nodes[upgraded].Start();
+            _world.RunFor(_patience);
+        }
+
+        Assert.True(Execute(Nested("b", "b") with { IsOfEtcd = true }).Result.Results![1].Succeeded);
+        Assert.False(Execute(Nested("c", "c")).Result.Results![1].Succeeded);
+        _world.RunFor(_patience);
+        Assert.Contains(6, CommandVersions());
+        Assert.All(_servers, server => Assert.NotNull(server!.StateMachine.Read("b was absent")));
+        Assert.Single(_servers.Select(server => server!.StateMachine.StateHash).Distinct());
+    }
+
+    /// <summary>Puts a key. An inner transaction then asks whether a key is absent.</summary>
+    private static KvRequest Nested(string written, string compared)
+    {
+        var inner = new KvTransaction([new(compared, null)], [KvRequest.Put($"{compared} was absent", default)], []);
+        return KvRequest.Transact(new([], [KvRequest.Put(written, default), KvRequest.Transact(inner)], []));
+    }
+
+    private KvReply Execute(KvRequest request)
+    {
+        Until(() => Leader() >= 0);
+        var leader = Leader();
+        KvReply? reply = null;
+        _world.Nodes[leader].Post(async () =>
+        {
+            var session = (await _servers[leader]!.ExecuteAsync(Open(1))).Result.Session!.Client;
+            reply = await _servers[leader]!.ExecuteAsync(Of(request, session.Value));
+        });
+        Until(() => reply is not null);
+        return reply!;
+    }
+
     private async Task StartAsync(Member member, NodePlatform platform)
     {
         var index = member.Id.Value - 1;

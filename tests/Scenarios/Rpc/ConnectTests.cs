@@ -99,7 +99,7 @@ public sealed class ConnectTests : IDisposable
     {
         var log = new FakeLogger();
         using var world = new RpcWorld(logging: log);
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(4, 5) };
+        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(5, 6) };
         using var link = new PeerLink(world.Platform, identity, new NodeId(1), "one", world.Options);
         for (var i = 0; i < 3; i++)
         {
@@ -108,7 +108,7 @@ public sealed class ConnectTests : IDisposable
             world.Time.Advance(RpcWorld.Second);
         }
 
-        const string reason = "there is no common protocol version: n1 supports 1 to 3, the dialler 4 to 5";
+        const string reason = "there is no common protocol version: n1 supports 1 to 4, the dialler 5 to 6";
         Assert.Equal([$"Refused dialler: {reason}", $"one refuses the connection: {reason}"], log.Lines);
         Assert.Empty(world.Messages);
     }
@@ -116,7 +116,7 @@ public sealed class ConnectTests : IDisposable
     [Fact]
     public void A_peer_that_also_supports_newer_versions_is_accepted()
     {
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(1, 4) };
+        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(1, 5) };
         using var link = new PeerLink(_world.Platform, identity, new NodeId(1), "one", _world.Options);
         link.Send(RpcWorld.Vote());
         _world.Network.Deliver();

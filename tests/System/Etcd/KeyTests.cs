@@ -82,14 +82,15 @@ public sealed class KeyTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task A_nested_transaction_sees_the_writes_before_it()
+    public async Task Inner_compares_see_the_state_before_the_transaction_and_inner_reads_see_its_writes()
     {
+        await node.PutAsync("nested", "old");
         var inner = new TxnRequest();
         inner.Compare.Add(new Compare
         {
             Key = Bytes("nested"),
             Target = Compare.Types.CompareTarget.Value,
-            Value = Bytes("new"),
+            Value = Bytes("old"),
         });
         inner.Success.Add(new RequestOp { RequestRange = new RangeRequest { Key = Bytes("nested") } });
         var request = new TxnRequest();

@@ -6,13 +6,16 @@ namespace RaftKv.KeyValue;
 /// Encodes commands for the log: version (5 if only a store with history can run the command, otherwise 4), time,
 /// client id (8 bytes, little-endian), request id, distance to the first unacknowledged request, the request as in
 /// <see cref="KvRequestCodec"/>, and its limits as in <see cref="KvLimitsCodec"/>. Numbers are base-128 varints.
-/// Version 3, of the first release, has no quota among the limits. Decoding accepts exactly what encoding produces.
+/// Version 3, of the first release, has no quota among the limits. Version 6 has the fields of version 5, and stands
+/// for <see cref="KvLimits.HasEtcdRules"/>. Decoding accepts exactly what encoding produces.
 /// </summary>
 internal static class KvCommandCodec
 {
     private const int FirstRelease = 3;
     private const int WithoutHistory = 4;
-    private static readonly FormatVersions _versions = new(FirstRelease, 5);
+    private const int WithHistory = 5;
+    private const int WithEtcdRules = 6;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithEtcdRules);
 
     /// <summary>Encodes a command. It must have passed <see cref="KvLimits.Problem(KvCommand)"/>.</summary>
     public static byte[] Encode(KvCommand command)
@@ -67,19 +70,22 @@ internal static class KvCommandCodec
 
     private static KvLimits ReadEnd(ref SpanReader reader, int version, KvRequest request)
     {
-        if (version != VersionOf(request, version == FirstRelease))
+        if (version != VersionOf(request, version == FirstRelease, version == WithEtcdRules))
             throw reader.Malformed("version", $"is {version} for a {request.Operation}");
         var limits = KvLimitsCodec.Read(ref reader, request, hasQuota: version != FirstRelease);
         reader.End();
-        return limits;
+        return version == WithEtcdRules ? limits with { HasEtcdRules = true } : limits;
     }
 
-    private static int VersionOf(KvRequest request, bool isOfFirstRelease) =>
-        request.NeedsHistory ? _versions.Newest : isOfFirstRelease ? FirstRelease : WithoutHistory;
+    private static int VersionOf(KvRequest request, bool isOfFirstRelease, bool hasEtcdRules) =>
+        hasEtcdRules && request.Operation is KvOperation.Transaction or KvOperation.DeleteRange ? WithEtcdRules
+        : request.NeedsHistory ? WithHistory
+        : isOfFirstRelease ? FirstRelease
+        : WithoutHistory;
 
     private static void Write(ref SpanWriter writer, KvCommand command)
     {
-        var version = VersionOf(command.Request, command.IsOfFirstRelease);
+        var version = VersionOf(command.Request, command.IsOfFirstRelease, command.Limits.HasEtcdRules);
         writer.Byte((byte)version);
         writer.Varint((ulong)command.TimeMs);
         writer.Fixed64(command.ClientId.Value);

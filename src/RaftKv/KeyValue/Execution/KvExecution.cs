@@ -12,7 +12,16 @@ internal sealed class KvExecution(KvState state)
     /// </summary>
     private const int MostExpiredKeys = 1_000;
 
+    /// <summary>
+    /// What a key that is read counts beside its bytes under <see cref="KvLimits.HasEtcdRules"/>, so that a result with
+    /// many short keys fits into a message. All members must agree.
+    /// </summary>
+    private const int EtcdItemBytes = 80;
+
+    // The outcomes of the compares of the transactions that will run, if they are decided in advance.
+    private readonly Queue<bool> _branches = [];
     private KvRefusal? _refusal;
+    private bool _hasEtcdRules;
 
     // The bytes that a transaction reads.
     private long _readBytes;
@@ -25,7 +34,8 @@ internal sealed class KvExecution(KvState state)
     {
         if (request.Operation == KvOperation.Get)
             return new KvResult(KvStatus.Ok, state.Store.Find(request.Key)?.Value) { Revision = state.Revision };
-        (_refusal, _readBytes) = (null, 0);
+        (_refusal, _readBytes, _hasEtcdRules) = (null, 0, limits.HasEtcdRules);
+        _branches.Clear();
         var (before, memory) = (state.History.Total, state.MemoryBytes);
         var result = state.HasHistory || !request.NeedsHistory
             ? RunAlone(request, limits, leaseId)
@@ -94,6 +104,9 @@ internal sealed class KvExecution(KvState state)
                 {
                     Leases = state.Leases.Read(request.Lease, state.Sessions.NowMs),
                 };
+            case KvOperation.Transaction when _hasEtcdRules:
+                ChooseBranches(request.Transaction!);
+                return RunPart(request, limits);
             default:
                 return RunPart(request, limits);
         }
@@ -167,7 +180,7 @@ internal sealed class KvExecution(KvState state)
         var page = new KvScanner(state).Read(
             range, KvLimits.HighestScanItems, (int)Math.Max(1, limits.MaxTransactionBytes - _readBytes), ref _refusal);
         foreach (var item in page.Items)
-            _readBytes += item.Key.Length + item.Value.Length;
+            _readBytes += item.Key.Length + item.Value.Length + (_hasEtcdRules ? EtcdItemBytes : 0);
         // A transaction cannot be continued, so its scans must be complete.
         return page.Next is null || (range.Limit > 0 && page.Items.Count == range.Limit)
             ? Ok(page)
@@ -178,7 +191,7 @@ internal sealed class KvExecution(KvState state)
     {
         var range = request.Range!;
         var count = new KvScanner(state).Count(range);
-        if (count > KvLimits.HighestDeletedKeys)
+        if (count > KvLimits.HighestDeletedKeys && !_hasEtcdRules)
             return Refuse(KvReason.TooManyKeys, count, KvLimits.HighestDeletedKeys);
         var previous = new List<KvItem>();
         foreach (var entry in state.Store.InKeyOrder(range.First))
@@ -187,7 +200,7 @@ internal sealed class KvExecution(KvState state)
                 break;
             if (request.ReturnPrevious)
             {
-                _readBytes += entry.Key.Length + entry.Length;
+                _readBytes += entry.Key.Length + entry.Length + (_hasEtcdRules ? EtcdItemBytes : 0);
                 if (_readBytes > limits.MaxTransactionBytes && count > 1)
                     return Refuse(KvReason.ReadsTooMuch, _readBytes, limits.MaxTransactionBytes);
                 previous.Add(state.ItemOf(entry));
@@ -199,11 +212,19 @@ internal sealed class KvExecution(KvState state)
         return Ok(new KvPage(previous, null) { Count = count }) with { Succeeded = count > 0 };
     }
 
+    /// <summary>Decides the compares of a transaction and of the inner ones, before anything is written.</summary>
+    private void ChooseBranches(KvTransaction transaction)
+    {
+        var holds = Holds(transaction);
+        _branches.Enqueue(holds);
+        foreach (var operation in holds ? transaction.Then : transaction.Else)
+            if (operation.Transaction is { } inner)
+                ChooseBranches(inner);
+    }
+
     private KvResult Transact(KvTransaction transaction, KvLimits limits)
     {
-        var holds = true;
-        foreach (var compare in transaction.Compares)
-            holds &= Holds(compare);
+        var holds = _hasEtcdRules ? _branches.Dequeue() : Holds(transaction);
         var operations = holds ? transaction.Then : transaction.Else;
         var results = new KvResult[operations.Count];
         for (var i = 0; i < results.Length && _refusal is null; i++)
@@ -213,12 +234,20 @@ internal sealed class KvExecution(KvState state)
         return new KvResult(KvStatus.Ok) { Succeeded = holds, Results = results };
     }
 
+    private bool Holds(KvTransaction transaction)
+    {
+        var holds = true;
+        foreach (var compare in transaction.Compares)
+            holds &= Holds(compare);
+        return holds;
+    }
+
     private bool Holds(KvCompare compare)
     {
         if (compare.Range is not { } range)
             return Holds(compare, state.Store.Find(compare.Key));
         var count = new KvScanner(state).Count(range);
-        if (count > KvLimits.HighestDeletedKeys)
+        if (count > KvLimits.HighestDeletedKeys && !_hasEtcdRules)
             Refuse(KvReason.TooManyKeys, count, KvLimits.HighestDeletedKeys);
         if (count == 0)
             return Holds(compare, null);

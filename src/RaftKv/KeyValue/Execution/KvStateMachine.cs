@@ -7,6 +7,7 @@ namespace RaftKv.KeyValue;
 public sealed class KvStateMachine : IStateMachine<KvResult>
 {
     private readonly KvOptions _options;
+    private readonly KvLimits _etcdLimits;
     private KvState _state;
     private KvExecution _execution;
 
@@ -15,7 +16,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     public KvStateMachine(KvOptions options)
     {
         options.Validate();
-        _options = options;
+        (_options, _etcdLimits) = (options, options.Limits.ForEtcd(hasEtcdRules: true));
         Enter(new KvState(options));
     }
 
@@ -164,10 +165,13 @@ public sealed class KvStateMachine : IStateMachine<KvResult>
     public KvResult Query(ReadOnlyMemory<byte> query) => Query(KvCommandCodec.Decode(query).Request);
 
     /// <summary>Answers a read-only request from the current state.</summary>
-    public KvResult Query(KvRequest request) =>
-        _options.Limits.Problem(request) is { } problem ? KvResult.Rejected(problem)
-        : request.IsReadOnly ? _execution.Run(request, _options.Limits)
-        : KvResult.Rejected($"{request.Operation} is not a read");
+    public KvResult Query(KvRequest request)
+    {
+        var limits = request.IsOfEtcd ? _etcdLimits : _options.Limits;
+        return limits.Problem(request) is { } problem ? KvResult.Rejected(problem)
+            : request.IsReadOnly ? _execution.Run(request, limits)
+            : KvResult.Rejected($"{request.Operation} is not a read");
+    }
 
     /// <summary>
     /// Reads the changes in a range from a revision on. It looks at a limited number of changes, so the result may have

@@ -71,6 +71,15 @@ public sealed record KvLimits
     /// <summary>The most keys that one command can delete or compare with a range. All members must agree.</summary>
     internal const int HighestDeletedKeys = 100_000;
 
+    /// <summary>The most bytes that a request of the etcd API can write, and that its transaction can read.</summary>
+    internal const int HighestEtcdBytes = 7 * 1024 * 1024;
+
+    /// <summary>
+    /// Whether a Transaction or DeleteRange runs as in etcd: all compares see the state before the outermost
+    /// transaction, and <see cref="HighestDeletedKeys"/> does not apply. Older releases cannot apply such a command.
+    /// </summary>
+    internal bool HasEtcdRules { get; init; }
+
     /// <summary>The longest time to live of a lease, as in etcd.</summary>
     internal static readonly TimeSpan LongestLease = TimeSpan.FromSeconds(9_000_000_000);
 
@@ -94,6 +103,22 @@ public sealed record KvLimits
                 nameof(SessionTimeout));
         Require(MaxPendingPerSession, 1, 1024 * 1024, nameof(MaxPendingPerSession));
     }
+
+    /// <summary>
+    /// The limits for requests of the etcd API, which checks etcd's limits itself. Limits that differ from their
+    /// default still apply.
+    /// </summary>
+    internal KvLimits ForEtcd(bool hasEtcdRules) => this with
+    {
+        MaxKeyBytes = MaxKeyBytes == Default.MaxKeyBytes ? HighestEtcdBytes : MaxKeyBytes,
+        MaxValueBytes = MaxValueBytes == Default.MaxValueBytes ? HighestEtcdBytes : MaxValueBytes,
+        MaxTransactionBytes =
+            MaxTransactionBytes == Default.MaxTransactionBytes ? HighestEtcdBytes : MaxTransactionBytes,
+        MaxTransactionOperations = MaxTransactionOperations == Default.MaxTransactionOperations
+            ? HighestTransactionOperations
+            : MaxTransactionOperations,
+        HasEtcdRules = hasEtcdRules,
+    };
 
     /// <summary>The most bytes of keys and values in one command or its response.</summary>
     internal int LargestBytes =>
@@ -177,6 +202,9 @@ public sealed record KvLimits
             return $"the limit of a Scan is {range.Limit}";
         if (range.Revision < 0)
             return $"the revision of a Scan is {range.Revision}";
+        // The end of the range of one key is a byte longer than the key.
+        if (range.Single is { } key && key.Length <= MaxKeyBytes)
+            return null;
         return BoundProblem(range.Prefix, "prefix") ?? BoundProblem(range.From, "beginning")
             ?? BoundProblem(range.To ?? KvKey.Empty, "end");
     }

@@ -99,6 +99,11 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// <summary>How long a GrantLease lets the lease live, or how long a Watch may wait for changes.</summary>
     public TimeSpan Time { get; init; }
 
+    /// <summary>
+    /// Whether a client of the etcd API made the request. The server then applies <see cref="KvLimits.ForEtcd"/>.
+    /// </summary>
+    internal bool IsOfEtcd { get; init; }
+
     /// <summary>Whether the operation works on one key without a condition.</summary>
     public bool IsSimple => Operation is >= KvOperation.Get and <= KvOperation.Delete;
 

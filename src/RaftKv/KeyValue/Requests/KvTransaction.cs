@@ -44,6 +44,25 @@ public sealed record KvTransaction(
         $"Transaction if ({string.Join(", ", Compares)}) then ({string.Join(", ", Then)}) "
         + $"else ({string.Join(", ", Else)})";
 
+    /// <summary>Whether an inner compare may look at a key that an earlier operation writes.</summary>
+    /// <param name="written">The ranges that were written before. This method adds to them.</param>
+    internal bool MayCompareOwnWrites(List<KvScan> written)
+    {
+        if (Compares.Select(compare => compare.Range ?? KvScan.Of(compare.Key)).Any(range => written.Exists(
+            other => (range.End is null || other.First < range.End)
+                && (other.End is null || range.First < other.End))))
+            return true;
+        foreach (var operation in Then.Concat(Else))
+        {
+            if (operation.Transaction is { } inner && inner.MayCompareOwnWrites(written))
+                return true;
+            if (operation.Transaction is null && !operation.IsReadOnly)
+                written.Add(operation.Range ?? KvScan.Of(operation.Key));
+        }
+
+        return false;
+    }
+
     private static int CountOf(IReadOnlyList<KvRequest> operations)
     {
         var count = operations.Count;

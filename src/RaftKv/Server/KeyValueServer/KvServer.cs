@@ -197,20 +197,37 @@ public sealed class KvServer : IDisposable
             return ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return new(_referral.To(Replica.Raft.Leader));
-        if ((_options.Limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
+        var limits = LimitsOf(command.Request);
+        if ((limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
             return new(new KvReply(KvStatus.Rejected, problem));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         _chores.BeginHistory();
+        if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
+            && transaction.MayCompareOwnWrites([]))
+            return new(new KvReply(KvStatus.Busy, "not every member is known to have etcd's rules; upgrade all nodes"));
         return LacksHistory(command.Request) ? new(_noHistory) : _requests.RunAsync(command);
     }
+
+    private KvLimits LimitsOf(KvRequest request) => request.IsOfEtcd
+        ? _options.Limits.ForEtcd(
+            request.Operation is KvOperation.Transaction or KvOperation.DeleteRange && AllHaveEtcdRules())
+        : _options.Limits;
+
+    /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
+    private bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
+        (member.Id == Replica.Raft.Id ? Node.Options.Versions.Newest : Node.Links.VersionOf(member.Id))
+        >= ProtocolVersions.WithEtcdRules);
 
     /// <summary>Proposes a command as the leader.</summary>
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
-        var time = TimeMs;
-        var outcome = await Replica.ProposeCheckedAsync(
-            KvCommandCodec.Encode(command with { TimeMs = time, Limits = _options.Limits }), command.Trace);
+        var bytes = KvCommandCodec.Encode(command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) });
+        // The options are checked against the size of a message, but etcd's requests can be larger.
+        if (bytes.Length > Replica.MaxCommandBytes)
+            return new KvReply(
+                KvStatus.Rejected, $"the command has {bytes.Length} bytes; the limit is {Replica.MaxCommandBytes}");
+        var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(_referral);
         if (outcome.Result.Status == default)
