@@ -23,6 +23,12 @@ public sealed record EtcdOptions
     public Func<SslServerAuthenticationOptions>? Tls { get; init; }
 
     /// <summary>
+    /// Whether a gRPC client without a token is the user that its certificate names. Set it only if <see cref="Tls"/>
+    /// refuses every certificate that it does not trust. Default: <see langword="false"/>.
+    /// </summary>
+    public bool CertificatesLogIn { get; init; }
+
+    /// <summary>
     /// Writes the page <c>/metrics</c> in Prometheus' text format; <see langword="null"/>: there is none.
     /// </summary>
     public Func<string>? Metrics { get; init; }

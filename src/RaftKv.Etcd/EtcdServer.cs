@@ -72,7 +72,7 @@ public sealed class EtcdServer : IDisposable
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         var application = new EtcdApplication(
             [.. Methods(store, members, users, options, log), .. health.Methods], Pages(health, options.Metrics),
-            users.Find, options.MaxRequestBytes, state, log, stopping.Token);
+            call => users.Find(call, options.CertificatesLogIn), options.MaxRequestBytes, state, log, stopping.Token);
         var etcd = new EtcdServer(CreateHost(options, limit), clerk, stopping, () => store.Post(() =>
         {
             members.Dispose();
@@ -124,7 +124,7 @@ public sealed class EtcdServer : IDisposable
         var cluster = new ClusterService(store, members, log);
         return
         [
-            .. new KeyService(store, ranges, options.MaxTransactionOperations).Methods,
+            .. new KeyService(store, ranges, leases, options.MaxTransactionOperations).Methods,
             .. new WatchService(store).Methods,
             .. leases.Methods,
             .. new LockService(store, line).Methods,

@@ -39,15 +39,18 @@ internal abstract class Call : IDisposable
     /// <summary>See <see cref="EtcdOptions.MaxRequestBytes"/>.</summary>
     public required int MaxRequestBytes { get; init; }
 
-    /// <summary>Finds out what the owner of a token may do.</summary>
-    public required Func<string?, Access?> LogIn { private get; init; }
+    /// <summary>Finds out what the caller may do.</summary>
+    public required Func<Call, Access?> LogIn { private get; init; }
 
     /// <summary>The permissions of the caller; <see langword="null"/>: all.</summary>
     /// <exception cref="EtcdException">The caller must log in.</exception>
-    public Access? Access => LogIn(Token);
+    public Access? Access => LogIn(this);
 
     /// <summary>The token that the client got from <c>Authenticate</c>; <see langword="null"/>: none.</summary>
     public abstract string? Token { get; }
+
+    /// <summary>The name in the client's certificate. As in etcd, only gRPC has one.</summary>
+    public virtual string? CertificateName => null;
 
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }

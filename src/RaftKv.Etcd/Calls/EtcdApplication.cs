@@ -10,7 +10,7 @@ namespace RaftKv.Etcd.Calls;
 /// <summary>Finds the method that a client calls, runs it and reports its end.</summary>
 /// <param name="methods">All methods.</param>
 /// <param name="pages">All pages, by path.</param>
-/// <param name="logIn">Finds out what the owner of a token may do.</param>
+/// <param name="logIn">Finds out what a caller may do.</param>
 /// <param name="maxRequestBytes">The longest request.</param>
 /// <param name="member">Ends calls that this member cannot serve.</param>
 /// <param name="log">Receives unexpected exceptions.</param>
@@ -18,7 +18,7 @@ namespace RaftKv.Etcd.Calls;
 internal sealed class EtcdApplication(
     IReadOnlyList<Method> methods,
     IReadOnlyDictionary<string, Func<Task<Page>>> pages,
-    Func<string?, Access?> logIn,
+    Func<Call, Access?> logIn,
     int maxRequestBytes,
     MemberState member,
     ILogger log,

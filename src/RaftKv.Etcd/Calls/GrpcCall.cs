@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
@@ -24,6 +25,7 @@ internal sealed class GrpcCall : Call
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
     private readonly PipeWriter _writer;
+    private readonly ITlsConnectionFeature? _tls;
 
     public GrpcCall(IFeatureCollection features, CancellationToken aborted)
         : base(features, Timeout(features.GetRequiredFeature<IHttpRequestFeature>().Headers["grpc-timeout"]), aborted)
@@ -31,10 +33,14 @@ internal sealed class GrpcCall : Call
         _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
         _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         features.GetRequiredFeature<IHttpResponseFeature>().Headers.ContentType = "application/grpc";
+        _tls = features.Get<ITlsConnectionFeature>();
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
     }
 
     public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
+
+    public override string? CertificateName =>
+        _tls?.ClientCertificate?.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
     public override bool RequiresLeader => _headers["hasleader"] == "true";
 

@@ -28,7 +28,7 @@ internal sealed class ElectionService(Store store, WaitingLine line)
 
     private async ValueTask<CampaignResponse> CampaignAsync(CampaignRequest request, Call call)
     {
-        var own = await line.JoinAsync(request.Name, request.Lease, request.Value, call.Cancellation);
+        var own = await line.JoinAsync(request.Name, request.Lease, request.Value, call);
         var leader = new LeaderKey
         {
             Name = request.Name,

@@ -5,7 +5,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>KV</c>: reads, writes, transactions and compaction.</summary>
-internal sealed class KeyService(Store store, RangeReader ranges, int maxOperations)
+internal sealed class KeyService(Store store, RangeReader ranges, LeaseService leases, int maxOperations)
 {
     public IEnumerable<Method> Methods =>
     [
@@ -21,6 +21,9 @@ internal sealed class KeyService(Store store, RangeReader ranges, int maxOperati
             CompactAsync),
     ];
 
+    private static IEnumerable<long> LeasesOf(TxnRequest request) => request.Success.Concat(request.Failure).SelectMany(
+        operation => operation.RequestTxn is { } nested ? LeasesOf(nested) : [operation.RequestPut?.Lease ?? 0]);
+
     private Task RangeAsync(RangeRequest request, Call call)
     {
         RangeConversion.Check(request);
@@ -30,6 +33,8 @@ internal sealed class KeyService(Store store, RangeReader ranges, int maxOperati
     private async ValueTask<PutResponse> PutAsync(PutRequest request, Call call)
     {
         TransactionCheck.Check(request);
+        if (request.Lease != 0)
+            await leases.PermitAsync([request.Lease], call);
         var result = await store.ExecuteAsync(TransactionConversion.ToRequest(request), call.Cancellation);
         return TransactionConversion.ToPut(result, store.Header(result.Revision));
     }
@@ -41,10 +46,11 @@ internal sealed class KeyService(Store store, RangeReader ranges, int maxOperati
         return TransactionConversion.ToDelete(result, store.Header(result.Revision));
     }
 
-    private ValueTask<TxnResponse> TransactAsync(TxnRequest request, Call call)
+    private async ValueTask<TxnResponse> TransactAsync(TxnRequest request, Call call)
     {
         TransactionCheck.Check(request, maxOperations);
-        return store.TransactAsync(request, call.Cancellation);
+        await leases.PermitAsync(LeasesOf(request), call);
+        return await store.TransactAsync(request, call.Cancellation);
     }
 
     private async ValueTask<CompactionResponse> CompactAsync(CompactionRequest request, Call call)

@@ -46,6 +46,20 @@ internal sealed class LeaseService(Store store)
         return (result.Leases![0], result.Revision);
     }
 
+    /// <summary>
+    /// Checks that the caller may write all keys of some leases. Revoking a lease deletes them, and a key that is added
+    /// would keep their owner from revoking it.
+    /// </summary>
+    /// <exception cref="EtcdException">The caller may not.</exception>
+    public async ValueTask PermitAsync(IEnumerable<long> ids, Call call)
+    {
+        if (call.Access is not { IsAdministrator: false } access)
+            return;
+        foreach (var id in ids.Where(id => id > 0).Distinct())
+            foreach (var key in KeysOf(await store.ExecuteAsync(KvRequest.ReadLeases(id), call.Cancellation)))
+                access.Write(key, ByteString.Empty);
+    }
+
     private static IEnumerable<ByteString> KeysOf(KvResult result) =>
         result.Leases!.SelectMany(lease => lease.Keys).Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes));
 
@@ -61,14 +75,7 @@ internal sealed class LeaseService(Store store)
     {
         if (request.ID < 1)
             throw Failures.LeaseNotFound();
-        if (call.Access is { } access)
-        {
-            // The keys go with the lease, so the user must be allowed to delete them.
-            var lease = await store.ExecuteAsync(KvRequest.ReadLeases(request.ID), call.Cancellation);
-            foreach (var key in KeysOf(lease))
-                access.Write(key, ByteString.Empty);
-        }
-
+        await PermitAsync([request.ID], call);
         var result = await store.ExecuteAsync(KvRequest.RevokeLease(request.ID), call.Cancellation);
         return result.Succeeded
             ? new LeaseRevokeResponse { Header = store.Header(result.Revision) }

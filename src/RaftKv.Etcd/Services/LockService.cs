@@ -18,7 +18,7 @@ internal sealed class LockService(Store store, WaitingLine line)
 
     private async ValueTask<LockResponse> LockAsync(LockRequest request, Call call)
     {
-        var own = await line.JoinAsync(request.Name, request.Lease, ByteString.Empty, call.Cancellation);
+        var own = await line.JoinAsync(request.Name, request.Lease, ByteString.Empty, call);
         try
         {
             var revision = await line.WaitAsync(request.Name, own, call.Cancellation);

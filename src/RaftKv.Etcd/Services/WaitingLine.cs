@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
+using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -30,10 +31,11 @@ internal sealed class WaitingLine(Store store, RangeReader ranges, LeaseService 
     /// <summary>Creates the key of a lease, if it does not exist. A client without a lease gets one.</summary>
     /// <returns>The key as it is now.</returns>
     public async ValueTask<Protocol.KeyValue> JoinAsync(
-        ByteString name, long lease, ByteString value, CancellationToken cancellationToken)
+        ByteString name, long lease, ByteString value, Call call)
     {
+        await leases.PermitAsync([lease], call);
         if (lease == 0)
-            lease = (await leases.GrantAsync(OwnLeaseTtl, 0, cancellationToken)).Lease.Id;
+            lease = (await leases.GrantAsync(OwnLeaseTtl, 0, call.Cancellation)).Lease.Id;
         var own = Encoding.UTF8.GetBytes(lease.ToString("x", CultureInfo.InvariantCulture));
         var key = new KvKey([.. Prefix(name).Bytes.Span, .. own]);
         var result = await store.ExecuteAsync(
@@ -41,7 +43,7 @@ internal sealed class WaitingLine(Store store, RangeReader ranges, LeaseService 
                 [KvCompare.Of(key, KvTarget.CreateRevision, KvRelation.Equal, 0)],
                 [KvRequest.Put(key, value.Memory) with { Lease = lease }],
                 [KvRequest.Scan(KvScan.Of(key))])),
-            cancellationToken);
+            call.Cancellation);
         return RangeConversion.ToKeyValue(result.Succeeded
             ? new KvItem(key, value.Memory)
             {
@@ -55,7 +57,7 @@ internal sealed class WaitingLine(Store store, RangeReader ranges, LeaseService 
 
     /// <summary>Waits until a key is the first one.</summary>
     /// <returns>The revision of the store at that moment.</returns>
-    /// <exception cref="Calls.EtcdException">The key is gone, because its lease has ended.</exception>
+    /// <exception cref="EtcdException">The key is gone, because its lease has ended.</exception>
     public async ValueTask<long> WaitAsync(ByteString name, Protocol.KeyValue own, CancellationToken cancellationToken)
     {
         while (true)

@@ -16,7 +16,7 @@ internal sealed class Access(UserStore store, User user)
     /// <summary>The name of the user.</summary>
     public string Name => user.Name;
 
-    private bool IsAdministrator => user.Roles.Contains(Root);
+    public bool IsAdministrator => user.Roles.Contains(Root);
 
     public void Administrate()
     {

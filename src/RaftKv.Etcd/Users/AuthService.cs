@@ -157,6 +157,11 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
         role.Permissions.FirstOrDefault(granted => granted.Key == key && granted.RangeEnd == end) is { } old
         && role.Permissions.Remove(old);
 
+    /// <summary>etcd's hashes are made with bcrypt, which no member can check.</summary>
+    private static Task<Password> HashAsync(string password, string hashed, Call call) => hashed.Length == 0
+        ? Passwords.HashAsync(password, call.Cancellation)
+        : throw EtcdException.Of(GrpcStatus.InvalidArgument, "hashedPassword is not supported; send password instead");
+
     private static EtcdException Unmet(string text) => EtcdException.Of(GrpcStatus.FailedPrecondition, text);
 
     private async ValueTask<AuthenticateResponse> LogInAsync(AuthenticateRequest request, Call call)
@@ -181,7 +186,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
         RequirePrintable(request.Name);
         var user = new User { Name = request.Name };
         if (request.Options is not { NoPassword: true })
-            user.Password = await Passwords.HashAsync(request.Password, call.Cancellation);
+            user.Password = await HashAsync(request.Password, request.HashedPassword, call);
         var header = await ChangeAsync($"UserAdd {request.Name}", call, users =>
         {
             if (users.Users.Any(each => each.Name == request.Name))
@@ -194,9 +199,13 @@ internal sealed class AuthService(Store store, UserDirectory directory, ILogger 
     private async ValueTask<AuthUserChangePasswordResponse> ChangePasswordAsync(
         AuthUserChangePasswordRequest request, Call call)
     {
-        var password = await Passwords.HashAsync(request.Password, call.Cancellation);
-        var header = await ChangeAsync(
-            $"UserChangePassword {request.Name}", call, users => FindUser(users, request.Name).Password = password);
+        var password = await HashAsync(request.Password, request.HashedPassword, call);
+        var header = await ChangeAsync($"UserChangePassword {request.Name}", call, users =>
+        {
+            // As in etcd, a user who was created without a password never gets one.
+            if (FindUser(users, request.Name) is { Password: not null } user)
+                user.Password = password;
+        });
         return new AuthUserChangePasswordResponse { Header = header };
     }
 

@@ -56,6 +56,9 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
                 access.Write(KvScan.Of(request.Key));
                 if (request.ReturnPrevious || request.Operation == KvOperation.CompareAndSwap)
                     access.Read(KvScan.Of(request.Key));
+                // A key that is added to a lease could keep the owner of its other keys from revoking it.
+                if (request.Lease > 0 && !access.IsAdministrator)
+                    Check(access, KvRequest.RevokeLease(request.Lease), keysOfLease);
                 break;
             case KvOperation.Scan or KvOperation.Watch:
                 access.Read(request.Range!);

@@ -17,7 +17,7 @@ internal static class Tokens
     public static string Create(UserStore store, User user)
     {
         var expiry = DateTimeOffset.UtcNow.Add(_lifetime).ToUnixTimeSeconds();
-        var text = string.Create(CultureInfo.InvariantCulture, $"{user.Name}.{expiry}");
+        var text = string.Create(CultureInfo.InvariantCulture, $"{NameOf(user)}.{expiry}");
         return $"{text}.{Sign(text, store, user)}";
     }
 
@@ -26,16 +26,22 @@ internal static class Tokens
     {
         var signed = token.LastIndexOf('.');
         var name = signed > 0 ? token.LastIndexOf('.', signed - 1) : -1;
-        if (name < 0 || store.Users.FirstOrDefault(user => user.Name == token[..name]) is not { } user)
+        if (name < 0
+            || !long.TryParse(token.AsSpan(name + 1, signed - name - 1), CultureInfo.InvariantCulture, out var expiry)
+            || expiry <= DateTimeOffset.UtcNow.ToUnixTimeSeconds())
             return null;
-        var isSigned = CryptographicOperations.FixedTimeEquals(
-            Encoding.UTF8.GetBytes(token[(signed + 1)..]), Encoding.UTF8.GetBytes(Sign(token[..signed], store, user)));
-        return isSigned
-            && long.TryParse(token.AsSpan(name + 1, signed - name - 1), CultureInfo.InvariantCulture, out var expiry)
-            && expiry > DateTimeOffset.UtcNow.ToUnixTimeSeconds()
-            ? user
-            : null;
+        // One name can be the escaped form of another. The signature tells them apart.
+        return store.Users.FirstOrDefault(user => NameOf(user) == token[..name]
+            && CryptographicOperations.FixedTimeEquals(
+                Encoding.UTF8.GetBytes(token[(signed + 1)..]),
+                Encoding.UTF8.GetBytes(Sign(token[..signed], store, user))));
     }
+
+    /// <summary>A token is sent as a header, which has printable ASCII only and loses a space at its start.</summary>
+    private static string NameOf(User user) =>
+        user.Name.AsSpan().ContainsAnyExceptInRange(' ', '~') || user.Name.StartsWith(' ')
+            ? Uri.EscapeDataString(user.Name)
+            : user.Name;
 
     private static string Sign(string text, UserStore store, User user)
     {

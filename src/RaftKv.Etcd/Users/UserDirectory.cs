@@ -24,13 +24,19 @@ internal sealed class UserDirectory
         ?? throw EtcdException.Of(GrpcStatus.Unavailable, "request timed out");
 
     /// <summary>Finds out what a caller may do.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="certificatesLogIn">See <see cref="EtcdOptions.CertificatesLogIn"/>.</param>
     /// <returns><see langword="null"/>: everything, because authentication is off.</returns>
     /// <exception cref="EtcdException">The caller has not logged in, or the token is not valid any more.</exception>
-    public Access? Find(string? token)
+    public Access? Find(Call call, bool certificatesLogIn)
     {
         var users = Current;
         if (!users.Enabled)
             return null;
+        var token = call.Token;
+        if (string.IsNullOrEmpty(token) && certificatesLogIn && call.CertificateName is { Length: > 0 } certified)
+            return new Access(
+                users, users.Users.FirstOrDefault(each => each.Name == certified) ?? new User { Name = certified });
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         return Tokens.Find(users, token) is { } user

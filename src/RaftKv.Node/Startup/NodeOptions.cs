@@ -257,6 +257,7 @@ internal sealed class NodeOptions : IValidatableObject
             EndPoint = new IPEndPoint(address, EtcdPort),
             MaxConnections = FileHandles.ForClients(EtcdMaxConnections),
             AdvertisedHost = isAny ? HostPort.Parse(Members[$"{Id}"]).Host : null,
+            CertificatesLogIn = ClientCaFile.Length > 0,
             MaxRequestBytes = EtcdMaxRequestBytes,
             MaxTransactionOperations = EtcdMaxTransactionOperations,
         };

@@ -2,19 +2,21 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Threading.Channels;
 using Google.Protobuf;
 
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>A client that speaks gRPC with nothing but <see cref="HttpClient"/>. It has one connection.</summary>
-internal sealed class GrpcClient(string endpoint) : IDisposable
+internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions? tls = null) : IDisposable
 {
     private const int PrefixBytes = 5;
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { EnableMultipleHttp2Connections = false })
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { EnableMultipleHttp2Connections = false, SslOptions = tls ?? new() })
     {
-        BaseAddress = new Uri($"http://{endpoint}"),
+        BaseAddress = new Uri($"{(tls is null ? "http" : "https")}://{endpoint}"),
         Timeout = Timeout.InfiniteTimeSpan,
     };
 

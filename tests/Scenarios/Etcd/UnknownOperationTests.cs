@@ -22,6 +22,18 @@ public sealed class UnknownOperationTests
             Assert.Throws<EtcdException>(() => ClerkAccess.Check(_withoutRoles, each, _ => []));
     }
 
+    [Fact]
+    public void A_Put_on_a_lease_needs_the_permission_for_its_other_keys()
+    {
+        var own = new Permission { PermType = Permission.Types.Type.Write, Key = EtcdNode.Bytes("own") };
+        var access = new Access(
+            new UserStore { Roles = { new Role { Name = "writer", Permissions = { own } } } },
+            new User { Roles = { "writer" } });
+        var put = KvRequest.Put("own", default) with { Lease = 1 };
+        ClerkAccess.Check(access, put, _ => ["own"]);
+        Assert.Throws<EtcdException>(() => ClerkAccess.Check(access, put, _ => ["payroll"]));
+    }
+
     [Theory]
     [InlineData(KvOperation.OpenSession)]
     [InlineData(KvOperation.GrantLease)]

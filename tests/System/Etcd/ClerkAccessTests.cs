@@ -1,8 +1,10 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
+using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using RaftKv.Client;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
@@ -40,6 +42,9 @@ public sealed class ClerkAccessTests : IDisposable
             await EnableAsync();
             await CheckClerksAsync();
             await CheckEtcdAsync();
+            await ListUsersAsync("root");
+            var denied = await Assert.ThrowsAsync<GrpcFailure>(() => ListUsersAsync("eve"));
+            Assert.Equal("7 etcdserver: permission denied", denied.Message);
         });
         // The log has the users. No request may run before the node has read them.
         await RunAsync(async () =>
@@ -126,11 +131,19 @@ public sealed class ClerkAccessTests : IDisposable
         return await response.Content.ReadFromJsonAsync<JsonElement>();
     }
 
-    private HttpClient Http(string user)
+    /// <summary>Makes a gRPC call with a certificate and without a token.</summary>
+    private async Task ListUsersAsync(string user)
+    {
+        using var client = new GrpcClient($"127.0.0.1:{_port + 1}", Tls(user));
+        await client.CallAsync("/etcdserverpb.Auth/UserList", new AuthUserListRequest(), AuthUserListResponse.Parser);
+    }
+
+    private HttpClient Http(string user) => new(new SocketsHttpHandler { SslOptions = Tls(user) });
+
+    private SslClientAuthenticationOptions Tls(string user)
     {
         using var log = new FakeLogger();
-        var tls = new TlsCredentials(_certificates.ForClients(user), log).CreateHandshake().ClientOptions("127.0.0.1");
-        return new HttpClient(new SocketsHttpHandler { SslOptions = tls });
+        return new TlsCredentials(_certificates.ForClients(user), log).CreateHandshake().ClientOptions("127.0.0.1");
     }
 
     private Clerk Connect(string user) => RaftKvClient.Connect(RaftKvClient.Options($"127.0.0.1:{_port}") with

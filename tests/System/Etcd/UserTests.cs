@@ -48,6 +48,8 @@ public sealed class UserTests(EtcdNode node) : IClassFixture<EtcdNode>
         outer.Success.Add(new RequestOp { RequestTxn = hidden });
         Assert.Equal(Denied, await ProblemAsync("Txn", outer, eve));
         await WatchIsRefusedAsync(eve);
+        await LeaseOfOthersIsRefusedAsync(root, eve);
+        await UnusualUsersAreSafeAsync(root);
 
         await AuthAsync<AuthUserChangePasswordResponse>(
             "UserChangePassword", new AuthUserChangePasswordRequest { Name = "eve", Password = "new" }, root);
@@ -64,6 +66,47 @@ public sealed class UserTests(EtcdNode node) : IClassFixture<EtcdNode>
         Assert.Contains(
             "reserved", await ProblemAsync("Put", new PutRequest { Key = Bytes("\0raftkv/users") }, ""),
             StringComparison.Ordinal);
+    }
+
+    private async Task LeaseOfOthersIsRefusedAsync(string root, string eve)
+    {
+        await node.Client.CallAsync(
+            "/etcdserverpb.Lease/LeaseGrant", new LeaseGrantRequest { ID = 7, TTL = 600 }, LeaseGrantResponse.Parser,
+            ("token", root));
+        var put = new PutRequest { Key = Bytes("c"), Lease = 7 };
+        Assert.Equal("", await ProblemAsync("Put", put, eve));
+        Assert.Equal("", await ProblemAsync("Put", new PutRequest { Key = Bytes("n"), Lease = 7 }, root));
+        Assert.Equal(Denied, await ProblemAsync("Put", put, eve));
+        var inner = new TxnRequest { Success = { new RequestOp { RequestPut = put } } };
+        var outer = new TxnRequest { Success = { new RequestOp { RequestTxn = inner } } };
+        Assert.Equal(Denied, await ProblemAsync("Txn", outer, eve));
+        var locking = node.Client.CallAsync(
+            "/v3lockpb.Lock/Lock", new LockRequest { Name = Bytes("c"), Lease = 7 }, LockResponse.Parser,
+            ("token", eve));
+        Assert.Equal(Denied, (await Assert.ThrowsAsync<GrpcFailure>(() => locking)).Message);
+    }
+
+    private async Task UnusualUsersAreSafeAsync(string root)
+    {
+        foreach (var name in (string[])["%C3%A9", "é", " x"])
+        {
+            await AddAsync(new() { Name = name, Password = "secret" });
+            // A user may read only the own entry.
+            await AuthAsync<AuthUserGetResponse>(
+                "UserGet", new AuthUserGetRequest { Name = name }, await LogInAsync(name, "secret"));
+        }
+
+        await AddAsync(new() { Name = "machine", Options = new() { NoPassword = true } });
+        await ChangeAsync(new() { Name = "machine", Password = "secret" });
+        await Assert.ThrowsAsync<GrpcFailure>(() => LogInAsync("machine", "secret"));
+        await Assert.ThrowsAsync<GrpcFailure>(() => AddAsync(new() { Name = "hashed", HashedPassword = "JDJh" }));
+        await Assert.ThrowsAsync<GrpcFailure>(() => ChangeAsync(new() { Name = "eve", HashedPassword = "JDJh" }));
+        await Assert.ThrowsAsync<GrpcFailure>(() => LogInAsync("eve", ""));
+
+        Task AddAsync(AuthUserAddRequest request) => AuthAsync<AuthUserAddResponse>("UserAdd", request, root);
+
+        Task ChangeAsync(AuthUserChangePasswordRequest request) =>
+            AuthAsync<AuthUserChangePasswordResponse>("UserChangePassword", request, root);
     }
 
     private async Task WatchIsRefusedAsync(string token)
