@@ -26,8 +26,7 @@ public sealed partial class TidyTests
             from part in PartialType().Matches(text)
             let name = $"{Namespace().Match(text).Groups[1]}.{part.Groups[1]}"
             group text.Count(character => character == '\n') by name into type
-            where type.Sum() > MaxClassLines
-                && type.Key is not ("RaftKv.Consensus.Raft" or "RaftKv.Sim.SeedConfiguration")
+            where type.Sum() > MaxClassLines && type.Key != "RaftKv.Consensus.Raft"
             select $"{type.Key} has {type.Sum()} lines");
 
     [Fact]
