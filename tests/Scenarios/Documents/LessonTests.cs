@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using RaftKv.Sim;
-using RaftKv.Sim.Commands;
 using RaftKv.Sim.Timelines;
 using Xunit;
 

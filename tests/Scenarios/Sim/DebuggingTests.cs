@@ -1,5 +1,4 @@
 using RaftKv.Sim;
-using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using Xunit;
 

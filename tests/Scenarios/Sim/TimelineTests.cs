@@ -3,7 +3,6 @@ using RaftKv.Consensus;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Sim;
 using RaftKv.Sim.Causes;
-using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Timelines;
