@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using RaftKv.Etcd.Protocol;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
