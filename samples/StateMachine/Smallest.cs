@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Server;
 
 namespace Samples;
 

@@ -1,6 +1,5 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
-using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Runtime;

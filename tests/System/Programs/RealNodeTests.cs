@@ -1,6 +1,5 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
-using RaftKv.Sim.Programs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
