@@ -116,7 +116,12 @@ public sealed partial class KvModel(string? initial = null)
 
     /// <inheritdoc/>
     public string Describe(KvInput input, Outcome<KvOutput> outcome) =>
-        DataType?.Describe(input, outcome) ?? KvWords.Describe(input, outcome);
+        IsMutex && input.Kind == KvKind.CompareAndSwap
+            ? $"{(input.Value is null ? "released" : "acquired")} {input.Key}"
+            : DataType?.Describe(input, outcome) ?? KvWords.Describe(input, outcome);
+
+    /// <summary>Whether each key is a lock, which a compare-and-swap acquires or releases.</summary>
+    internal bool IsMutex { get; init; }
 
     string? IKeyedModel<KvModelState, KvInput, KvOutput>.InitialValue => initial;
 

@@ -54,6 +54,9 @@ public sealed partial class RecordedHistory
     /// <summary>The reads of nil that were left out, as reads of a key that nobody wrote.</summary>
     internal IReadOnlyList<Operation<KvInput, KvOutput>> NilReads { get; init; } = [];
 
+    /// <summary>The line of each operation's call; empty if the file has times of its own.</summary>
+    internal IReadOnlyList<int> Lines { get; init; } = [];
+
     internal bool HasClientEvents { get; init; }
 
     /// <summary>How many events were left out, and why; null if none.</summary>
@@ -63,18 +66,22 @@ public sealed partial class RecordedHistory
     internal KvModel ModelWith(string? initial, IReadOnlyDictionary<int, string>? clientNames = null) =>
         Workloads.DataTypeOf(Kind, initial) is { } type
             ? new() { DataType = type, ClientNames = clientNames }
-            : new(initial) { ClientNames = clientNames };
+            : new(initial) { ClientNames = clientNames, IsMutex = Kind == Workloads.Mutex };
 
     /// <summary>Adds a warning if every system would pass with this history.</summary>
     internal RecordedHistory WarnIfVacuous()
     {
         var missing = Operations.Count == 0 ? (HasClientEvents ? "no operation to check" : "no event of a client")
             : !Operations.Any(one => one.Outcome.IsKnown) ? "no completed operation"
-            : Kind == Workloads.Set && !Operations.Any(one => one.Outcome.IsKnown && one.Input.Kind == KvKind.Get)
+            : Kind is not (Workloads.Kv or Workloads.Versioned)
+                && !Operations.Any(one => one.Outcome.IsKnown && Reads(one.Input))
                 ? "no completed read"
                 : null;
         if (missing is not null)
             _warnings = [.. _warnings, $"the history has {missing}, so the verdict says nothing"];
         return this;
     }
+
+    private static bool Reads(KvInput input) =>
+        input.Transaction?.Then.Any(Reads) ?? input.Kind is KvKind.Get or KvKind.CompareAndSwap;
 }

@@ -35,6 +35,7 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
         }
 
         if (core is [var shows, var read]
+            && model is not KvModel { IsMutex: true }
             && shows.Return < read.Call
             && keyed?.SingleAccess(read) is { Reads: true } found
             && keyed.SingleAccess(shows) is { Reads: true } or { Effect: AccessEffect.Write }

@@ -67,9 +67,9 @@ internal sealed class EventLog(LineReader lines)
             }
         }
 
-        if (IsNemesis(process ?? throw Malformed("without :process")))
+        if (IsNemesis(process ?? throw Malformed($"without :process{Fields()}")))
             return;
-        var type = TypeOf((kind ?? throw Malformed("without :type")).Name)
+        var type = TypeOf((kind ?? throw Malformed($"without :type{Fields()}")).Name)
             ?? throw Malformed($"with the :type {kind}: expected :invoke, :ok, :fail or :info");
         var function = f is { IsNil: false } ? f.Name ?? throw Malformed($"with {f} as :f") : "";
         if (!Add(process, type, function, key is { IsNil: false } ? key : null, value, line))
@@ -83,6 +83,10 @@ internal sealed class EventLog(LineReader lines)
 
         void Take(ref Datum? field, int at) =>
             field = field is null ? map.Items[at + 1] : throw Malformed($"with :{map.Items[at].Name} twice");
+
+        string Fields() => map.Items.Length == 0
+            ? ""
+            : "; it has " + string.Join(", ", map.Items.Chunk(2).Take(IgnoredFieldsMax).Select(field => field[0]));
 
         MalformedHistoryException Malformed(string what) => lines.Malformed($"an event {what}", line);
     }

@@ -21,6 +21,7 @@ internal sealed class JepsenHistory
     private readonly Translator _translator;
     private readonly List<Operation<KvInput, KvOutput>> _operations;
     private readonly List<Operation<KvInput, KvOutput>> _nilReads = [];
+    private readonly List<int> _callLines = [];
 
     private JepsenHistory(LineReader lines, EventLog log, HistoryOptions options)
     {
@@ -85,6 +86,8 @@ internal sealed class JepsenHistory
                 var request = _translator.Request(one, one.Asked);
                 line = one.EndLine;
                 Add(clients[one.Process], request, one);
+                if (_callLines.Count < _operations.Count)
+                    _callLines.Add(one.Line);
             }
             catch (FormatException exception)
             {
@@ -99,13 +102,11 @@ internal sealed class JepsenHistory
             HasInitial = HasInitial,
             IgnoresNil = _ignoresNil,
             NilReads = _nilReads,
+            Lines = _callLines,
             HasClientEvents = _log.Exchanges.Count > 0,
             LeftOut = LeftOut(),
             Notes = [.. Notes()],
-            Warnings = _log.Disorder is var (later, earlier)
-                ? [$"the event on line {later} has an earlier :time than the one before it on line {earlier}; "
-                    + "the verdict follows the order of the lines"]
-                : [],
+            Warnings = [.. Warnings()],
         };
     }
 
@@ -149,6 +150,25 @@ internal sealed class JepsenHistory
         : $"left out {_log.LeftOut.Values.Sum()} of the events: "
             + string.Join(", ", _log.LeftOut.Select(reason => $"{reason.Value} {reason.Key}"));
 
+    private IEnumerable<string> Warnings()
+    {
+        if (_log.Disorder is var (later, earlier))
+        {
+            yield return $"the event on line {later} has an earlier :time than the one before it on line {earlier}; "
+                + "the verdict follows the order of the lines";
+        }
+
+        if (!_hasKeys && !_hasPairs && _model is not (Workloads.MultiRegister or Workloads.Lists)
+            && _log.IgnoredFields.FirstOrDefault(MayNameObject) is { } field)
+        {
+            yield return $"the field '{field}' is ignored, so all operations act on one object; "
+                + "if it tells objects apart, name it 'key'";
+        }
+
+        static bool MayNameObject(string field) => field[(field.LastIndexOf('/') + 1)..].ToUpperInvariant()
+            is "K" or "KEY" or "REGISTER" or "OBJECT" or "LOCK" or "PATH";
+    }
+
     private IEnumerable<string> Notes()
     {
         if (HasInitial)
@@ -157,9 +177,11 @@ internal sealed class JepsenHistory
             yield return leftOut;
         if (_translator.IgnoredSteps > 0)
             yield return $"ignored {_translator.IgnoredSteps} of the reads in transactions: they returned nil";
-        if (_model == Workloads.Mutex && !_hasPairs && _log.Exchanges.Exists(one => one.Asked is { IsNil: false }))
+        if (_model == Workloads.Mutex && _log.Exchanges.Exists(one => HasValue(one.Asked) || HasValue(one.Answer)))
             _log.IgnoredFields.Add("value");
         if (_log.IgnoredFields.Count > 0)
             yield return $"ignored fields: {string.Join(", ", _log.IgnoredFields)}";
+
+        bool HasValue(Datum? value) => Workloads.Inner(value, _hasPairs) is { IsNil: false };
     }
 }

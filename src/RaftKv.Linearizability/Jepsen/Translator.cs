@@ -142,7 +142,11 @@ internal sealed class Translator(string model, bool hasPairs, bool ignoresNil, b
     private string? Collection(Datum value, DatumKind kind)
     {
         if (value.Kind is not (DatumKind.Nil or DatumKind.Vector) && value.Kind != kind)
-            throw new FormatException($"a read of the model {model} must return a collection, not {value}");
+        {
+            var expected = kind == DatumKind.Set ? "a collection" : "a vector or a list";
+            throw new FormatException($"a read of the model {model} must return {expected}, not {value}");
+        }
+
         _text.Clear();
         foreach (var item in value.Items)
         {

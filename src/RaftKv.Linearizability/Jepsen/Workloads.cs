@@ -73,7 +73,8 @@ internal static class Workloads
         .SelectMany(one => Inner(one.Answer ?? one.Asked, hasPairs)?.Items ?? [])
         .Select(step => step.Items);
 
-    private static Datum? Inner(Datum? value, bool hasPairs) =>
+    /// <summary>A value without its key.</summary>
+    public static Datum? Inner(Datum? value, bool hasPairs) =>
         !hasPairs ? value : value is { IsPair: true } ? value.Items[1] : null;
 
     private static string Family(List<Exchange> all) => all[0].Function switch

@@ -138,8 +138,8 @@ public sealed class MeaningTests
             {:process :monitor, :type :info, :f :stats}
             {:process 0, :type :invoke, :f :write, :value 1, :node "n1", :time 5}
             {:process 0, :type :fail, :f :write, :value 1, :time 9}
-            {:process 0, :type :invoke, :f :write, :value 2, :time 8}
-            {:process 0, :type :ok, :f :write, :value 2, :time 10}
+            {:process 0, :type :invoke, :f :read, :value nil, :time 8}
+            {:process 0, :type :ok, :f :read, :value 2, :time 10}
             """,
             new());
         Assert.Equal(

@@ -34,9 +34,75 @@ public sealed class ReadingTests : IDisposable
     [InlineData("txn [[:r 1 nil]] => [[:r 1 [4]]]", 1, "nobody had added 4")]
     [InlineData("add 1 | add 2 | read nil => #{2}", 1, "the element 1 is missing")]
     [InlineData("add 1", 0, "warning: the history has no completed read")]
+    [InlineData("write 1 | read nil", 0, "warning: the history has no completed read")]
+    [InlineData("txn [[:append 1 1]]", 0, "warning: the history has no completed read")]
+    [InlineData("txn [[:write 1 1]] | txn [[:write 2 1] [:read 1 nil]]", 0, "note: if nil means that nobody had")]
+    [InlineData("acquire nil | acquire nil", 1, "client 0 acquired mutex between 0 and 1; client 0 acquired mutex")]
+    [InlineData("release nil", 1, "client 0 released mutex between 0 and 1")]
+    [InlineData("acquire nil => false", 0, "ignored fields: value")]
+    [InlineData("acquire [1 :me]", 0, "ignored fields: value")]
+    [InlineData("write 1 | read nil | write 2 | read nil => 1", 1, "called on lines 5, 7")]
+    [InlineData(@"read nil => ""a\n\u001b[2J""", 1, @"read ""a\n\u001b[2J"" from")]
+    [InlineData("txn [[:append 1 1] [:r 1 nil]] => [[:append 1 1] [:r 1 #{1}]]", 2, "a vector or a list, not a set")]
     [InlineData("read nil", 2, "no operation is left to check")]
     public void Check_says_what_the_verdict_means(string operations, int exitCode, string text) =>
         Says(exitCode, text, "check", Write("a.edn", operations));
+
+    [Theory]
+    [InlineData("cas [nil 1]")]
+    [InlineData("txn [[:read 1 nil] [:write 1 1]] | txn [[:read 1 nil]] => [[:read 1 1]]")]
+    public void A_meaningful_verdict_has_no_warning_and_no_note(string operations)
+    {
+        using var output = new StringWriter();
+        Assert.Equal(ExitCode.Linearizable, CommandLine.Run(["check", Write("a.edn", operations)], output, output));
+        Assert.DoesNotMatch("warning:|note:", output.ToString());
+    }
+
+    [Theory]
+    [InlineData("k")]
+    [InlineData("Key")]
+    [InlineData("op/key")]
+    public void An_ignored_field_that_looks_like_a_key_gets_a_warning(string field) => Says(
+        ExitCode.Linearizable,
+        $"warning: the field '{field}' is ignored, so all operations act on one object",
+        "check",
+        Write("a.edn", $"write 1 :{field} 1 | read nil :{field} 2 => 1 :{field} 2"));
+
+    [Fact]
+    public void An_object_that_is_no_event_is_refused_with_its_fields() =>
+        HistoryText.Rejects("""{"name":"a","history":[]}""", 1, "without :process; it has \"name\", \"history\"");
+
+    [Fact]
+    public void The_evidence_may_be_one_operation()
+    {
+        Says(ExitCode.Linearizable, "order of 1 operation explains", "check", "--verify", Write("a.edn", "write 1"));
+        Says(ExitCode.Illegal, "this operation is impossible", "check", "--verify", Write("b.edn", "read nil => 1"));
+    }
+
+    [Fact]
+    public void An_output_never_replaces_the_history()
+    {
+        var file = Write("run/history.edn", "write 1 | read nil");
+        var (before, run) = (File.ReadAllText(file), Path.GetDirectoryName(file)!);
+        Says(ExitCode.BadInput, "is the history itself", "explain", file, "-o", file);
+        Says(ExitCode.BadInput, "is the history itself", "convert", run, Path.Combine(run, ".", "history.edn"));
+        if (!OperatingSystem.IsWindows())
+        {
+            var latest = Directory.CreateSymbolicLink(Path.Combine(_folder, "latest"), "run").FullName;
+            Says(ExitCode.BadInput, "is the history itself", "explain", latest, "-o", file);
+        }
+
+        Assert.Equal(before, File.ReadAllText(file));
+        Says(ExitCode.Linearizable, "", "convert", file, Write("other.edn", "write 2"));
+    }
+
+    [Fact]
+    public void A_run_without_a_history_is_not_skipped()
+    {
+        Write("store/etcd/1/history.edn", "write 1");
+        var run = Path.GetDirectoryName(Write("store/etcd/2/test.jepsen", "write 1"));
+        Says(ExitCode.BadInput, $"{run}: is a directory, and no history.edn", "check", Path.Combine(_folder, "store"));
+    }
 
     [Fact]
     public void An_unknown_model_is_refused() =>

@@ -56,7 +56,7 @@ internal static class CheckCommand
                 ? Checker.Explain(history.Model, history.Operations, rest)
                 : null;
             if (explanation is not null)
-                streams.Output.WriteLine($"  {explanation.Sentence}");
+                streams.Output.WriteLine($"  {Terminal.Escape(explanation.Sentence)}");
             if (verify && result.Verdict != Verdict.Unknown)
             {
                 var order = result.Verdict == Verdict.Linearizable
@@ -82,7 +82,7 @@ internal static class CheckCommand
         {
             return EvidenceVerifier.CheckOrder(history.Model, history.Operations, order) is { } wrong
                 ? throw new InvalidOperationException($"bug in the checker, it found a wrong order: {wrong}")
-                : $"verified: an order of {order.Count} operations explains every answer";
+                : $"verified: an order of {Operations(order.Count)} explains every answer";
         }
 
         if (explanation is null)
@@ -90,6 +90,7 @@ internal static class CheckCommand
         var count = explanation.Core.Count;
         return EvidenceVerifier.CheckCore(history.Model, history.Operations, explanation.Core) switch
         {
+            true when count == 1 => "verified: the answer of this operation is impossible",
             true => $"verified: {count} operations contradict each other",
             false => throw new InvalidOperationException(
                 $"bug in the checker, the {count} operations it found do not contradict each other"),
@@ -97,9 +98,10 @@ internal static class CheckCommand
         };
     }
 
+    private static string Operations(int count) => count == 1 ? "1 operation" : $"{count} operations";
+
     private static string Describe(string file, RecordedHistory history, CheckResult result, TimeSpan elapsed)
     {
-        var operations = history.Operations.Count == 1 ? "operation" : "operations";
         var unknownCount = history.Operations.Count(operation => !operation.Outcome.IsKnown);
         var unknown = unknownCount == 0 ? "" : $", {unknownCount} of unknown outcome";
         var proved = result.ProvedUntil switch
@@ -111,7 +113,7 @@ internal static class CheckCommand
         };
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{file}: {HistoryFile.Name(result.Verdict)} ({history.Title}, {history.Operations.Count} {operations}" +
+            $"{file}: {HistoryFile.Name(result.Verdict)} ({history.Title}, {Operations(history.Operations.Count)}" +
             $"{unknown}; {elapsed.TotalMilliseconds:0.0} ms){proved}{HistoryFile.Meaning(history)}");
     }
 }

@@ -27,8 +27,12 @@ internal static class ConvertCommand
         if (StoreFolder.One(from, error) is not { } file
             || HistoryFile.Open(file, options, error, mayBeEmpty: true) is not { } history)
             return ExitCode.BadInput;
+
+        // Only kv-history-1 keeps everything when it is converted.
+        if ((history.HasClientEvents || history.LeftOut is not null) && HistoryFile.WouldOverwrite(file, to, error))
+            return ExitCode.BadInput;
         foreach (var note in history.Notes)
-            error.WriteLine($"{file}: {note}");
+            error.WriteLine($"{file}: {Terminal.Escape(note)}");
         try
         {
             if (HistoryFile.HasExtension(to, ".edn"))

@@ -37,7 +37,8 @@ internal static class ExplainCommand
         string path, string? page, HistoryOptions options, Budget budget, InvocationConfiguration streams)
     {
         if (StoreFolder.One(path, streams.Error) is not { } file
-            || HistoryFile.Open(file, options, streams.Error) is not { } history)
+            || HistoryFile.Open(file, options, streams.Error) is not { } history
+            || (page is not null && HistoryFile.WouldOverwrite(file, page, streams.Error)))
             return ExitCode.BadInput;
         HistoryFile.WarmUp(history);
         var watch = Stopwatch.StartNew();
@@ -48,14 +49,14 @@ internal static class ExplainCommand
             : null;
         streams.Output.WriteLine($"{file}: {HistoryFile.Name(verdict)}{HistoryFile.Meaning(history)}");
         if (explanation is not null)
-            streams.Output.WriteLine(explanation.Sentence);
+            streams.Output.WriteLine(Terminal.Escape(explanation.Sentence));
         foreach (var index in explanation?.Core ?? [])
         {
             var operation = history.Operations[index];
             var @return = operation.Outcome.IsKnown ? $"{operation.Return}" : "unknown";
             var what = history.Model.Describe(operation.Input, operation.Outcome);
             var client = history.Model.NameOf(operation.Client);
-            streams.Output.WriteLine($"  [{operation.Call}, {@return}] client {client} {what}");
+            streams.Output.WriteLine(Terminal.Escape($"  [{operation.Call}, {@return}] client {client} {what}"));
         }
 
         streams.Output.WriteLine($"model {history.Title}");

@@ -9,6 +9,8 @@ internal static class HistoryFile
 {
     private const int WarmUpOperations = 1_000;
     private const int WarmUpSteps = 20_000;
+    private const int LinesMax = 20;
+    private const int LinksMax = 40;
 
     /// <summary>Reads a history. On failure, writes the reason to the error stream and returns null.</summary>
     public static RecordedHistory? Open(string path, HistoryOptions options, TextWriter error, bool mayBeEmpty = false)
@@ -20,12 +22,12 @@ internal static class HistoryFile
                 ? HistoryReader.ReadEvenIfEmpty(content, path, options)
                 : HistoryReader.Read(content, path, options);
             foreach (var warning in history.Warnings)
-                error.WriteLine($"{path}: warning: {warning}");
+                error.WriteLine($"{path}: warning: {Terminal.Escape(warning)}");
             return history;
         }
         catch (MalformedHistoryException malformed)
         {
-            error.WriteLine(malformed.Message);
+            error.WriteLine(Terminal.Escape(malformed.Message));
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or ArgumentException)
@@ -63,6 +65,27 @@ internal static class HistoryFile
         content.WriteTo(file);
     }
 
+    /// <summary>Whether writing an output would destroy the history. If so, says so.</summary>
+    public static bool WouldOverwrite(string history, string output, TextWriter error)
+    {
+        if (history == "-" || !File.Exists(output) || Resolved(history, LinksMax) != Resolved(output, LinksMax))
+            return false;
+        error.WriteLine($"{output}: is the history itself; choose another file for the output");
+        return true;
+    }
+
+    private static string Resolved(string path, int links)
+    {
+        var full = Path.GetFullPath(path);
+        if (Path.GetDirectoryName(full) is not { } parent)
+            return full;
+        var folder = Resolved(parent, links);
+        var file = new FileInfo(Path.Combine(folder, Path.GetFileName(full)));
+        return links > 0 && file.LinkTarget is { } target
+            ? Resolved(Path.Combine(folder, target), links - 1)
+            : file.FullName;
+    }
+
     /// <summary>
     /// Checks the first operations, so that the runtime compiles the checker before a check is timed.
     /// </summary>
@@ -88,10 +111,17 @@ internal static class HistoryFile
     public static void WriteNotes(
         RecordedHistory history, Verdict verdict, Explanation? explanation, Budget budget, TextWriter output)
     {
+        if (explanation is { Core.Count: > 0 } && history.Lines.Count > 0)
+        {
+            var lines = explanation.Core.Select(index => history.Lines[index]).Distinct().Order().ToList();
+            output.WriteLine($"  called on {(lines.Count == 1 ? "line" : "lines")} "
+                + string.Join(", ", lines.Take(LinesMax)) + (lines.Count > LinesMax ? ", ..." : ""));
+        }
+
         foreach (var note in history.Notes)
-            output.WriteLine($"  {note}");
+            output.WriteLine($"  {Terminal.Escape(note)}");
         if (OtherReadings.Find(history, verdict, explanation, budget) is { } other)
-            output.WriteLine($"  note: {other}");
+            output.WriteLine($"  note: {Terminal.Escape(other)}");
     }
 
     /// <summary>The name of a verdict in output and in tables of expected verdicts.</summary>

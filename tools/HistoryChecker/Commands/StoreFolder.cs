@@ -10,7 +10,11 @@ internal static class StoreFolder
     private static readonly string[] _names =
         ["history.edn", "history.edn.gz", "history.json", "history.json.gz", "history.txt", "jepsen.log"];
 
-    /// <summary>The history of each run in a folder. A path that is not such a folder stays as it is.</summary>
+    private static readonly string[] _signsOfRun = ["test.jepsen", "test.fressian", "results.edn"];
+
+    /// <summary>
+    /// The history of each run in a folder, or the folder of a run that has none. Any other path stays as it is.
+    /// </summary>
     public static IReadOnlyList<string> Expand(string path)
     {
         try
@@ -38,6 +42,7 @@ internal static class StoreFolder
     // The links "latest" and "current" lead to runs that are found anyway.
     private static IEnumerable<string> Runs(string folder, int depth) =>
         _names.Select(name => Path.Combine(folder, name)).FirstOrDefault(File.Exists) is { } history ? [history]
+        : _signsOfRun.Any(name => File.Exists(Path.Combine(folder, name))) ? [folder]
         : depth == 0 ? []
         : Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal)
             .Where(inner => Path.GetFileName(inner) is not ("latest" or "current")
