@@ -1,4 +1,3 @@
-using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scenarios.Etcd;
 using RaftKv.Scenarios.Node;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.Versioning;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -13,6 +14,7 @@ public sealed class PrivacyTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Other_users_cannot_read_what_nodes_and_clients_write()
     {
         var data = _directory.File("data");
