@@ -19,7 +19,8 @@ internal sealed partial class UserRules
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _repairPause = TimeSpan.FromSeconds(1);
 
-    private static readonly KvCommand _read = Command(KvRequest.Get(Key)) with
+    // This read only waits for the commit index. Its key fits the lowest limit that an operator can set.
+    private static readonly KvCommand _read = Command(KvRequest.Get("k")) with
     {
         Consistency = ReadConsistency.ReadIndex,
     };

@@ -12,6 +12,22 @@ public sealed class LimitTests(EtcdNode node) : IClassFixture<EtcdNode>
     private const string TooMany = "3 etcdserver: too many operations in txn request";
 
     [Fact]
+    public async Task A_node_serves_although_its_own_keys_are_longer_than_the_limit()
+    {
+        var limited = new EtcdNode { Configure = options => options.MaxKeyBytes = 5 };
+        await limited.InitializeAsync();
+        try
+        {
+            await limited.PutAsync("short", "v");
+            Assert.Equal(TooLarge, await FailureAsync(limited.PutAsync("longer", "v")));
+        }
+        finally
+        {
+            await limited.DisposeAsync();
+        }
+    }
+
+    [Fact]
     public async Task Every_member_takes_large_keys_values_and_transactions()
     {
         await using var cluster = await EtcdCluster.StartAsync();

@@ -22,6 +22,10 @@ public sealed class DataDirectoryTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    public async Task Inspect_refuses_a_folder_without_data() =>
+        Assert.Contains("has no log and no snapshot", await RunAsync(ExitCode.Usage, ["inspect", _directory.Path]));
+
+    [Fact]
     public async Task A_sharded_store_is_saved_restored_and_recovered_on_new_volumes()
     {
         var backups = Directory.CreateDirectory(_directory.File("backups")).FullName;

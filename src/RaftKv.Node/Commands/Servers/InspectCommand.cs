@@ -19,9 +19,16 @@ internal static class InspectCommand
             if (!Directory.Exists(path))
                 throw new UsageException($"There is no directory {path}.");
             var lines = StorageInspection.DescribeAsync(new PlainFiles(path, isReadOnly: true));
+            var isEmpty = true;
             await foreach (var line in lines.WithCancellation(cancellationToken))
+            {
+                isEmpty = false;
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
-            return ExitCode.Good;
+            }
+
+            return isEmpty
+                ? throw new UsageException($"{path} has no log and no snapshot. Give a node's DataDirectory.")
+                : ExitCode.Good;
         });
         return command;
     }
