@@ -41,6 +41,29 @@ internal static class ProgramCopy
         return home;
     }
 
+    /// <summary>
+    /// Reads an assembly with its symbols. Like the runtime, this ignores symbols that are damaged or belong to another
+    /// build: they only add line numbers to stack traces.
+    /// </summary>
+    internal static ModuleDefinition Read(string file, IAssemblyResolver? resolver = null)
+    {
+        try
+        {
+            return ModuleDefinition.ReadModule(file, new ReaderParameters
+            {
+                AssemblyResolver = resolver,
+                InMemory = true,
+                SymbolReaderProvider = new DefaultSymbolReaderProvider(throwIfNoSymbol: false),
+            });
+        }
+        catch (Exception)
+        {
+            // Cecil has no single exception for bad symbols. If the assembly itself is bad, this throws again.
+            return ModuleDefinition.ReadModule(
+                file, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
+        }
+    }
+
     private static void Write(IReadOnlyList<string> files, string target, IReadOnlyList<string> folders)
     {
         using var resolver = new DefaultAssemblyResolver();
@@ -52,13 +75,7 @@ internal static class ProgramCopy
         var modules = new List<ModuleDefinition>();
         foreach (var file in files)
         {
-            var module = ModuleDefinition.ReadModule(file, new ReaderParameters
-            {
-                AssemblyResolver = resolver,
-                InMemory = true,
-                ReadSymbols = File.Exists(Path.ChangeExtension(file, ".pdb")),
-                SymbolReaderProvider = new DefaultSymbolReaderProvider(throwIfNoSymbol: false),
-            });
+            var module = Read(file, resolver);
             // All modules must see the same definitions, so that a moved field is known everywhere.
             resolver.Register(module.Assembly);
             modules.Add(module);
