@@ -7,10 +7,12 @@ const world = {top: axis, bottom: axis, strips: stripsOf(-1)};
 let height = axis + world.strips.length * stripHeight + 14;
 const lanes = run.lanes.map((name, lane) => {
   const top = height, strips = stripsOf(lane), states = inLane(run.states, lane);
-  height += bandHeight + strips.length * stripHeight + (run.lanes.length > 8 ? 18 : 26);
+  // Operations get a row of their own where they would hide the states.
+  const operationsTop = top + (states.length && inLane(run.operations, lane).length ? bandHeight : 0);
+  height = operationsTop + bandHeight + strips.length * stripHeight + (run.lanes.length > 8 ? 18 : 26);
   // A band lasts while the role and the term stay the same.
   const bands = states.filter((s, i) => !i || s.role !== states[i - 1].role || s.term !== states[i - 1].term);
-  return {name, top, bottom: top + bandHeight, strips, bands};
+  return {name, top, operationsTop, bottom: operationsTop + bandHeight, strips, bands};
 });
 height -= 8;
 
@@ -50,7 +52,7 @@ function draw() {
     const o = event.operation, words = o.text.split(' ');
     const texts = [o.text, o.text.replace(/, called at .*/, ''), words.slice(1, 3).join(' '), words[1] ?? '']
       .filter(text => text === o.text || text.split('"').length % 2);
-    box(o.from, o.to, lanes[o.lane].top, bandHeight,
+    box(o.from, o.to, lanes[o.lane].operationsTop, bandHeight,
       `operation${o.isWrong ? ' wrong' : ''}${o.outcome === 'done' ? '' : ' lost'}`, event, texts,
       o.isWrong ? 'wrong' : '');
   }

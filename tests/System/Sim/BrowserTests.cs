@@ -94,6 +94,23 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
     }
 
     [BrowserFact]
+    public async Task An_operation_does_not_hide_the_state_of_its_host()
+    {
+        var operation = _timeline.Operations[0] with { From = 0, To = _timeline.End };
+        await using var page = await ShowAsync(_timeline with
+        {
+            States = [new(operation.Lane, 0, "Holding", 0, 0, "", [])],
+            Operations = [operation],
+            Spans = [],
+        });
+
+        await page.Keyboard.PressAsync("a");
+
+        Assert.Contains("Holding", await TextsAsync(page, "#view .label"));
+        Assert.Single(await TextsAsync(page, "#view .operation"));
+    }
+
+    [BrowserFact]
     public async Task The_logs_show_the_chosen_moment_and_their_texts_stay_text()
     {
         NodeLogEntry first = new(1, 1, "first"), lost = new(2, 1, "<i>lost</i>"), kept = new(2, 2, "kept");
