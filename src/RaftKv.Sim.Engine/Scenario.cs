@@ -19,6 +19,9 @@ public abstract class Scenario
     /// <summary>Interprets this scenario's trace for pictures and reports.</summary>
     internal virtual Vocabulary Vocabulary => Vocabulary.General;
 
+    /// <summary>Whether simulated code has threads of its own, which it may block.</summary>
+    internal virtual bool HasThreads => false;
+
     internal abstract Type SettingsType { get; }
 
     /// <summary>The steps of <see cref="Scenario{TSettings}.Simplifications"/>.</summary>
@@ -68,6 +71,7 @@ public abstract class Scenario
         try
         {
             Play(run, schedule.Settings);
+            run.CheckThatItRan();
         }
         catch (Exception failure)
         {

@@ -25,6 +25,7 @@ public sealed class ScenarioRun
         World.Trace.States = recordsTrace ? [] : null;
         World.Network.Describe = PayloadText.Of;
         World.Scheduler.Until = schedule.Until;
+        World.Scheduler.RefusesBlocking = !schedule.Scenario.HasThreads;
         schedule.Branch?.Prepare(World);
     }
 
@@ -75,7 +76,7 @@ public sealed class ScenarioRun
     /// <param name="node">The node.</param>
     /// <param name="state">
     /// Returns the present state, and changes nothing. It is called after each callback of the node, but only in runs
-    /// that record a trace.
+    /// that record a trace. If it throws, the picture shows the exception, and the run goes on.
     /// </param>
     public void Describe(SimNode node, Func<NodeState> state)
     {
@@ -86,7 +87,7 @@ public sealed class ScenarioRun
         NodeState? shown = null;
         World.Scheduler.CallbackEnded += loop =>
         {
-            if (loop.Index != node.Index || state() is not { } now || shown?.LooksLike(now) == true)
+            if (loop.Index != node.Index || StateOrProblem(state) is not { } now || shown?.LooksLike(now) == true)
                 return;
             var isNewLine = $"{now}" != $"{shown}";
             shown = now with { Log = [.. now.Log] };
@@ -176,6 +177,15 @@ public sealed class ScenarioRun
         }
     }
 
+    /// <summary>Keeps a scenario from passing because it has never started its hosts or its operations.</summary>
+    internal void CheckThatItRan()
+    {
+        if (_operations.Count > 0 && _injectors.Count == 0)
+            Fail("the scenario runs", $"no operation has begun. Call {nameof(RunWithFaults)} after {nameof(Repeat)}");
+        else if (World.Nodes.Count > 0 && World.Scheduler.EventCount == 0)
+            Fail("the scenario runs", $"no host has run. Call {nameof(RunWithFaults)}, or Start and RunFor");
+    }
+
     internal SeedResult Result()
     {
         var failure = World.Failure;
@@ -202,6 +212,19 @@ public sealed class ScenarioRun
             SimulatedTime = World.Now,
         };
         return CompleteResult?.Invoke(result) ?? result;
+    }
+
+    /// <summary>A sweep describes no node, so an exception here must not turn its run into another one.</summary>
+    private static NodeState StateOrProblem(Func<NodeState> state)
+    {
+        try
+        {
+            return state();
+        }
+        catch (Exception problem)
+        {
+            return new($"{nameof(Describe)} failed") { Details = $"{problem.GetType().Name}: {problem.Message}" };
+        }
     }
 
     /// <returns>False if the failure is not an injected error of a disk.</returns>

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -33,6 +34,7 @@ public record ScenarioSettings
     private static string Text(object? value) => value switch
     {
         TimeSpan time => Seconds.Duration(time),
+        IEnumerable items and not string => $"[{string.Join(", ", items.Cast<object?>().Select(Text))}]",
         not null when IsGroup(value.GetType()) =>
             string.Join(", ", PropertiesOf(value).Select(each => $"{each.Name} {Text(each.Value)}")),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",

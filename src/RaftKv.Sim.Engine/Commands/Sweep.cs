@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 
 namespace RaftKv.Sim.Commands;
 
@@ -28,6 +29,7 @@ internal sealed class Sweep(
     private readonly OrderedDictionary<string, int> _situations = [];
     private ulong _begun;
     private TimeSpan _cpuElsewhere;
+    private ExceptionDispatchInfo? _problem;
 
     public int Finished { get; private set; }
     public int Failed { get; private set; }
@@ -88,6 +90,8 @@ internal sealed class Sweep(
                     progress?.Invoke(this);
             }
         }
+
+        _problem?.Throw();
     }
 
     /// <summary>Ends the sweep when the running seeds have finished.</summary>
@@ -99,12 +103,21 @@ internal sealed class Sweep(
 
     private void Work()
     {
-        using var runner = createRunner();
-        while (TakeSeed() is { } seed)
+        try
         {
-            var result = Run(seed, runner);
-            lock (_lock)
-                Add(result);
+            using var runner = createRunner();
+            while (TakeSeed() is { } seed)
+            {
+                var result = Run(seed, runner);
+                lock (_lock)
+                    Add(result);
+            }
+        }
+        catch (Exception problem)
+        {
+            // On this thread, it would end the process, which may be a test runner.
+            _problem = ExceptionDispatchInfo.Capture(problem);
+            Stop();
         }
     }
 

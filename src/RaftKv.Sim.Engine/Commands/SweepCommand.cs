@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Commands;
 
@@ -143,8 +144,11 @@ internal static class SweepCommand
             foreach (var result in sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).Take(reports))
             {
                 var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
-                if (FailureReport.Write(schedule, page, timeLimit: FailureReport.AutomaticTimeLimit))
-                    output.WriteLine($"{page} explains seed {result.Seed}.");
+                using var escapes = new EscapeDetector();
+                output.WriteLine(FailureReport.Write(schedule, page, escapes, FailureReport.AutomaticTimeLimit)
+                    ? $"{page} explains seed {result.Seed}."
+                    : $"Seed {result.Seed} passes when it runs again, so it has no report. Look for state that seeds "
+                        + "share, such as a static field, and for real time or random numbers.");
             }
         }
     }

@@ -23,6 +23,8 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     internal override NetworkOptions NetworkOf(FaultSettings faults) =>
         new() { Mode = faults.Delivery, Conditions = new LinkConditions { Break = faults.Break } };
 
+    internal override bool HasThreads => true;
+
     internal override SeedResult Execute(
         Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents,
         Action<SimWorld>? prepare) => WorkerProcess.Of(options).Run(schedule, trace, recordsIncidents);

@@ -16,6 +16,11 @@ public sealed class EscapeDetector : EventListener
 {
     private const string Source = "System.Diagnostics.Eventing.FrameworkEventSource";
     private const EventKeywords PoolAndTimers = (EventKeywords)0x12;
+    private const string Explanation = "this call uses the thread pool or a real timer. Stay on the node's loop, and "
+        + "take time from platform.Time";
+
+    private static readonly string[] _ownFrames =
+        [" System.Environment.", " System.Diagnostics.Tracing.", $"{typeof(EscapeDetector).FullName}."];
 
     private int _thread;
     private string? _escape;
@@ -44,8 +49,13 @@ public sealed class EscapeDetector : EventListener
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
         if (Environment.CurrentManagedThreadId == _thread)
-            _escape ??= $"{eventData.EventName}{Environment.NewLine}{Environment.StackTrace}";
+            _escape ??= string.Join(Environment.NewLine, Callers().Prepend(Explanation));
     }
+
+    /// <summary>The stack of the simulated code, without that of the detector and the scheduler.</summary>
+    private static IEnumerable<string> Callers() => Environment.StackTrace.Split(Environment.NewLine)
+        .Where(frame => !_ownFrames.Any(own => frame.Contains(own, StringComparison.Ordinal)))
+        .TakeWhile(frame => !frame.Contains($"{typeof(Scheduler).FullName}.", StringComparison.Ordinal));
 
     private void Watch()
     {

@@ -150,7 +150,7 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     public Listener Bind(string address, SimNetwork owner, Action<IConnection> accept)
     {
         if (HostOf(address) != owner.Loop.Index)
-            throw new IOException($"{address} is not an address of {owner}.");
+            throw new IOException($"{address} is not an address of {owner}. Use '{owner}' or '{owner}:PORT'.");
         var listener = new Listener(this, address, owner, accept);
         if (!_listeners.TryAdd(address, listener))
             throw new IOException($"The address {address} is in use.");

@@ -46,6 +46,12 @@ internal sealed class Scheduler(Trace trace)
     /// <summary>Runs the loop on other threads, so that simulated code may block; null: it never blocks.</summary>
     public ICarriers? Carriers { get; set; }
 
+    /// <summary>Detects callbacks that use the thread pool or a real timer; null: nothing does.</summary>
+    public EscapeDetector? Escapes { get; init; }
+
+    /// <summary>Whether a node that starts from now on fails the run if it blocks on a task.</summary>
+    public bool RefusesBlocking { get; set; }
+
     /// <summary>True from the beginning of a run to its end.</summary>
     public bool IsRunning { get; private set; }
 
@@ -228,6 +234,8 @@ internal sealed class Scheduler(Trace trace)
         try
         {
             RunOn(loop, work);
+            if (Escapes?.Take() is { } escape)
+                throw new EscapeException(escape);
             if (loop is not null)
                 CallbackEnded?.Invoke(loop);
             if (SynchronizationContext.Current != loop)

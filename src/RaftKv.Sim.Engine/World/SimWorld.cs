@@ -17,7 +17,7 @@ public sealed class SimWorld
     {
         _options = options ?? new WorldOptions();
         Decisions = decisions;
-        Scheduler = new Scheduler(new Trace(_options.RecordsTrace));
+        Scheduler = new Scheduler(new Trace(_options.RecordsTrace)) { Escapes = _options.EscapeDetector };
         Network = new NetworkFabric(Scheduler, decisions, _options.Network);
         _logging = _options.Logging ?? new TraceLogging(Scheduler);
     }
