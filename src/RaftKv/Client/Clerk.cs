@@ -70,6 +70,9 @@ public sealed partial class Clerk : IAsyncDisposable, IDisposable
     /// <summary>The group of the store.</summary>
     internal GroupId Group => _options.Group;
 
+    /// <summary>The servers that the options name.</summary>
+    internal IReadOnlyList<string> Endpoints => _options.Endpoints;
+
     /// <summary>The clock for time-outs and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 
@@ -136,6 +139,17 @@ public sealed partial class Clerk : IAsyncDisposable, IDisposable
     internal Clerk For(GroupId group, IReadOnlyList<string>? servers = null) => new(
         _platform,
         _options with { Group = group, Endpoints = servers ?? _store.Attempts.Servers.Addresses, Observer = null },
+        Open);
+
+    /// <summary>Creates a Clerk that other clusters of the same name refuse; 0: the name alone counts.</summary>
+    internal Clerk Within(ulong founding, IReadOnlyList<string>? servers = null) => new(
+        _platform,
+        _options with
+        {
+            Endpoints = servers ?? _store.Attempts.Servers.Addresses,
+            Founding = founding == 0 ? _options.Founding : () => founding,
+            Observer = null,
+        },
         Open);
 
     private static RpcChannel Open(NodePlatform platform, string address, ClerkOptions options) => new(

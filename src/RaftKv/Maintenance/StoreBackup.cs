@@ -30,14 +30,19 @@ public static class StoreBackup
     /// <param name="name">The name of the file.</param>
     /// <param name="skipped">Called with a server that gives no backup, before the next one is asked.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="ClerkException">No server of a group gives a backup.</exception>
+    /// <exception cref="ClerkException">
+    /// No server of a group gives a backup, or the Clerk's endpoints belong to different clusters.
+    /// </exception>
     /// <exception cref="IOException">The disk fails.</exception>
     public static async Task<IReadOnlyList<SavedPart>> SaveAsync(
         Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped = null,
         CancellationToken cancellationToken = default)
     {
-        if (clerk.Group != GroupId.First || await clerk.GetShardMapAsync() is not { } map)
-            return [await SaveGroupAsync(clerk, disk, name, skipped, cancellationToken)];
+        // The address of a member may have gone to another cluster of the same name.
+        var founding = await EndpointCluster.FindAsync(clerk, cancellationToken);
+        await using var ours = clerk.Within(founding);
+        if (ours.Group != GroupId.First || await ours.GetShardMapAsync() is not { } map)
+            return [await SaveGroupAsync(ours, founding, disk, name, skipped, cancellationToken)];
         var (temporary, partName) = (name + TemporaryFiles.Suffix, $"{name}.part{TemporaryFiles.Suffix}");
         var parts = new List<SavedPart>();
         try
@@ -49,8 +54,8 @@ public static class StoreBackup
                 string[] nodes = [.. map.Nodes.Select(node => node.Address).Distinct()];
                 for (var shard = 1; shard <= map.Shards.Count; shard++)
                 {
-                    await using var ofShard = clerk.For(ShardMap.GroupOf(clerk.Group, shard), nodes);
-                    var part = await SaveGroupAsync(ofShard, disk, partName, skipped, cancellationToken);
+                    await using var ofShard = ours.For(ShardMap.GroupOf(clerk.Group, shard), nodes);
+                    var part = await SaveGroupAsync(ofShard, founding, disk, partName, skipped, cancellationToken);
                     parts.Add(part with { Shard = shard });
                     await AppendAsync(disk, partName, file);
                 }
@@ -137,12 +142,12 @@ public static class StoreBackup
 
     /// <summary>Reads from a follower if one answers, so that the leader has no extra work.</summary>
     private static async Task<SavedPart> SaveGroupAsync(
-        Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped,
+        Clerk clerk, ulong founding, IDisk disk, string name, Action<string, ClerkException>? skipped,
         CancellationToken cancellationToken)
     {
         var (members, leader) = await clerk.GetMembersAsync(cancellationToken);
         string[] servers = [.. members.Members.OrderBy(member => member.Id == leader).Select(member => member.Address)];
-        await using var reader = clerk.For(clerk.Group, servers);
+        await using var reader = clerk.Within(founding == 0 ? members.Founding : founding, servers);
         for (var i = 0; ; i++)
         {
             try

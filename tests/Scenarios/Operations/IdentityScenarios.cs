@@ -49,6 +49,27 @@ public sealed class IdentityScenarios
         Assert.Equal(old, nodes[2].Server!.Node.Founding);
     });
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_backup_never_comes_from_another_cluster_at_the_address_of_a_member(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "ours");
+        nodes[0].Directory = "theirs";
+        Init(nodes[0], MembersOf([nodes[0]]), shards);
+        nodes[0].Serve();
+        lab.PutAll([nodes[0]], "theirs");
+
+        lab.Save(nodes[1..]);
+        var doubt = Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+        Assert.Contains("different clusters of the same name: [m1] and [m2, m3]", doubt.Message);
+        Stop(nodes);
+        Machine[] restored = [lab.NewMachine(1)];
+        lab.Restore(restored);
+        lab.CheckAll(restored, "ours");
+    });
+
     [Fact]
     public void An_old_node_does_not_follow_the_recovered_cluster() => Run(lab =>
     {
