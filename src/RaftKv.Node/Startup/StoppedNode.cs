@@ -1,6 +1,8 @@
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Storage;
 
 namespace RaftKv.Node.Startup;
 
@@ -13,6 +15,7 @@ internal sealed class StoppedNode : IDisposable
     private readonly NodeOptions _options;
     private readonly LocalMachine _machine;
     private readonly List<(string Path, LocalMachine Lock)> _survivors = [];
+    private readonly List<DirectoryInfo> _copies = [];
 
     /// <summary>Locks the node's directory.</summary>
     /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
@@ -29,23 +32,28 @@ internal sealed class StoppedNode : IDisposable
     public void AddSurvivor(string directory)
     {
         RequireData("--from", directory);
+        if (IsSame(_options.DataDirectory, directory) || _survivors.Exists(other => IsSame(other.Path, directory)))
+            throw new UsageException($"--from {directory} is named twice, or is this node's own DataDirectory.");
         _survivors.Add((directory, new LocalMachine("survivor", directory)));
     }
 
-    /// <summary>Reads the data, and recovers it if the caller agrees.</summary>
+    /// <summary>Reads the data, and recovers it with the operator's consent.</summary>
     /// <param name="revisionBump">How far the revision moves ahead.</param>
-    /// <param name="agrees">Looks at what was found.</param>
-    public Task RecoverAsync(long revisionBump, Func<StoreRecovery, bool> agrees) =>
+    /// <param name="hasConsent">Whether to recover. Otherwise, the data is only read.</param>
+    /// <param name="review">Looks at what was found, and throws to prevent the recovery.</param>
+    public Task RecoverAsync(long revisionBump, bool hasConsent, Action<StoreRecovery> review) =>
         _machine.RunAsync(async platform =>
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
-            using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, platform.Disk);
+            var own = hasConsent ? platform.Disk : await CopyIfOldAsync(_options.DataDirectory, platform.Disk);
+            using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, own);
             foreach (var (path, _) in _survivors)
             {
                 try
                 {
                     // The survivor's own disk belongs to another loop.
-                    await recovery.AddSurvivorAsync(new PlainFiles(path, isReadOnly: false));
+                    await recovery.AddSurvivorAsync(
+                        await CopyIfOldAsync(path, new PlainFiles(path, isReadOnly: false)));
                 }
                 catch (IOException failure)
                 {
@@ -53,17 +61,34 @@ internal sealed class StoppedNode : IDisposable
                 }
             }
 
-            if (!agrees(recovery))
-                return false;
-            await recovery.CompleteAsync(platform.Entropy, revisionBump);
-            return true;
+            review(recovery);
+            if (hasConsent)
+                await recovery.CompleteAsync(platform.Entropy, revisionBump);
+            return hasConsent;
         });
 
     public void Dispose()
     {
         _machine.Dispose();
         _survivors.ForEach(survivor => survivor.Lock.Dispose());
+        _copies.ForEach(copy => copy.Delete(recursive: true));
     }
+
+    /// <summary>Reading data of the first release converts it, and that release cannot read the result.</summary>
+    /// <returns>A private, temporary copy of such data; otherwise the disk itself.</returns>
+    private async Task<IDisk> CopyIfOldAsync(string directory, IDisk disk)
+    {
+        if (await SegmentHeader.ReadFirstAsync(disk) is not var (_, sector) || !FirstReleaseLog.IsSegment(sector))
+            return disk;
+        var copy = Directory.CreateTempSubdirectory("raftkv-recover-");
+        _copies.Add(copy);
+        // The lock file is empty, and cannot be opened while it is locked.
+        foreach (var file in new DirectoryInfo(directory).GetFiles().Where(file => file.Length > 0))
+            file.CopyTo(Path.Combine(copy.FullName, file.Name));
+        return new PlainFiles(copy.FullName, isReadOnly: false);
+    }
+
+    private static bool IsSame(string one, string other) => Path.GetRelativePath(one, other) == ".";
 
     private static void RequireData(string option, string directory)
     {

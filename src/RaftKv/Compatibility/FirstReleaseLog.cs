@@ -35,6 +35,9 @@ internal sealed class FirstReleaseLog(StorageIdentity identity)
     public static bool IsSegment(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= sizeof(ulong) && BinaryPrimitives.ReadUInt64LittleEndian(bytes) == Magic;
 
+    /// <summary>The node that the first sector of such a segment names. The header is not verified yet.</summary>
+    public static NodeId NodeOf(ReadOnlySpan<byte> sector) => new(BinaryPrimitives.ReadInt32LittleEndian(sector[88..]));
+
     /// <summary>Replays the segments in order of their sequence numbers. A torn tail is left out.</summary>
     /// <exception cref="CorruptStorageException">A durable part is damaged or missing.</exception>
     /// <exception cref="ForeignStorageException">The log belongs to another node.</exception>
@@ -73,7 +76,7 @@ internal sealed class FirstReleaseLog(StorageIdentity identity)
         ForeignStorageException.ThrowIfUnknown(_versions, Int32(12), name);
         if (Int32(92) is < 1 or > StorageIdentity.MaxClusterIdBytes)
             throw new CorruptStorageException(name, 92, $"the cluster id has an invalid length of {Int32(92)} bytes");
-        var owner = new StorageIdentity(Encoding.UTF8.GetString(segment, 96, Int32(92)), new NodeId(Int32(88)));
+        var owner = new StorageIdentity(Encoding.UTF8.GetString(segment, 96, Int32(92)), NodeOf(segment));
         if (owner.ClusterId != identity.ClusterId || owner.Node != identity.Node)
             throw new ForeignStorageException(name, $"belongs to {owner}, not to {identity}");
         if (Int64(16) != sequence || Int64(24) != segment.Length)

@@ -17,8 +17,8 @@ public sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
 /// shard, it takes the newest copy. Writes that no survivor received are lost, even if they were acknowledged.
 /// </summary>
 /// <remarks>
-/// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. For other state machines,
-/// use <see cref="ClusterRecovery"/>.
+/// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. But opening a directory of
+/// the first release converts it. For other state machines, use <see cref="ClusterRecovery"/>.
 /// </remarks>
 public sealed class StoreRecovery : IDisposable
 {
@@ -75,7 +75,8 @@ public sealed class StoreRecovery : IDisposable
     {
         var (name, sector) = await SegmentHeader.ReadFirstAsync(disk)
             ?? throw new IOException("The directory has no data of a node.");
-        await ReadAsync(disk, SegmentHeader.OwnerOf(sector, name).Node);
+        var isOld = FirstReleaseLog.IsSegment(sector);
+        await ReadAsync(disk, isOld ? FirstReleaseLog.NodeOf(sector) : SegmentHeader.OwnerOf(sector, name).Node);
     }
 
     /// <summary>Makes the node the only member of a new cluster, with all shards.</summary>

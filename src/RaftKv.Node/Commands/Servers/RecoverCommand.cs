@@ -41,20 +41,18 @@ internal static class RecoverCommand
             using var node = new StoppedNode(options);
             foreach (var directory in parsed.GetValue(from) ?? [])
                 node.AddSurvivor(directory);
-            var advice = "";
-            await node.RecoverAsync(parsed.GetValue(bump), found =>
+            var (advice, agrees) = ("", parsed.GetValue(consent));
+            await node.RecoverAsync(parsed.GetValue(bump), agrees, found =>
             {
                 if (found.Copies.Count == 0)
                     throw new IOException($"Node {options.Id} has no data of a cluster: there is nothing to recover.");
                 foreach (var line in Describe(options, found))
                     output.WriteLine(line);
-                var agrees = parsed.GetValue(consent);
                 if (agrees && found.MissingShards.Count > 0 && !parsed.GetValue(withoutShards))
                     throw new UsageException(
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
                         + "--from, or give --accept-missing-shards.");
                 advice = agrees ? NextSteps(options, found) : HowToChoose(found);
-                return agrees;
             });
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
             return ExitCode.Good;
