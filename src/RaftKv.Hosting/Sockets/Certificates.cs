@@ -16,6 +16,9 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
     /// <summary>For a node: the first to expire among the certificates that it needs.</summary>
     public (string File, DateTimeOffset At)? FirstExpiry { get; private init; }
 
+    /// <summary>For a node: whether its certificate comes from a CA in its own files.</summary>
+    public bool HasTrustedIssuer { get; private init; }
+
     /// <exception cref="CryptographicException">A text has no valid certificate or key.</exception>
     /// <exception cref="ArgumentException">The texts do not fit together; the message says why.</exception>
     public static Certificates Parse(TlsOptions options, string[] texts, bool isNode)
@@ -31,21 +34,18 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
             return new Certificates(null, anchors);
         var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
         sent.ImportFromPem(texts[1]);
-        return new Certificates(SslStreamCertificateContext.Create(own, sent, offline: true), anchors)
-        {
-            FirstExpiry = isNode ? CheckNode(options, own, sent, anchors) : null,
-        };
+        var certificates = new Certificates(SslStreamCertificateContext.Create(own, sent, offline: true), anchors);
+        return isNode ? certificates.CheckNode(options, own, sent) : certificates;
     }
 
     /// <summary>Checks that a node would not take its own certificate for that of a client.</summary>
-    /// <returns>See <see cref="FirstExpiry"/>.</returns>
-    private static (string File, DateTimeOffset At) CheckNode(
-        TlsOptions options, X509Certificate2 own, X509Certificate2Collection sent, TrustAnchors anchors)
+    /// <returns>These certificates with the properties of a node.</returns>
+    private Certificates CheckNode(TlsOptions options, X509Certificate2 own, X509Certificate2Collection sent)
     {
-        using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy() };
+        using var chain = new X509Chain { ChainPolicy = Anchors.CreatePolicy() };
         chain.ChainPolicy.ExtraStore.AddRange(sent);
         chain.Build(own);
-        var verdict = anchors.Judge(own, chain);
+        var verdict = Anchors.Judge(own, chain);
         if (verdict is { IsMember: false, Path: [.., var issuer] })
             throw new ArgumentException(
                 $"{options.CertFile} is the certificate of a client: its nearest trusted issuer ({issuer.Subject}) is "
@@ -55,9 +55,9 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
         for (var i = 1; i < verdict.Path.Count; i++)
             ends.Add((i == verdict.Path.Count - 1 ? options.CaFile : options.CertFile, verdict.Path[i].NotAfter));
         // During a rotation, the file still has the old CA.
-        if (anchors.Clients.Count > 0)
-            ends.Add((options.ClientCaFile, anchors.Clients.Max(authority => authority.NotAfter)));
-        return ends.MinBy(end => end.At);
+        if (Anchors.Clients.Count > 0)
+            ends.Add((options.ClientCaFile, Anchors.Clients.Max(authority => authority.NotAfter)));
+        return this with { FirstExpiry = ends.MinBy(end => end.At), HasTrustedIssuer = verdict.Path.Count > 0 };
     }
 
     private static X509Certificate2 ParseOwn(TlsOptions options, string certificate, string key)

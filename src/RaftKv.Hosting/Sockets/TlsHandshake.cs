@@ -12,6 +12,9 @@ internal readonly record struct TlsPeer(bool IsMember, string? Name = null);
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
 internal sealed class TlsHandshake(Certificates certificates)
 {
+    /// <summary>The reason for refusing a server whose certificate does not name the dialled host.</summary>
+    public const string ForAnotherHost = "it is for another host name or address";
+
     private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>The peer, as its certificate describes it.</summary>
@@ -64,7 +67,7 @@ internal sealed class TlsHandshake(Certificates certificates)
         // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
         var verdict = certificates.Anchors.Judge(certificate, chain);
         var problem = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None
-            ? "it is for another host name or address"
+            ? ForAnotherHost
             : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
         if (problem is not null)
         {

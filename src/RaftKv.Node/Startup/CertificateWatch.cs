@@ -5,8 +5,8 @@ using RaftKv.Server;
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// Reads a node's certificates regularly, and logs a warning each day when one is about to expire. It runs outside the
-/// loop, which must not wait for files.
+/// Reads a node's certificates regularly, and logs a warning each day when one is about to expire. It also notes
+/// whether others would refuse the certificate. It runs outside the loop, which must not wait for files.
 /// </summary>
 internal sealed class CertificateWatch : IDisposable
 {
@@ -14,11 +14,15 @@ internal sealed class CertificateWatch : IDisposable
     private readonly TlsCredentials _credentials;
     private readonly ILogger _log;
     private readonly ITimer _timer;
+    private readonly string _file;
+    private readonly string _host;
     private string? _logged;
+    private string? _asServer;
+    private string? _asMember;
 
-    public CertificateWatch(TlsCredentials credentials, ILogger log)
+    public CertificateWatch(TlsCredentials credentials, string file, string host, ILogger log)
     {
-        (_credentials, _log) = (credentials, log);
+        (_credentials, _file, _host, _log) = (credentials, file, host, log);
         Read();
         _timer = TimeProvider.System.CreateTimer(_ => Read(), null, _interval, _interval);
     }
@@ -26,12 +30,20 @@ internal sealed class CertificateWatch : IDisposable
     /// <summary>The first certificate to expire. Any thread may read it.</summary>
     public CertificateExpiry? Expiry { get; private set; }
 
+    /// <summary>Why others refuse the certificate; <see langword="null"/> if it fits. Any thread may ask.</summary>
+    /// <param name="hasPeers">Whether the cluster has other members.</param>
+    public string? Fault(bool hasPeers) => (_asServer ?? (hasPeers ? _asMember : null)) is { } reason
+        ? $"the certificate in {_file} {reason}; replace the file, which needs no restart"
+        : null;
+
     /// <summary>Stops watching.</summary>
     public void Dispose() => _timer.Dispose();
 
     private void Read()
     {
-        if (_credentials.Current().FirstExpiry is not var (file, at))
+        var current = _credentials.Current();
+        (_asServer, _asMember) = (CertificateFit.AsServer(current, _host), CertificateFit.AsMember(current));
+        if (current.FirstExpiry is not var (file, at))
             return;
         var (expiry, now) = (new CertificateExpiry(file, at), DateTimeOffset.UtcNow);
         Expiry = expiry;

@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
 using RaftKv.Node.Http;
 using RaftKv.Server;
@@ -40,7 +41,9 @@ internal sealed class NodeHost : IDisposable
             options.Tls());
         _metrics = new NodeMetrics(_machine);
         if (_machine.Credentials is { } credentials)
-            _certificates = new CertificateWatch(credentials, logging.CreateLogger("RaftKv.Node"));
+            _certificates = new CertificateWatch(
+                credentials, options.CertFile, HostPort.Parse(options.ToServerOptions().Address).Host,
+                logging.CreateLogger("RaftKv.Node"));
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
@@ -73,6 +76,8 @@ internal sealed class NodeHost : IDisposable
         using var events = new RecentEvents();
         using var logging = NodeLogging.Create(options, events);
         var log = logging.CreateLogger("RaftKv.Node");
+        if (options.AnonymousClientsWarning() is { } open)
+            NodeLog.Certificate(log, LogLevel.Warning, open);
         Exception? fault;
         try
         {
@@ -162,6 +167,7 @@ internal sealed class NodeHost : IDisposable
     {
         health.Configured = _options.Founders().Members;
         health.Certificate = () => _certificates?.Expiry;
+        health.Add(NodeHealth.Certificates, () => _certificates?.Fault(health.HasPeers));
         health.Add(NodeHealth.Ports, () => _machine.Refusal);
     }
 

@@ -235,15 +235,19 @@ internal sealed class NodeOptions : IValidatableObject
     /// <summary>Why the node must not listen without TLS; <see langword="null"/> if it may.</summary>
     public string? PlaintextProblem()
     {
-        var address = ListensAt();
-        if (EtcdPort != 0 && IsLocal(HostPort.Parse(address).Host))
-            address = $"{Etcd()!.EndPoint}";
-        if (CaFile.Length > 0 || AllowPlaintext || IsLocal(HostPort.Parse(address).Host))
+        if (CaFile.Length > 0 || AllowPlaintext || ExposedAddress() is not { } address)
             return null;
         return $"Other machines can reach {address}, and without TLS everybody there could read and change everything. "
             + "Give CaFile, CertFile and KeyFile (`certs` makes them), or set AllowPlaintext to true "
             + "(--allow-plaintext true) on a network that you trust.";
     }
+
+    /// <summary>A warning if TLS lets in clients of other machines without a certificate.</summary>
+    public string? AnonymousClientsWarning() =>
+        CaFile.Length > 0 && ClientCaFile.Length == 0 && ExposedAddress() is { } address
+            ? "ClientCaFile is not set, so clients need no certificate. Unless users are enabled, everybody who "
+                + $"reaches {address} can read and change everything"
+            : null;
 
     /// <summary>The options of the etcd v3 API; <see langword="null"/> if it is off.</summary>
     public EtcdOptions? Etcd()
@@ -338,6 +342,15 @@ internal sealed class NodeOptions : IValidatableObject
     private IPAddress? ListenIp() =>
         !ListenAddress.Contains("]:", StringComparison.Ordinal) && ListenAddress.AsSpan().ContainsAny('.', ':')
         && IPAddress.TryParse(ListenAddress, out var ip) ? ip : null;
+
+    /// <summary>An address of the store that other machines can reach.</summary>
+    private string? ExposedAddress()
+    {
+        var address = ListensAt();
+        if (EtcdPort != 0 && IsLocal(HostPort.Parse(address).Host))
+            address = $"{Etcd()!.EndPoint}";
+        return IsLocal(HostPort.Parse(address).Host) ? null : address;
+    }
 
     private static bool IsLocal(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));

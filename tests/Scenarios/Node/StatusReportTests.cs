@@ -190,6 +190,27 @@ public sealed class StatusReportTests
         Assert.False(_report.AllRefuse);
     }
 
+    [Fact]
+    public void The_report_names_the_nodes_of_another_cluster()
+    {
+        Answer("a:1", Server(1, Role.Leader) with { Configuration = new([_members.Members[0]], founding: 1) });
+        var ours = new Configuration(_members.Members, founding: 2);
+        Answer("b:1", Server(2, Role.Leader) with { Configuration = ours });
+        Answer("c:1", Server(3, Role.Follower) with { Configuration = ours });
+        Assert.Contains("different clusters of the same name: [a:1] and [b:1, c:1]", _report.Problem());
+    }
+
+    [Theory]
+    [InlineData("c:1", true)]
+    [InlineData("alias:1", false)]
+    public void A_certificate_for_another_host_is_a_fault_at_the_address_of_a_member(string address, bool isFault)
+    {
+        Answer("a:1", Server(1, Role.Leader));
+        Answer("b:1", Server(2, Role.Follower));
+        Fail(address, "the peer's certificate (CN=c) is refused: it is for another host name or address");
+        Assert.Equal(isFault, _report.Problem() is not null);
+    }
+
     private static ServerStatus Server(int id, Role role, int leader = 0, long applied = 0) => new(
         new NodeId(id), role, new Term(7), new NodeId(leader), new LogIndex(applied), new LogIndex(applied), _members,
         new LogIndex(5));

@@ -17,11 +17,16 @@ internal sealed class CompanyCertificates : IDisposable
     /// <param name="days">In how many days it expires.</param>
     /// <param name="editionOf">Another certificate whose subject and key this one has.</param>
     /// <param name="signer">The CA that really signs, if it is not the issuer.</param>
-    public void Issue(string name, string? issuer, int days = 100, string? editionOf = null, string? signer = null)
+    /// <param name="usage">The only extended key usage; <see langword="null"/> for all.</param>
+    public void Issue(
+        string name, string? issuer, int days = 100, string? editionOf = null, string? signer = null,
+        string? usage = null)
     {
         var key = editionOf is null ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : _issued[editionOf].Key;
         var request = new CertificateRequest($"CN={editionOf ?? name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(!name.Contains('.'), false, 0, true));
+        if (usage is not null)
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(usage)], false));
         var hosts = new SubjectAlternativeNameBuilder();
         hosts.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(hosts.Build());

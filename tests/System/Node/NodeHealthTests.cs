@@ -92,6 +92,46 @@ public sealed class NodeHealthTests : IDisposable
         Assert.Contains("node.crt expire", log, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_certificate_for_another_host_is_a_fault()
+    {
+        using var elsewhere = new TestCertificates(hosts: "db1.example");
+        _options.UseTls(elsewhere.Nodes);
+        await NodeHost.InitAsync(_options);
+        await RunAsync(() => AnswersAsync(_options.HttpPort, "readyz", 503, "does not name this node's host, 127.0"));
+    }
+
+    [Theory]
+    [InlineData("1.3.6.1.5.5.7.3.1", "nodes", 1, 200, "[+]certificate ok")]
+    [InlineData("1.3.6.1.5.5.7.3.1", "nodes", 2, 503, "lacks the extended key usage clientAuth")]
+    [InlineData("1.3.6.1.5.5.7.3.2", "nodes", 1, 503, "lacks the extended key usage serverAuth")]
+    [InlineData(null, "top", 2, 503, "lacks its intermediate CA")]
+    [InlineData(null, "nodes", 2, 503, "[+]certificate ok")]
+    public async Task A_certificate_that_others_refuse_is_a_fault(
+        string? usage, string caFile, int members, int status, string line)
+    {
+        using var company = new CompanyCertificates();
+        company.Issue("top", null);
+        company.Issue("nodes", "top");
+        company.Issue("a.node", "nodes", usage: usage);
+        _options.UseTls(company.Files(caFile, "a.node"));
+        if (members > 1)
+            _options.Members["2"] = $"127.0.0.1:{_port + 3}";
+        await NodeHost.InitAsync(_options);
+        await RunAsync(() => AnswersAsync(_options.HttpPort, "readyz", status, line));
+    }
+
+    [Theory]
+    [InlineData("0.0.0.0", "", true)]
+    [InlineData("0.0.0.0", "client-ca.crt", false)]
+    [InlineData("127.0.0.1", "", false)]
+    public void A_port_that_is_open_to_clients_without_certificates_gets_a_warning(
+        string etcdAddress, string clientCaFile, bool warns)
+    {
+        (_options.EtcdAddress, _options.CaFile, _options.ClientCaFile) = (etcdAddress, "ca.crt", clientCaFile);
+        Assert.Equal(warns, _options.AnonymousClientsWarning() is not null);
+    }
+
     [Theory]
     [InlineData("::1", "[::1]:7001", "http://[::1]:2379")]
     [InlineData("::", "[fd00::1]:7001", "http://[fd00::1]:2379")]

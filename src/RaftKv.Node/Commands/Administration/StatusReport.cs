@@ -67,6 +67,9 @@ internal sealed class StatusReport
         var members = Members;
         var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => server.Id).Distinct()
             .ToArray();
+        if (Clusters() is [_, _, ..] clusters)
+            return $"These nodes belong to different clusters of the same name: {string.Join(" and ", clusters)}. "
+                + "Correct the addresses, or stop the nodes of the other cluster.";
         if (Unhealthy() is [_, ..] unhealthy)
             return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
         if (members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) < 1)
@@ -82,6 +85,15 @@ internal sealed class StatusReport
         };
     }
 
+    /// <summary>The addresses that have answered, in one text for each cluster.</summary>
+    private string[] Clusters() =>
+    [
+        .. from answer in _answers
+           where answer.Status is { Configuration.Founding: not 0 }
+           group answer.Address by answer.Status!.Configuration.Founding into cluster
+           select $"[{string.Join(", ", cluster)}]",
+    ];
+
     /// <summary>The nodes with a fault that does not heal by itself. A node that is only down has none.</summary>
     private string[] Unhealthy() =>
     [
@@ -89,11 +101,14 @@ internal sealed class StatusReport
             .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
             .Order().Select(id => id.Name),
         // Such a node cannot say it itself, because the handshake fails.
-        .. _answers.Where(answer => HasExpired(answer.Failure)).Select(answer => answer.Address),
+        .. _answers.Where(HasBadCertificate).Select(answer => answer.Address),
     ];
 
-    private static bool HasExpired(ClerkException? failure) =>
-        failure is not null && failure.Message.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal);
+    /// <summary>A certificate must name the address of its member, but no other address that a client uses.</summary>
+    private bool HasBadCertificate(ServerAnswer answer) => answer.Failure?.Message is { } why
+        && (why.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal)
+            || (why.Contains(TlsHandshake.ForAnotherHost, StringComparison.Ordinal)
+                && Members.Members.Any(member => member.Address == answer.Address)));
 
     /// <summary>
     /// Compares the data of the servers after the last entry for which several have a hash.

@@ -11,6 +11,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The name of the check that fails while a port refuses connections.</summary>
     public const string Ports = "ports";
 
+    /// <summary>The name of the check that fails while others refuse the node's certificate.</summary>
+    public const string Certificates = "certificate";
+
     /// <summary>The longest time that <see cref="CheckAsync"/> takes on a loop that runs.</summary>
     public static readonly TimeSpan LongestCheck = 2 * HealthCheck.Timeout;
 
@@ -25,7 +28,7 @@ internal sealed class NodeHealth : IDisposable
         (_node, _probe) = (node, new DiskProbe(node.Platform.Disk));
         _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
         Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
-        Add("certificate", () => Certificate()?.Fault(node.Time.GetUtcNow()));
+        Add(Certificates, () => Certificate()?.Fault(node.Time.GetUtcNow()));
         Add(Ports, () => node.Rpc.Accepted.RecentRefusal is { } reason
             ? $"{node.Options.Address} refuses connections: {reason}; let each program share one client"
             : null);
@@ -45,6 +48,9 @@ internal sealed class NodeHealth : IDisposable
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
     public IReadOnlyList<string> Warnings => Certificate()?.Warning(_node.Time.GetUtcNow()) is { } soon ? [soon] : [];
+
+    /// <summary>Whether a group of this node has other members.</summary>
+    public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
 

@@ -1,0 +1,47 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace RaftKv.Hosting.Sockets;
+
+/// <summary>Finds out why others refuse a node's certificate. The node itself sees only closed connections.</summary>
+internal static class CertificateFit
+{
+    private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
+    private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
+    private const string AnyUsage = "2.5.29.37.0";
+
+    /// <summary>Why everybody who dials the host refuses the certificate; <see langword="null"/> if it fits.</summary>
+    public static string? AsServer(Certificates certificates, string host)
+    {
+        var own = certificates.Own!.TargetCertificate;
+        if (!Permits(own, ServerAuth))
+            return "lacks the extended key usage serverAuth";
+        return MayName(own, host) ? null : $"does not name this node's host, {host}";
+    }
+
+    /// <summary>Why members with the same CA file refuse the certificate; <see langword="null"/> if it fits.</summary>
+    public static string? AsMember(Certificates certificates)
+    {
+        if (!Permits(certificates.Own!.TargetCertificate, ClientAuth))
+            return "lacks the extended key usage clientAuth, which a node needs to dial other members";
+        return certificates.HasTrustedIssuer ? null : "does not come from CaFile, or lacks its intermediate CA";
+    }
+
+    private static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions
+        .OfType<X509EnhancedKeyUsageExtension>()
+        .All(listed => listed.EnhancedKeyUsages.Cast<Oid>().Any(oid => oid.Value == usage || oid.Value == AnyUsage));
+
+    private static bool MayName(X509Certificate2 certificate, string host)
+    {
+        try
+        {
+            return !Ascii.IsValid(host) || certificate.MatchesHostname(host);
+        }
+        catch (Exception unusual) when (unusual is ArgumentException or CryptographicException)
+        {
+            // Only the handshake can judge such a name.
+            return true;
+        }
+    }
+}
