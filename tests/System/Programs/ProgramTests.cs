@@ -210,6 +210,17 @@ public sealed class ProgramTests
             result => Assert.Null(result.Violation));
     }
 
+    [Fact]
+    public void A_test_project_with_ASP_NET_Core_runs_a_console_program()
+    {
+        using var program = Compile("await Task.Delay(Timeout.Infinite);");
+        File.WriteAllText(
+            Path.ChangeExtension(program.Assembly, ".runtimeconfig.json"),
+            """{ "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "10.0.0" } } }""");
+        var options = new ProgramOptions { Program = program.Assembly, Faults = FaultKinds.None };
+        Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
+    }
+
     private static PageProgram Compile(string text)
     {
         var program = new PageProgram(text);

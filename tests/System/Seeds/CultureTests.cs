@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using Xunit;
 
@@ -28,7 +29,7 @@ public sealed class CultureTests
     [IcuFact]
     public void A_sweep_has_the_same_hash_with_and_without_cultures()
     {
-        var program = typeof(Simulation).Assembly.Location;
+        var program = Repository.ProgramOf("RaftKv.Sim");
         var invariant = File.ReadAllText(Path.ChangeExtension(program, "runtimeconfig.json"));
         var cultured = invariant.Replace(
             "\"System.Globalization.Invariant\": true", "\"System.Globalization.Invariant\": false");

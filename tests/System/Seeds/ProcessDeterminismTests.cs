@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using RaftKv.Sim;
+using RaftKv.Scenarios.Documents;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;
@@ -24,7 +24,7 @@ public sealed class ProcessDeterminismTests
         {
             ArgumentList =
             {
-                typeof(Simulation).Assembly.Location, "sweep", "--seeds", "1..24", "--jobs", jobs, "--json",
+                Repository.ProgramOf("RaftKv.Sim"), "sweep", "--seeds", "1..24", "--jobs", jobs, "--json",
             },
             RedirectStandardOutput = true,
         };

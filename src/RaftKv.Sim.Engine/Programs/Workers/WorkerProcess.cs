@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
 using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Programs;
@@ -182,7 +183,7 @@ internal sealed class WorkerProcess : ISeedRunner
             CultureInfo.InvariantCulture, $"the worker process has ended with code {ended.ExitCode}: {_errors}");
     }
 
-    /// <summary>Asks for all frameworks that the programs need.</summary>
+    /// <summary>Asks for all frameworks that the programs and the simulator need.</summary>
     /// <exception cref="UnsupportedProgramException">A program has no runtime configuration.</exception>
     private static JsonObject RuntimeConfiguration(ProgramOptions options)
     {
@@ -203,6 +204,10 @@ internal sealed class WorkerProcess : ISeedRunner
                 properties[name] = value?.DeepClone();
         }
 
+        // In a test project with ASP.NET Core, the simulator itself gets its logging from that framework.
+        const string Web = "Microsoft.AspNetCore.App";
+        if (Directory.GetParent(typeof(ILogger).Assembly.Location) is { Parent.Name: Web } web)
+            frameworks.TryAdd(Web, new JsonObject { ["name"] = Web, ["version"] = web.Name });
         return new JsonObject
         {
             ["runtimeOptions"] = new JsonObject
