@@ -40,7 +40,7 @@ public sealed partial class Clerk : IAsyncDisposable, IDisposable
     {
         options.Validate();
         _platform = options.Time is { } time ? platform with { Time = time } : platform;
-        _options = options;
+        _options = options = options with { Trust = options.Trust ?? new EndpointTrust(options.Endpoints) };
         _loop = new ClerkLoop(_platform);
         _store = new GroupClient(_platform, options, address => open(_platform, address, options));
         _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));
@@ -153,6 +153,5 @@ public sealed partial class Clerk : IAsyncDisposable, IDisposable
         Open);
 
     private static RpcChannel Open(NodePlatform platform, string address, ClerkOptions options) => new(
-        platform, new RpcIdentity(options.ClusterId, NodeId.None) { Founding = options.Founding?.Invoke() ?? 0 },
-        address, NodeId.None, options.Rpc, options.Group);
+        platform, options.CreateIdentity(), address, NodeId.None, options.Rpc, options.Group);
 }

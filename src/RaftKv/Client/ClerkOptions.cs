@@ -20,6 +20,9 @@ public sealed record ClerkOptions
     /// </summary>
     public Func<ulong>? Founding { get; init; }
 
+    /// <summary>What a Clerk has learned from its endpoints. The Clerks that it creates share it.</summary>
+    internal EndpointTrust? Trust { get; init; }
+
     /// <summary>The group that has the store. Default: the first one.</summary>
     public GroupId Group { get; init; }
 
@@ -96,4 +99,8 @@ public sealed record ClerkOptions
         if (!condition)
             throw new ArgumentException($"ClerkOptions.{option} {problem}.", option);
     }
+
+    /// <summary>How the Clerk introduces itself to a server.</summary>
+    internal RpcIdentity CreateIdentity() =>
+        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Trust = Trust };
 }

@@ -133,22 +133,25 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _connection = connection;
         _reader = new FrameReader(Hello.MaxBodyBytes);
         connection.Start(this);
+        var self = _self is { Founding: 0, Trust: { } trust }
+            ? _self with { Founding = trust.ExpectedAt(_address) }
+            : _self;
         if (_connection == connection)
-            connection.Send(_self.Introduce(_expected).Write(new FrameWriter()));
+            connection.Send(self.Introduce(_expected).Write(new FrameWriter()));
     }
 
     private void HandleHelloReply(in Frame frame)
     {
         if (frame.Kind != FrameKind.HelloReply)
             Fail($"the server sent a {frame.Kind} before its welcome");
-        else if (!Hello.TryReadReply(frame.Body, out var version, out var refusal, out var malformed))
+        else if (!Hello.TryReadReply(frame.Body, out var welcome, out var refusal, out var malformed))
             Fail(malformed);
         else if (refusal is not null)
             Refused(refusal);
-        else if (_self.Versions.CommonWith(new(version, version)) is null)
-            Fail($"the server chose protocol version {version}, but this side supports {_self.Versions}");
+        else if (_self.Versions.CommonWith(new(welcome.Version, welcome.Version)) is null)
+            Fail($"the server chose protocol version {welcome.Version}, but this side supports {_self.Versions}");
         else
-            Welcomed(version);
+            Welcomed(welcome.Version, welcome.Founding);
     }
 
     private void Refused(string reason)
@@ -160,8 +163,9 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         Fail(reason, RpcOutcome.Refused);
     }
 
-    private void Welcomed(int version)
+    private void Welcomed(int version, ulong founding)
     {
+        _self.Trust?.Learn(_address, founding);
         (IsReady, Version) = (true, version);
         _backoff.Reset();
         _reader.MaxBodyBytes = _owner.MaxBodyBytes;

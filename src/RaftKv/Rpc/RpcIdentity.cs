@@ -15,6 +15,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// </summary>
     public ulong Founding { get; init; }
 
+    /// <summary>For a client without a fingerprint of its own: takes that of its endpoints.</summary>
+    public EndpointTrust? Trust { get; init; }
+
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 

@@ -217,7 +217,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // Close without a refusal: a refused dialler would never come back.
         if (_server.Accepted.Admit(this) is { } full)
             return full;
-        Send(Hello.WriteWelcome(_server.Frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value));
+        Send(Hello.WriteWelcome(
+            _server.Frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value,
+            hello is { From.Value: 0, Founding: 0 } ? _server.Founding() : 0));
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
         return null;

@@ -68,8 +68,8 @@ internal sealed record Hello(
     }
 
     /// <summary>Creates the frame that welcomes a dialler and selects the protocol version.</summary>
-    public static ReadOnlySpan<byte> WriteWelcome(FrameWriter frames, int version) =>
-        Body.Write(frames, FrameKind.HelloReply, 0, new Protocol.HelloReply { Version = (uint)version });
+    public static ReadOnlySpan<byte> WriteWelcome(FrameWriter frames, int version, ulong founding = 0) => Body.Write(
+        frames, FrameKind.HelloReply, 0, new Protocol.HelloReply { Version = (uint)version, Founding = founding });
 
     /// <summary>Creates the frame that refuses a dialler.</summary>
     public static ReadOnlySpan<byte> WriteRefusal(FrameWriter frames, string refusal) =>
@@ -79,13 +79,14 @@ internal sealed record Hello(
     /// Decodes the response to a hello. For a welcome, <paramref name="refusal"/> is <see langword="null"/>.
     /// </summary>
     public static bool TryReadReply(
-        ReadOnlySpan<byte> body, out int version, out string? refusal, [NotNullWhen(false)] out string? error)
+        ReadOnlySpan<byte> body, out (int Version, ulong Founding) welcome, out string? refusal,
+        [NotNullWhen(false)] out string? error)
     {
-        (version, refusal) = (0, null);
+        (welcome, refusal) = (default, null);
         if (!Body.TryParse(_reply, body, out var parsed, out error))
             return false;
         refusal = parsed.HasRefusal ? parsed.Refusal : null;
-        version = (int)parsed.Version;
+        welcome = ((int)parsed.Version, parsed.Founding);
         return true;
     }
 }

@@ -52,6 +52,25 @@ public sealed class IdentityScenarios
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    public void A_client_never_uses_another_cluster_at_an_address_that_its_endpoints_name(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "ours");
+        nodes[0].Directory = "theirs";
+        Init(nodes[0], MembersOf([nodes[0]]), shards);
+        nodes[0].Serve();
+        lab.PutAll([nodes[0]], "theirs");
+
+        // Until they have elected a leader, the endpoints send the client to all members.
+        Stop(nodes[1..]);
+        foreach (var node in nodes[1..])
+            node.Serve();
+        lab.CheckAll(nodes[1..], "ours");
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
     public void A_backup_never_comes_from_another_cluster_at_the_address_of_a_member(int shards) => Run(lab =>
     {
         var nodes = lab.Found(3, shards);
