@@ -15,7 +15,7 @@ internal static class Transactions
             ? $"taken at {swap.Revision}"
             : $"held by {Encoding.UTF8.GetString(swap.Present!.Value.Span)}");
 
-        for (var range = new KvScan { Prefix = "user/", Limit = 100 }; ; )
+        for (var range = new KvScan { Prefix = "user/", Limit = 100 }; ;)
         {
             var page = await clerk.ScanAsync(range);
             foreach (var item in page.Items)
