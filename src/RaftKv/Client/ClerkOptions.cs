@@ -20,7 +20,7 @@ public sealed record ClerkOptions
     /// </summary>
     public Func<ulong>? Founding { get; init; }
 
-    /// <summary>What a Clerk has learned from its endpoints. The Clerks that it creates share it.</summary>
+    /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 
     /// <summary>The group that has the store. Default: the first one.</summary>
