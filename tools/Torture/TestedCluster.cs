@@ -93,6 +93,7 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
         var id = _lastId + 1;
         var node = Add(Options(id, new() { [$"{id}"] = NewAddress() }), joins: true, olderBuild: null);
         node.Start();
+        node.IsTaken = false;
         await using var clerk = Connect(TimeSpan.FromMinutes(1));
         try
         {
@@ -223,7 +224,8 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
 
     private TestedNode Add(NodeOptions options, bool joins, string? olderBuild)
     {
-        var node = new TestedNode(directory, options, joins, olderBuild, log);
+        // Faults run while a node joins. One that took the node before its start would start a second process.
+        var node = new TestedNode(directory, options, joins, olderBuild, log) { IsTaken = joins };
         lock (_nodes)
             _nodes.Add(node);
         _lastId = options.Id;

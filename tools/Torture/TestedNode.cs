@@ -166,7 +166,7 @@ internal sealed class TestedNode : IDisposable
     {
         lock (_output)
         {
-            if (_output.BaseStream is not null)
+            if (!_isOver)
                 _output.WriteLine(line);
         }
     }
