@@ -1,6 +1,6 @@
 namespace RaftKv.Sim;
 
-/// <summary>What the picture of a run shows of a node at one moment.</summary>
+/// <summary>The state of a node at one moment, for the picture of a run.</summary>
 /// <param name="Role">The node's role, such as "Leader" or "Backup".</param>
 /// <param name="Term">Its term, epoch or view; 0 if it has none.</param>
 public sealed record NodeState(string Role, long Term = 0)

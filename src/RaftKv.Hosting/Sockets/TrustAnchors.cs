@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftKv.Hosting.Sockets;
 
-/// <summary>What the CA files say about a certificate.</summary>
+/// <summary>The result of checking a certificate against the CA files.</summary>
 /// <param name="Path">The certificate and its issuers up to the nearest anchor; empty if there is no anchor.</param>
 /// <param name="IsMember">Whether that anchor is a CA of the nodes.</param>
 /// <param name="Problem">Why the certificate is refused; <see langword="null"/> if it is valid.</param>

@@ -16,7 +16,7 @@ internal abstract class DataType
     /// <param name="part">The part.</param>
     public abstract Decision Decide(Operation<KvInput, KvOutput>[] operations, Part part);
 
-    /// <summary>What a sentence about a core should add, because long values hide it; null if nothing.</summary>
+    /// <summary>A remark for the sentence about a core, if long values hide the cause; otherwise null.</summary>
     /// <param name="core">The core, in the order of the calls.</param>
     /// <param name="operations">All operations of the part.</param>
     public virtual string? Remark(Operation<KvInput, KvOutput>[] core, Operation<KvInput, KvOutput>[] operations) =>

@@ -41,7 +41,7 @@ internal static partial class Mermaid
         }.Take(span.To < timeline.End ? 2 : 1));
         var lines = messages.DistinctBy(message => message.What).Concat(roles).Concat(entries).Concat(faults)
             .OrderBy(line => line.At).ToArray();
-        // Of the earlier lines, keep the faults and the roles: they explain the rest.
+        // Keep the earlier faults and roles, because they explain the rest.
         var earlier = lines.SkipLast(maxLines).ToArray();
         var outline = earlier.Intersect(roles.Concat(faults)).TakeLast(OutlineLines).ToArray();
         var diagram = new StringBuilder("sequenceDiagram\n");

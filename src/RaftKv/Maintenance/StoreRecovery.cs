@@ -13,8 +13,8 @@ namespace RaftKv.Maintenance;
 public sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
 
 /// <summary>
-/// Makes a key-value store of one node from the data of stopped nodes, after a majority is lost for good. Of each
-/// shard, it takes the newest copy. Writes that no survivor received are lost, even if they were acknowledged.
+/// Makes a key-value store of one node from the data of stopped nodes, after a majority is lost for good. It takes
+/// the newest copy of each shard. Writes that no survivor received are lost, even if they were acknowledged.
 /// </summary>
 /// <remarks>
 /// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. But opening a directory of

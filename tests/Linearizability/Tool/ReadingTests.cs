@@ -6,7 +6,7 @@ using Xunit;
 
 namespace RaftKv.Linearizability.Tests.Tool;
 
-/// <summary>What the command line says about how it read a file.</summary>
+/// <summary>The command line says how it has read a file.</summary>
 public sealed class ReadingTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("historychecker").FullName;

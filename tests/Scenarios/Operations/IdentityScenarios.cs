@@ -54,12 +54,7 @@ public sealed class IdentityScenarios
     [InlineData(2)]
     public void A_client_never_uses_another_cluster_at_an_address_that_its_endpoints_name(int shards) => Run(lab =>
     {
-        var nodes = lab.Found(3, shards);
-        lab.PutAll(nodes, "ours");
-        nodes[0].Directory = "theirs";
-        Init(nodes[0], MembersOf([nodes[0]]), shards);
-        nodes[0].Serve();
-        lab.PutAll([nodes[0]], "theirs");
+        var nodes = FoundWithForeignFirstNode(lab, shards);
 
         // Until they have elected a leader, the endpoints send the client to all members.
         Stop(nodes[1..]);
@@ -73,12 +68,7 @@ public sealed class IdentityScenarios
     [InlineData(2)]
     public void A_backup_never_comes_from_another_cluster_at_the_address_of_a_member(int shards) => Run(lab =>
     {
-        var nodes = lab.Found(3, shards);
-        lab.PutAll(nodes, "ours");
-        nodes[0].Directory = "theirs";
-        Init(nodes[0], MembersOf([nodes[0]]), shards);
-        nodes[0].Serve();
-        lab.PutAll([nodes[0]], "theirs");
+        var nodes = FoundWithForeignFirstNode(lab, shards);
 
         lab.Save(nodes[1..]);
         var doubt = Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
@@ -219,5 +209,16 @@ public sealed class IdentityScenarios
         lab.Sleep(10);
         Assert.Equal((NodeId.None, term, last), (raft.Leader, raft.Term, raft.Log.LastIndex));
         Assert.NotEmpty(machine.Server.Node.RefusedServers.Latest);
+    }
+
+    private static Machine[] FoundWithForeignFirstNode(OperatorLab lab, int shards)
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "ours");
+        nodes[0].Directory = "theirs";
+        Init(nodes[0], MembersOf([nodes[0]]), shards);
+        nodes[0].Serve();
+        lab.PutAll([nodes[0]], "theirs");
+        return nodes;
     }
 }

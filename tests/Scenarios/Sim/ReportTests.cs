@@ -9,7 +9,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
-/// <summary>What a report says, and how long it may search.</summary>
+/// <summary>The content of a report, and its time limit.</summary>
 public sealed class ReportTests : IDisposable
 {
     /// <summary>The failure with its incidents, the check of the reduced schedule, and the trace.</summary>

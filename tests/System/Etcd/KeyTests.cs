@@ -121,7 +121,7 @@ public sealed class KeyTests(EtcdNode node) : IClassFixture<EtcdNode>
 
     [Theory]
     [InlineData("version", "application/json", "\"etcdserver\":\"3.")]
-    [InlineData("health", "application/json", "{\"health\":\"true\"")]
+    [InlineData("health", "application/json", "{\"health\":\"true\",\"reason\":\"\"}")]
     [InlineData("metrics", "text/plain", "\netcd_server_has_leader 1\n")]
     public async Task Pages_are_where_etcd_has_them(string page, string type, string content)
     {

@@ -103,7 +103,7 @@ internal static class HistoryFile
 
     private static bool IsGzip(string path) => path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>What a verdict means for a history of transactions; empty for other histories.</summary>
+    /// <summary>The meaning of a verdict on a history of transactions; empty for other histories.</summary>
     public static string Meaning(RecordedHistory history) =>
         history.Kind is Workloads.MultiRegister or Workloads.Lists ? ", checked as strict serializability" : "";
 

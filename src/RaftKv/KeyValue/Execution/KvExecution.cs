@@ -13,7 +13,7 @@ internal sealed class KvExecution(KvState state)
     private const int MostExpiredKeys = 1_000;
 
     /// <summary>
-    /// What a key that is read counts beside its bytes under <see cref="KvLimits.HasEtcdRules"/>, so that a result with
+    /// The extra bytes that each read key counts under <see cref="KvLimits.HasEtcdRules"/>, so that a result with
     /// many short keys fits into a message. All members must agree.
     /// </summary>
     private const int EtcdItemBytes = 80;
