@@ -16,5 +16,6 @@ internal enum GrpcStatus
     Unimplemented = 12,
     Internal = 13,
     Unavailable = 14,
+    DataLoss = 15,
     Unauthenticated = 16,
 }

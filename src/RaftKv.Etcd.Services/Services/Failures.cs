@@ -43,7 +43,9 @@ internal static class Failures
         KvReason.PermissionDenied => Users.Access.Denied(),
         KvReason.LeaseExists => EtcdException.Of(GrpcStatus.FailedPrecondition, "lease already exists"),
         KvReason.KeyNotFound => KeyNotFound(),
-        KvReason.StoreFull => EtcdException.Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded"),
+        KvReason.StoreFull or KvReason.NoSpace =>
+            EtcdException.Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded"),
+        KvReason.Corrupt => EtcdException.Of(GrpcStatus.DataLoss, "corrupt cluster"),
         KvReason.ValueTooLong or KvReason.ReadsTooMuch => EtcdException.TooLarge(),
         // The store's limits that do not depend on its state have only a text.
         null when refused.Message.Contains(" bytes; the limit ", StringComparison.Ordinal) => EtcdException.TooLarge(),

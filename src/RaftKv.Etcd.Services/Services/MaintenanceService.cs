@@ -12,10 +12,10 @@ namespace RaftKv.Etcd.Services;
 internal sealed class MaintenanceService(Store store, ClusterService cluster)
 {
     /// <summary>
-    /// The version of etcd whose behaviour clients may expect. From this one on, Kubernetes asks for the progress of
-    /// watches.
+    /// The version of etcd whose behaviour clients may expect. kubeadm 1.34 refuses older ones, and Kubernetes asks for
+    /// the progress of watches only from 3.5.13 on.
     /// </summary>
-    public const string Version = "3.5.13";
+    public const string Version = "3.5.24";
 
     public IEnumerable<Method> Methods =>
     [
@@ -31,9 +31,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
                 var hash = await HashAsync(new HashKVRequest(), call);
                 return new HashResponse { Header = hash.Header, Hash = hash.Hash };
             }),
-        Method.Immediate(
-            "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, Method.ForEveryUser,
-            _ => new AlarmResponse { Header = store.Header() }),
+        new AlarmService(store).Method,
         Method.Immediate(
             "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", DefragmentRequest.Parser,
             Method.ForAdministrators,
@@ -63,6 +61,11 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
             RaftTerm = (ulong)raft.Term.Value,
             RaftAppliedIndex = (ulong)server.Replica.Applied.Value,
             IsLearner = raft.Configuration.Find(raft.Id) is { Role: MemberRole.Learner },
+            Errors =
+            {
+                raft.Leader == NodeId.None ? [EtcdException.NoLeader().Message] : Array.Empty<string>(),
+                AlarmService.Describe(server.StateMachine),
+            },
         };
     }
 

@@ -151,6 +151,18 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(0, 1024 * 1024 * 1024)]
     public int MaxStoreMegabytes { get; set; }
 
+    [Description("History in MiB beyond which the leader compacts. 0: as in etcd, it counts towards the quota.")]
+    [Range(0, 1024 * 1024 * 1024)]
+    public int MaxHistoryMegabytes { get; set; } = 64;
+
+    [Description("The leader compacts history that is older than this. 0: age does not matter.")]
+    [Range(0, int.MaxValue)]
+    public int KeepHistorySeconds { get; set; }
+
+    [Description("Every 5 minutes, the leader compacts all but this many revisions. 0: their number does not matter.")]
+    [Range(0, int.MaxValue)]
+    public int KeepRevisions { get; set; }
+
     [Description("Memory in MiB for values and history; the others are on the disk. Needs MaxStoreMegabytes. 0: "
         + "everything is in memory.")]
     [Range(0, 1024 * 1024 * 1024)]
@@ -185,6 +197,8 @@ internal sealed class NodeOptions : IValidatableObject
             yield return Problem(nameof(LeaseReads), "needs CheckQuorum.");
         if (ValueMemoryMegabytes > 0 && MaxStoreMegabytes == 0)
             yield return Problem(nameof(ValueMemoryMegabytes), "needs MaxStoreMegabytes: how large the store may be.");
+        if (MaxHistoryMegabytes == 0 && EtcdPort == 0)
+            yield return Problem(nameof(MaxHistoryMegabytes), "may be 0 only with EtcdPort, which can disarm alarms.");
         if (Shards > 0 && EtcdPort > 0)
             yield return Problem(nameof(EtcdPort), "is not possible with Shards: etcd's API needs one group.");
         if (Shards > 0 && Id > ShardMap.MaxShards)
@@ -306,6 +320,9 @@ internal sealed class NodeOptions : IValidatableObject
             KeyValue = new KvOptions
             {
                 Store = Store,
+                MaxHistoryBytes = (long)MaxHistoryMegabytes << 20,
+                KeepHistoryFor = TimeSpan.FromSeconds(KeepHistorySeconds),
+                KeepRevisions = KeepRevisions,
                 ValueMemory = ValueMemoryMegabytes > 0 && createScratchFile is not null
                     ? new ValueMemory((long)ValueMemoryMegabytes << 20, createScratchFile) : null,
                 Limits = new()

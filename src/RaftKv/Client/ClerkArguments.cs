@@ -28,6 +28,8 @@ internal static class ClerkArguments
             case { Operation: >= KvOperation.Compact and <= KvOperation.ReadLeases }:
                 ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
                 break;
+            case { Operation: KvOperation.Alarm, IsOfEtcd: true }:
+                break;
             case { Operation: KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession }
                 or { Operation: > KvOperation.Watch }:
                 throw new ArgumentException($"{request} is no operation of a client.");

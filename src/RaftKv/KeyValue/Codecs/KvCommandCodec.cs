@@ -7,8 +7,8 @@ namespace RaftKv.KeyValue;
 /// client id (8 bytes, little-endian), request id, distance to the first unacknowledged request, the request as in
 /// <see cref="KvRequestCodec"/>, and its limits as in <see cref="KvLimitsCodec"/>. Numbers are base-128 varints.
 /// Version 3, of the first release, has no quota among the limits. Version 6 has the fields of version 5, then a flag
-/// for <see cref="KvLimits.HasEtcdRules"/> and the ranges of <see cref="KvRequest.Forbidden"/>, of which it needs one.
-/// Decoding accepts exactly what encoding produces.
+/// for <see cref="KvLimits.HasEtcdRules"/> and the ranges of <see cref="KvRequest.Forbidden"/>, of which it needs one,
+/// unless it is an Alarm. Decoding accepts exactly what encoding produces.
 /// </summary>
 internal static class KvCommandCodec
 {
@@ -79,7 +79,9 @@ internal static class KvCommandCodec
         {
             limits = limits with { HasEtcdRules = reader.Flag("whether etcd's rules apply") };
             request = request with { Forbidden = KvRequestCodec.ReadRanges(ref reader) };
-            if (limits.HasEtcdRules ? !KnowsEtcdRules(request) : request.Forbidden is null)
+            if (limits.HasEtcdRules
+                ? !KnowsEtcdRules(request)
+                : request.Forbidden is null && request.Operation != KvOperation.Alarm)
                 throw reader.Malformed("version", $"is {version} for a {request.Operation}");
         }
 
@@ -91,7 +93,8 @@ internal static class KvCommandCodec
         request.Operation is KvOperation.Transaction or KvOperation.DeleteRange;
 
     private static int VersionOf(KvRequest request, bool isOfFirstRelease, bool hasEtcdRules) =>
-        (hasEtcdRules && KnowsEtcdRules(request)) || request.Forbidden is { Count: > 0 } ? WithEtcdRules
+        (hasEtcdRules && KnowsEtcdRules(request)) || request.Forbidden is { Count: > 0 }
+            || request.Operation == KvOperation.Alarm ? WithEtcdRules
         : request.NeedsHistory ? WithHistory
         : isOfFirstRelease ? FirstRelease
         : WithoutHistory;

@@ -46,6 +46,9 @@ internal static class KvRequestCodec
             case KvOperation.Compact:
                 writer.Varint((ulong)request.Revision);
                 break;
+            case KvOperation.Alarm:
+                writer.Bytes(request.Value.Span);
+                break;
             case KvOperation.GrantLease:
                 writer.Varint((ulong)request.Lease);
                 writer.Varint((ulong)request.Time.TotalMilliseconds);
@@ -88,6 +91,9 @@ internal static class KvRequestCodec
             KvOperation.BeginHistory => KvRequest.BeginHistory,
             KvOperation.ExpireLeases => KvRequest.ExpireLeases,
             KvOperation.Compact => KvRequest.Compact(reader.Number("revision")),
+            KvOperation.Alarm => KvAlarm.Read(bytes.Span[reader.Bytes("alarm")]) is var (alarm, isRaised)
+                ? alarm.ToRequest(isRaised)
+                : throw reader.Malformed("alarm", "is of an unknown kind"),
             KvOperation.GrantLease => ReadGrant(ref reader),
             KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases =>
                 new KvRequest(operation, KvKey.Empty) { Lease = reader.Number("lease") },

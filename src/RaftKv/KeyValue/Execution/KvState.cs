@@ -52,6 +52,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     public KvLeases Leases { get; } = new();
 
+    public KvAlarms Alarms { get; } = new();
+
     public ClientSessions Sessions { get; set; } = new();
 
     /// <summary>The number of commands that have changed the store, plus one for an empty store with history.</summary>
@@ -89,7 +91,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         {
             var hash = HashMixer.Mix(HashMixer.Mix(EntriesDigest, (ulong)Revision), Sessions.Digest);
             var history = HashMixer.Mix((ulong)BeganAt, (ulong)OldestRevision);
-            return HasHistory ? HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest)) : hash;
+            return HasHistory ? Alarms.AddTo(HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest))) : hash;
         }
     }
 

@@ -94,6 +94,11 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     internal KvHistory History => _state.History;
 
+    internal KvAlarms Alarms => _state.Alarms;
+
+    /// <summary><see cref="HistoryBytes"/> after the last entry of the log. Any thread may read it.</summary>
+    internal long SettledHistoryBytes { get; private set; }
+
     internal Sizes Sizes => _options.Sizes;
 
     /// <summary>
@@ -137,6 +142,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         (var applied, _applying, _result) = (_applying, null, default);
         Applied?.Invoke(index, applied, result);
         _state.TidyHistory();
+        SettledHistoryBytes = HistoryBytes;
         return true;
     }
 
@@ -169,6 +175,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
             // The leader compacts without a session.
             case KvOperation.Compact when command.ClientId == default:
                 return _execution.Run(command.Request, command.Limits);
+            case KvOperation.Alarm when command.ClientId == default:
+                return SetAlarm(command.Request);
         }
 
         if (command.Operation == KvOperation.OpenSession)
@@ -190,12 +198,19 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
         // Remember rejections, too. Otherwise a late duplicate could be applied after the client was told that its
         // write was rejected.
-        var result = command.Request.MayFind && FindingProblem(session, command.Limits) is { } refusal
+        var refusal = Alarms.RefusalOf(command.Request)
+            ?? (command.Request.MayFind ? FindingProblem(session, command.Limits) : null);
+        var result = refusal is not null
             ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }
+            : command.Operation == KvOperation.Alarm ? SetAlarm(command.Request)
             : _execution.Run(command.Request, command.Limits, LeaseId(index, command.ClientId), ViewsOf(command));
         _session = session;
         return End(command, result);
     }
+
+    private KvResult SetAlarm(KvRequest request) =>
+        (HasHistory ? Alarms.Apply(request) : KvResult.Refused(KvStatus.Rejected, KvReason.NoHistory))
+            with { Revision = _state.Revision };
 
     /// <summary>Remembers the result of a write after its last slice.</summary>
     private KvResult End(KvCommand command, in KvResult result)
@@ -293,6 +308,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         Close();
         Enter(state);
+        SettledHistoryBytes = HistoryBytes;
         Restored?.Invoke();
     }
 

@@ -38,7 +38,7 @@ public sealed record KvLimits
     /// The quota: the most memory for keys, values and sessions, in bytes as in
     /// <see cref="KvStateMachine.MemoryBytes"/>. A write that needs more is rejected. Reads, deletes and all writes
     /// that make the store smaller still work. Default 0: no quota. Members need more memory than this, for the log and
-    /// for a snapshot that replaces the state.
+    /// for a snapshot that replaces the state. The history counts only if <see cref="KvOptions.MaxHistoryBytes"/> is 0.
     /// </summary>
     public long MaxStoreBytes { get; init; }
 
@@ -156,6 +156,7 @@ public sealed record KvLimits
                 : null),
         KvOperation.KeepLease or KvOperation.RevokeLease => LeaseProblem(request.Lease, min: 1),
         KvOperation.ReadLeases => LeaseProblem(request.Lease, min: 0),
+        KvOperation.Alarm => KvAlarm.Read(request.Value.Span) is null ? "the alarm is of an unknown kind" : null,
         KvOperation.CompareAndSwap => SimpleProblem(request) ?? ValueProblem(request.Expected?.Length ?? 0),
         >= KvOperation.Get and < KvOperation.CompareAndSwap => SimpleProblem(request),
         _ => $"operation {(byte)request.Operation} is unknown",

@@ -27,9 +27,23 @@ public sealed record KvOptions
 
     /// <summary>
     /// The most bytes of history: old values with their keys. When there are more, the leader forgets the oldest
-    /// quarter, so that revisions before it can no longer be read. Default 64 MiB.
+    /// quarter, so that revisions before it can no longer be read. Default 64 MiB. 0: as in etcd, the history counts
+    /// towards <see cref="KvLimits.MaxStoreBytes"/> instead. Beyond that quota the leader raises the alarm NOSPACE,
+    /// which only the etcd API can disarm.
     /// </summary>
     public long MaxHistoryBytes { get; init; } = 64 * 1024 * 1024;
+
+    /// <summary>The leader forgets history that is older than this. Default zero: age does not matter.</summary>
+    public TimeSpan KeepHistoryFor { get; init; }
+
+    /// <summary>
+    /// Every 5 minutes, the leader forgets all history but that of so many revisions. Default 0: their number does not
+    /// matter.
+    /// </summary>
+    public long KeepRevisions { get; init; }
+
+    /// <summary>The time between two compactions for <see cref="KeepRevisions"/>, as in etcd.</summary>
+    internal TimeSpan KeepRevisionsInterval { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// The memory for values and history, for stores that are larger than the memory. Give the same object to all
@@ -45,9 +59,16 @@ public sealed record KvOptions
     {
         if (!Enum.IsDefined(Store))
             throw new ArgumentException($"KvOptions.Store is {Store}, which is not a known store.", nameof(Store));
-        if (MaxHistoryBytes < 1)
-            throw new ArgumentException(
-                $"KvOptions.MaxHistoryBytes is {MaxHistoryBytes}; it must be positive.", nameof(MaxHistoryBytes));
+        RequireNotNegative(MaxHistoryBytes, nameof(MaxHistoryBytes));
+        RequireNotNegative(KeepHistoryFor, nameof(KeepHistoryFor));
+        RequireNotNegative(KeepRevisions, nameof(KeepRevisions));
         Limits.Validate();
+    }
+
+    private static void RequireNotNegative<T>(T value, string name)
+        where T : struct, IComparable<T>
+    {
+        if (value.CompareTo(default) < 0)
+            throw new ArgumentException($"KvOptions.{name} is {value}; it must not be negative.", name);
     }
 }

@@ -24,6 +24,9 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             $"session {Actual:x16} has ended: it was idle and expired, or another client replaced it"),
         KvReason.Acknowledged => Text(
             $"the client has already acknowledged the response to request {Actual}; the first open request is {Limit}"),
+        // No store fits into one byte. A leader gives this quota to a write that has no room beside the history.
+        KvReason.StoreFull when Limit == 1 =>
+            "the store is full: keys and history have reached the quota; delete keys and compact",
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")
             + "; delete keys, or raise MaxStoreMegabytes on every node",
@@ -36,6 +39,10 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.NoHistory => "the store keeps no history yet; upgrade all nodes",
         KvReason.Sharded => "the store has shards; this client is too old for it",
         KvReason.PermissionDenied => Text($"permission denied: lease {Actual:x} has keys of other users"),
+        KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota; "
+            + "delete keys and compact, then run `etcdctl alarm disarm`",
+        KvReason.Corrupt => "the alarm CORRUPT is raised; replace the damaged member, then run `etcdctl alarm disarm`",
+        KvReason.TooManyAlarms => Text($"there would be {Actual} alarms; the limit is {Limit}"),
         _ => Text($"reason {(byte)Reason} ({Actual}, {Limit})"),
     };
 
@@ -100,4 +107,13 @@ public enum KvReason : byte
 
     /// <summary>The request revokes a lease or puts a key on it, and the client may not write all its keys.</summary>
     PermissionDenied = 17,
+
+    /// <summary>The alarm NOSPACE is raised, and the request contains a write of a value or grants a lease.</summary>
+    NoSpace = 18,
+
+    /// <summary>The alarm CORRUPT is raised.</summary>
+    Corrupt = 19,
+
+    /// <summary>The store cannot keep another alarm.</summary>
+    TooManyAlarms = 20,
 }

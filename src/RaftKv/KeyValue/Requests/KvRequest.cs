@@ -59,6 +59,9 @@ public enum KvOperation : byte
 
     /// <summary>Ends the leases whose time is over. Only the leader proposes it.</summary>
     ExpireLeases = 19,
+
+    /// <summary>Raises or disarms an alarm of the etcd API. A Clerk cannot ask for it.</summary>
+    Alarm = 20,
 }
 
 /// <summary>A request to the store. Use the factory methods to create one.</summary>
@@ -226,7 +229,7 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
             $"{Operation} {Lease:x}",
         KvOperation.Transaction => $"{Transaction}",
         KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.BeginHistory
-            or KvOperation.ExpireLeases => $"{Operation}",
+            or KvOperation.ExpireLeases or KvOperation.Alarm => $"{Operation}",
         _ => $"{Operation} of {Key.Quoted()}",
     };
 }

@@ -12,7 +12,8 @@ namespace RaftKv.KeyValue;
 /// request, remembered results. The last block contains the state hash. Since version 6, which is used when the store
 /// keeps history, the header also contains the revisions where history began and from which on it can be read, the
 /// number of its records, and the leases (id, time to live, end). Each entry has its revisions, version and lease, and
-/// the records of the history come before the hash. Numbers are encoded as in
+/// the records of the history come before the hash. Version 7, which is used only while an alarm is raised, has the
+/// alarms (kind, member) after the leases. Numbers are encoded as in
 /// <see cref="KvCommandCodec"/>. Equal states have equal bytes. Reading accepts only what writing produces, and checks
 /// the hash.
 /// </summary>
@@ -31,7 +32,9 @@ internal static class KvSnapshot
     public const byte FirstRelease = 4;
 
     private const byte WithoutHistory = 5;
-    private static readonly FormatVersions _versions = new(FirstRelease, 6);
+    private const byte WithHistory = 6;
+    private const byte WithAlarms = 7;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithAlarms);
 
     private const byte EndOfChanges = 0;
     private const byte ChangedKey = 1;
@@ -44,8 +47,9 @@ internal static class KvSnapshot
     public static void WriteHeader(KvState state, long entries, long records, IBufferWriter<byte> destination)
     {
         var leases = state.HasHistory ? state.Leases.Count : 0;
-        var header = Begin(destination, 1 + ((6 + (3 * leases)) * SpanWriter.MaxVarintBytes));
-        header.Byte((byte)(state.HasHistory ? _versions.Newest : WithoutHistory));
+        var alarms = state.Alarms.Raised.Count;
+        var header = Begin(destination, 1 + ((7 + (3 * leases) + alarms) * SpanWriter.MaxVarintBytes));
+        header.Byte(alarms > 0 ? WithAlarms : state.HasHistory ? WithHistory : WithoutHistory);
         header.Varint((ulong)state.Revision);
         header.Varint((ulong)entries);
         if (state.HasHistory)
@@ -62,6 +66,8 @@ internal static class KvSnapshot
             }
         }
 
+        if (alarms > 0)
+            state.Alarms.Write(ref header);
         destination.Advance(header.Written);
     }
 
@@ -130,6 +136,7 @@ internal static class KvSnapshot
                 reader.Number("end of a lease", 1, long.MaxValue));
         }
 
+        state.Alarms.Read(ref reader, hasAny: version == WithAlarms);
         return (entries, records);
     }
 

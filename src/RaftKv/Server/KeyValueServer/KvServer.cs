@@ -34,7 +34,8 @@ public sealed class KvServer : IDisposable
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
         Turns = new TurnBudget(node.Loop);
-        _chores = new LeaderChores(this, electionTimeout / 3);
+        Space = new SpaceGuard(this);
+        _chores = new LeaderChores(this, new HistoryRetention(options, machine, node.Time), electionTimeout / 3);
         replica.CompleteStatus = Describe;
     }
 
@@ -66,8 +67,13 @@ public sealed class KvServer : IDisposable
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
 
-    /// <summary>See <see cref="KvOptions.MaxHistoryBytes"/>.</summary>
-    internal long MaxHistoryBytes => _options.MaxHistoryBytes;
+    /// <summary>Raises the alarm NOSPACE.</summary>
+    internal SpaceGuard Space { get; }
+
+    /// <summary>The bytes that count towards the quota. Any thread may read them.</summary>
+    internal long UsedBytes => StateMachine.MemoryBytes + (HistoryCounts ? StateMachine.SettledHistoryBytes : 0);
+
+    private bool HistoryCounts => _options.MaxHistoryBytes == 0;
 
     /// <summary>The time that a command gets now, if this server leads.</summary>
     internal long TimeMs => _clock.Now(Replica.Raft.Term, StateMachine.TimeMs);
@@ -215,6 +221,9 @@ public sealed class KvServer : IDisposable
         if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
             && (transaction.MayCompareOwnWrites([]) || transaction.ReadsPast))
             return new(new KvReply(KvStatus.Busy, "not every member is known to have etcd's rules; upgrade all nodes"));
+        // While an alarm is raised, all members have applied one before.
+        if (command.Operation == KvOperation.Alarm && StateMachine.Alarms.Raised.Count == 0 && !AllHaveEtcdRules())
+            return new(new KvReply(KvStatus.Busy, "not every member is known to have alarms; upgrade all nodes"));
         return LacksHistory(command.Request) ? new(_noHistory) : _requests.RunAsync(command);
     }
 
@@ -237,7 +246,10 @@ public sealed class KvServer : IDisposable
     /// <summary>Proposes a command as the leader.</summary>
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
-        var bytes = KvCommandCodec.Encode(command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) });
+        command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
+        if (HistoryCounts && StateMachine.HasHistory && Space.Overflows(command.Request))
+            command = Space.Refuse(command, mayRaiseAlarm: AllHaveEtcdRules());
+        var bytes = KvCommandCodec.Encode(command);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (bytes.Length > Replica.MaxCommandBytes)
             return new KvReply(
@@ -315,7 +327,7 @@ public sealed class KvServer : IDisposable
 
     private ServerStatus Describe(ServerStatus status) => status with
     {
-        StoreBytes = StateMachine.MemoryBytes,
+        StoreBytes = UsedBytes,
         MaxStoreBytes = _options.Limits.MaxStoreBytes,
         Sessions = StateMachine.SessionCount,
         MaxSessions = _options.Limits.MaxSessions,

@@ -12,15 +12,17 @@ namespace RaftKv.Server;
 internal sealed class LeaderChores : IDisposable
 {
     private readonly KvServer _server;
+    private readonly HistoryRetention _retention;
     private readonly TimeSpan _interval;
     private readonly ITimer _timer;
     private bool _isBusy;
 
     /// <param name="server">The store.</param>
+    /// <param name="retention">Says which history to forget.</param>
     /// <param name="interval">The time between two looks. Leases end up to this much later than due.</param>
-    public LeaderChores(KvServer server, TimeSpan interval)
+    public LeaderChores(KvServer server, HistoryRetention retention, TimeSpan interval)
     {
-        (_server, _interval) = (server, interval);
+        (_server, _retention, _interval) = (server, retention, interval);
         _timer = server.Node.Time.CreateTimer(_ => OnTimer(), null, interval, Timeout.InfiniteTimeSpan);
     }
 
@@ -41,6 +43,7 @@ internal sealed class LeaderChores : IDisposable
     {
         if (_server.Replica.IsStopped)
             return;
+        _retention.Look();
         DoNext();
         // Without a leader, nothing changes here. Another server may know more.
         if (_server.Replica.Raft.Leader == NodeId.None)
@@ -61,9 +64,7 @@ internal sealed class LeaderChores : IDisposable
             BeginHistory();
         else if (machine.NextLeaseDueMs < now)
             Propose(KvRequest.ExpireLeases);
-        else if (machine.HistoryBytes > _server.MaxHistoryBytes
-            && machine.History.RevisionWithin(_server.MaxHistoryBytes / 4 * 3) is var revision
-            && revision > machine.OldestRevision)
+        else if (_retention.Due is > 0 and var revision)
             Propose(KvRequest.Compact(revision));
     }
 

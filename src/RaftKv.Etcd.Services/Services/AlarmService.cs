@@ -1,0 +1,55 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
+
+namespace RaftKv.Etcd.Services;
+
+/// <summary>The method <c>Alarm</c> of the service <c>Maintenance</c>: lists, raises and disarms alarms.</summary>
+internal sealed class AlarmService
+{
+    private readonly Store _store;
+
+    public AlarmService(Store store) => (_store, store.Server.Space.Member) = (store, store.Identity.Self);
+
+    public Method Method => Method.Unary(
+        "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser,
+        (access, request) =>
+        {
+            if (request.Action != AlarmAction.Get)
+                access.Administrate();
+        },
+        AnswerAsync);
+
+    /// <summary>The alarms that this member knows, in the words of etcd's status.</summary>
+    public static IEnumerable<string> Describe(KvStateMachine machine) => machine.Alarms.Raised.Select(
+        alarm => alarm.Member == 0 ? $"alarm:{alarm.Name} " : $"memberID:{alarm.Member} alarm:{alarm.Name} ");
+
+    private static AlarmMember ToMember(KvAlarm alarm) =>
+        new() { MemberID = alarm.Member, Alarm = (AlarmType)alarm.Kind };
+
+    private async ValueTask<AlarmResponse> AnswerAsync(AlarmRequest request, Call call)
+    {
+        if (!Enum.IsDefined(request.Action) || !Enum.IsDefined(request.Alarm))
+            throw EtcdException.Of(GrpcStatus.InvalidArgument, "unknown alarm or action");
+        // Any linearizable read brings this member up to date. It works with a leader that knows no alarms, too.
+        var read = await _store.ExecuteAsync(KvRequest.Get(Users.UserRules.Key), call.Cancellation);
+        var raised = await _store.ReadStateAsync(() => _store.Server.StateMachine.Alarms.Raised, call.Cancellation);
+        var response = new AlarmResponse { Header = _store.Header(read.Revision) };
+        var asked = new KvAlarm((KvAlarmKind)request.Alarm, request.MemberID);
+        var raises = request.Action == AlarmAction.Activate;
+        if (request.Action == AlarmAction.Get)
+        {
+            response.Alarms.Add(
+                raised.Where(alarm => request.Alarm == AlarmType.None || alarm.Kind == asked.Kind).Select(ToMember));
+        }
+        else if (raises ? request.Alarm != AlarmType.None : raised.Contains(asked))
+        {
+            var result = await _store.ExecuteAsync(asked.ToRequest(raises), call.Cancellation);
+            if (raises || result.Succeeded)
+                response.Alarms.Add(ToMember(asked));
+        }
+
+        return response;
+    }
+}

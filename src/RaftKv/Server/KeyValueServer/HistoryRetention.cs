@@ -1,0 +1,50 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Says which history the options no longer want. Every member notes when it reached its revisions, so that a new
+/// leader need not wait for a whole period.
+/// </summary>
+internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine, TimeProvider time)
+{
+    /// <summary>As in etcd, a member notes its revision ten times in a period, and at least every 6 minutes.</summary>
+    private readonly TimeSpan _noteInterval = new(Math.Min(options.KeepHistoryFor.Ticks, TimeSpan.TicksPerHour) / 10);
+
+    private readonly Queue<(long At, long Revision)> _notes = [];
+    private long _lastNote = time.GetTimestamp();
+    private long _lastCount = time.GetTimestamp();
+
+    // The history before this revision is too old, by time or by the number of revisions.
+    private long _expired;
+
+    /// <summary>The revision to compact to; 0 if all history may stay.</summary>
+    public long Due
+    {
+        get
+        {
+            var most = options.MaxHistoryBytes;
+            var revision = most > 0 && machine.HistoryBytes > most
+                ? Math.Max(_expired, machine.History.RevisionWithin(most / 4 * 3))
+                : _expired;
+            return revision > machine.OldestRevision ? revision : 0;
+        }
+    }
+
+    /// <summary>Looks at the clock. Call it regularly, whether or not this member leads.</summary>
+    public void Look()
+    {
+        if (options.KeepRevisions > 0 && time.GetElapsedTime(_lastCount) >= options.KeepRevisionsInterval)
+        {
+            _lastCount = time.GetTimestamp();
+            _expired = Math.Max(_expired, machine.Revision - options.KeepRevisions);
+        }
+
+        if (options.KeepHistoryFor == TimeSpan.Zero)
+            return;
+        if (time.GetElapsedTime(_lastNote) >= _noteInterval)
+            _notes.Enqueue((_lastNote = time.GetTimestamp(), machine.Revision));
+        while (_notes.TryPeek(out var note) && time.GetElapsedTime(note.At) >= options.KeepHistoryFor)
+            _expired = Math.Max(_expired, _notes.Dequeue().Revision);
+    }
+}
