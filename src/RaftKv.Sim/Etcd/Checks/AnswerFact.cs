@@ -35,9 +35,10 @@ internal sealed class AnswerFact(StoreRules rules, Exchange call, Timed request,
         _ => 0,
     };
 
+    /// <summary>Changes of different leases commute, so a list asks for one at a time, not for every subset.</summary>
     public override IEnumerable<long> Leases(KeySpace keys) => answer.Response is LeaseLeasesResponse list
         ? list.Leases.Select(lease => lease.ID).Where(id => !keys.Leases.ContainsKey(id))
-            .Concat(keys.Leases.Keys.Except(list.Leases.Select(lease => lease.ID)))
+            .Concat(keys.Leases.Keys.Except(list.Leases.Select(lease => lease.ID))).Take(1)
         : request.Message.Leases;
 
     public override EtcdState? Apply(Instant instant)

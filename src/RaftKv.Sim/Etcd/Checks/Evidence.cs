@@ -16,12 +16,17 @@ internal sealed class Evidence
     /// <summary>The revisions that each member has shown from its own state.</summary>
     private readonly ILookup<int, (long Ticks, long Revision)> _shown;
 
+    /// <summary>The passwords that a member has accepted or refused.</summary>
+    private readonly HashSet<string> _triedPasswords;
+
     public Evidence(IReadOnlyList<Exchange> calls, StoreRules rules, SeedConfiguration configuration)
     {
         (_rules, _configuration) = (rules, configuration);
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
             .SelectMany(call => call.Responses.Select(response => (call.Member, response)))
             .ToLookup(each => each.Member, each => (each.response.Ticks, each.response.Message.Header.Revision));
+        _triedPasswords = [.. calls.Where(call => !call.IsUnknown).Select(call => call.Request)
+            .OfType<AuthenticateRequest>().Select(login => login.Password)];
         foreach (var call in calls.Where(call => !call.WasRefused))
             Add(call);
         for (var revision = _seenTicks.Count - 2; revision >= 0; revision--)
@@ -92,7 +97,7 @@ internal sealed class Evidence
             AddPermission(call, new Timed(call.CalledTicks, request), refusal, call.EndedTicks);
         if (refusal is not null || !StoreRules.Knows(call.Request) || IsOverLimit(call))
             return;
-        Possibilities.AddRange(Possibility.Of(call));
+        Possibilities.AddRange(Possibility.Of(call).Select(WithoutUntriedPassword));
         if (call.IsUnknown)
             return;
         if (Line.Of(call.Request) is { } line)
@@ -112,6 +117,16 @@ internal sealed class Evidence
         }
 
         Facts.Add(new AnswerFact(_rules, call, asked, new Answer(call.Response, call.Error), call.EndedTicks));
+    }
+
+    /// <summary>Attempts to add a user differ only in their passwords. Those that nobody tried are all alike.</summary>
+    private Possibility WithoutUntriedPassword(Possibility possibility)
+    {
+        if (possibility.Cause is not AuthUserAddRequest { Password: not "" } add
+            || _triedPasswords.Contains(add.Password))
+            return possibility;
+        var alike = new AuthUserAddRequest(add) { Password = "untried" };
+        return new Possibility(possibility.FromTicks, alike, _ => alike);
     }
 
     private void AddStream(Exchange call)
