@@ -53,6 +53,12 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>All methods. Any thread may read them.</summary>
     public IReadOnlyList<Method> Methods { get; }
 
+    /// <summary>The ids of the cluster and its members.</summary>
+    public ClusterIdentity Identity => _store.Identity;
+
+    /// <summary>Asks the other members.</summary>
+    public OtherMembers Others => _others;
+
     /// <summary>Finds a method by the path of its gRPC call.</summary>
     public Method? Find(string path) => _byPath.GetValueOrDefault(path);
 

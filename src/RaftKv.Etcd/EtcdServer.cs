@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Metrics;
 using RaftKv.Etcd.Services;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -27,6 +28,8 @@ public sealed class EtcdServer : IDisposable
     /// <summary>Every path that is served, after the kind of its calls.</summary>
     internal IEnumerable<string> Routes { get; private init; } = [];
 
+    private PeerMetrics? Peers { get; init; }
+
     private IServer Http => _host.Services.GetRequiredService<IServer>();
 
     /// <summary>Begins to serve. Call it on the node's loop.</summary>
@@ -43,12 +46,21 @@ public sealed class EtcdServer : IDisposable
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         var services = new EtcdServices(server, node, platform, options.Limits, new PasswordHasher(), options.Url);
         var health = new HealthService(
-            new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health });
+            new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health }, server.Replica.Raft);
         var limit = new ConnectionLimit(options, log);
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
+        // A meter cannot have an instrument twice, so only the first API of a server is measured.
+        (var meter, server.Meter) = (server.Meter, null);
         var application = new EtcdApplication(
-            services, platform.Loop, health.Check, Pages(health, options.Metrics), options.MaxRequestBytes, log);
-        var etcd = new EtcdServer(CreateHost(options, limit), services, platform.Loop) { Routes = application.Routes };
+            services, platform.Loop, health.Check, Pages(health, options.Metrics), options.MaxRequestBytes, log)
+        {
+            Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
+        };
+        var etcd = new EtcdServer(CreateHost(options, limit), services, platform.Loop)
+        {
+            Routes = application.Routes,
+            Peers = meter is null ? null : new PeerMetrics(meter, server, services, platform),
+        };
         try
         {
             await etcd.Http.StartAsync(application, CancellationToken.None);
@@ -79,19 +91,20 @@ public sealed class EtcdServer : IDisposable
     public void Dispose()
     {
         ((IDisposable)_host).Dispose();
+        _loop.Post(_ => Peers?.Dispose(), null);
         _loop.Post(_ => _services.Dispose(), null);
     }
 
-    private static Dictionary<string, Func<Task<Page>>> Pages(HealthService health, Func<string>? metrics)
+    private static Dictionary<string, Func<string, Task<Page>>> Pages(HealthService health, Func<string>? metrics)
     {
         var pages = health.Pages;
-        pages.Add("/version", () => Task.FromResult(new Page(Page.Json, new JsonObject
+        pages.Add("/version", _ => Task.FromResult(new Page(Page.Json, new JsonObject
         {
             ["etcdserver"] = MaintenanceService.Version,
             ["etcdcluster"] = MaintenanceService.Version[..^2] + "0",
         }.ToJsonString())));
         if (metrics is not null)
-            pages.Add("/metrics", () => Task.FromResult(new Page(Page.PrometheusText, metrics())));
+            pages.Add("/metrics", _ => Task.FromResult(new Page(Page.PrometheusText, metrics())));
         return pages;
     }
 

@@ -37,6 +37,9 @@ internal sealed class OtherMembers : IDisposable
         return _urls.TryGetValue(member.Address, out var known) ? known : await asked;
     }
 
+    /// <summary>Whether a member answers a small request in time.</summary>
+    public async Task<bool> AnswersAsync(Member member) => await AskAsync(member, default) is not null;
+
     /// <summary>Waits until all members that respond have applied a revision.</summary>
     public async Task ReachAsync(long revision)
     {

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
+using RaftKv.Etcd.Metrics;
 using RaftKv.Platform;
 
 namespace RaftKv.Etcd.Calls;
@@ -11,14 +12,14 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="services">Run the calls.</param>
 /// <param name="loop">The node's loop.</param>
 /// <param name="health">The health check, which must answer while the loop is stuck.</param>
-/// <param name="pages">All pages, by path.</param>
+/// <param name="pages">All pages, by path. Each gets the query of the URL.</param>
 /// <param name="maxRequestBytes">The longest request.</param>
 /// <param name="log">Receives unexpected exceptions.</param>
 internal sealed class EtcdApplication(
     EtcdServices services,
     NodeLoop loop,
     Method health,
-    IReadOnlyDictionary<string, Func<Task<Page>>> pages,
+    IReadOnlyDictionary<string, Func<string, Task<Page>>> pages,
     int maxRequestBytes,
     ILogger log) : IHttpApplication<IFeatureCollection>
 {
@@ -48,6 +49,9 @@ internal sealed class EtcdApplication(
         .. _grpc.Keys.Select(path => $"gRPC {path}"),
     ];
 
+    /// <summary>Counts the calls; <see langword="null"/> if the node has no metrics.</summary>
+    public CallMetrics? Metrics { get; init; }
+
     public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
 
     public void DisposeContext(IFeatureCollection context, Exception? exception)
@@ -60,7 +64,7 @@ internal sealed class EtcdApplication(
         var isGrpc = GrpcCall.Is(request);
         if (!isGrpc && request.Method != "POST")
         {
-            await ShowAsync(request.Path, context);
+            await ShowAsync(request, context);
             return;
         }
 
@@ -80,6 +84,7 @@ internal sealed class EtcdApplication(
     private async Task RunAsync(Method? method, HttpCall call, string path)
     {
         EtcdException? failure;
+        var running = method is null ? null : Metrics?.Begin(method);
         try
         {
             failure = method is null ? EtcdException.UnknownMethod(path)
@@ -98,6 +103,7 @@ internal sealed class EtcdApplication(
         catch (IOException)
         {
             // The client has left.
+            running?.End(GrpcStatus.Cancelled);
             return;
         }
 #pragma warning disable CA1031 // A failed call must be logged and must not stop the node.
@@ -108,13 +114,14 @@ internal sealed class EtcdApplication(
             failure = new EtcdException(GrpcStatus.Internal, unexpected.Message);
         }
 
+        running?.End(failure?.Status ?? GrpcStatus.Ok);
         await call.EndAsync(failure);
     }
 
-    private async Task ShowAsync(string path, IFeatureCollection context)
+    private async Task ShowAsync(IHttpRequestFeature request, IFeatureCollection context)
     {
         var response = context.GetRequiredFeature<IHttpResponseFeature>();
-        var page = pages.TryGetValue(path, out var write) ? await write() : _notFound;
+        var page = pages.TryGetValue(request.Path, out var write) ? await write(request.QueryString) : _notFound;
         (response.StatusCode, response.Headers.ContentType) = (page.Status, page.ContentType);
         var body = context.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         await body.WriteAsync(Encoding.UTF8.GetBytes(page.Text), CancellationToken.None);

@@ -25,11 +25,11 @@ internal sealed class HttpPages : IDisposable
 
     /// <summary>Starts the HTTP server.</summary>
     /// <param name="endPoint">The address to listen on.</param>
-    /// <param name="pages">The pages by path.</param>
+    /// <param name="pages">The pages by path. Each gets the query of the URL.</param>
     /// <param name="log">Receives the errors of pages.</param>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<HttpPages> StartAsync(
-        IPEndPoint endPoint, IReadOnlyDictionary<string, Func<Task<HttpPage>>> pages, ILogger log)
+        IPEndPoint endPoint, IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, ILogger log)
     {
         var options = new KestrelServerOptions
         {
@@ -68,7 +68,7 @@ internal sealed class HttpPages : IDisposable
     public void Dispose() => _server.Dispose();
 
     private sealed class Application(
-        IReadOnlyDictionary<string, Func<Task<HttpPage>>> pages, HttpConnections connections, ILogger log)
+        IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, HttpConnections connections, ILogger log)
         : IHttpApplication<HttpContext>
     {
         public HttpContext CreateContext(IFeatureCollection contextFeatures)
@@ -101,7 +101,7 @@ internal sealed class HttpPages : IDisposable
                 return new HttpPage(405, "Use GET or HEAD.\n");
             try
             {
-                return await page();
+                return await page(request.QueryString.Value ?? "");
             }
 #pragma warning disable CA1031 // A failed page must be logged and must not stop the node.
             catch (Exception failure)

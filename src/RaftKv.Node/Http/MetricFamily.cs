@@ -42,66 +42,89 @@ internal abstract class MetricFamily(Instrument instrument, string type)
     private static string Number(double value) =>
         double.IsPositiveInfinity(value) ? "+Inf" : value.ToString(CultureInfo.InvariantCulture);
 
+    /// <summary>Writes labels without their braces.</summary>
+    private static string Labels(ReadOnlySpan<KeyValuePair<string, object?>> tags) => string.Join(
+        ',', tags.ToArray().Select(tag => $"{tag.Key}=\"{Escape($"{tag.Value}")}\""));
+
+    private static string Escape(string label) =>
+        label.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
+
+    private static string Braced(string labels) => labels.Length == 0 ? "" : $"{{{labels}}}";
+
     /// <summary>An observable instrument. It reports all its values each time.</summary>
     private sealed class Observed(Instrument instrument, string type) : MetricFamily(instrument, type)
     {
         private readonly StringBuilder _samples = new();
 
-        public override void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
-        {
-            _samples.Append(Name);
-            for (var i = 0; i < tags.Length; i++)
-                _samples.Append(i == 0 ? '{' : ',').Append(tags[i].Key).Append("=\"").Append(Escape($"{tags[i].Value}"))
-                    .Append('"');
-            _samples.Append(tags.Length == 0 ? " " : "} ").Append(Number(value)).Append('\n');
-        }
+        public override void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
+            _samples.Append(Name).Append(Braced(Labels(tags))).Append(' ').Append(Number(value)).Append('\n');
 
         protected override void WriteSamples(StringBuilder text)
         {
             text.Append(_samples);
             _samples.Clear();
         }
-
-        private static string Escape(string label) =>
-            label.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
     }
 
-    /// <summary>A histogram without labels. The instrument's advice has its bucket boundaries.</summary>
+    /// <summary>A histogram with a few sets of labels. The instrument's advice has its bucket boundaries.</summary>
     private sealed class Distribution(Histogram<double> histogram) : MetricFamily(histogram, "histogram")
     {
         private readonly double[] _limits =
             [.. histogram.Advice?.HistogramBucketBoundaries ?? [], double.PositiveInfinity];
 
-        private readonly long[] _counts = new long[(histogram.Advice?.HistogramBucketBoundaries?.Count ?? 0) + 1];
-        private readonly object _gate = new();
-        private double _sum;
+        private readonly List<Series> _series = [];
 
         public override void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
         {
             var bucket = 0;
             while (value > _limits[bucket])
                 bucket++;
-            lock (_gate)
+            lock (_series)
             {
-                _counts[bucket]++;
-                _sum += value;
+                var series = Find(tags);
+                series.Counts[bucket]++;
+                series.Sum += value;
             }
         }
 
         protected override void WriteSamples(StringBuilder text)
         {
-            long[] counts;
-            double sum;
-            lock (_gate)
-                (counts, sum) = ([.. _counts], _sum);
-            var total = 0L;
-            for (var i = 0; i < counts.Length; i++)
+            List<Series> all;
+            lock (_series)
+                all = _series.ConvertAll(series => series with { Counts = [.. series.Counts] });
+            foreach (var series in all.DefaultIfEmpty(new Series([], new long[_limits.Length])))
             {
-                total += counts[i];
-                text.Append(CultureInfo.InvariantCulture, $"{Name}_bucket{{le=\"{Number(_limits[i])}\"}} {total}\n");
+                var (labels, total) = (Labels(series.Tags), 0L);
+                for (var i = 0; i < _limits.Length; i++)
+                {
+                    total += series.Counts[i];
+                    var bucket = $"{labels},le=\"{Number(_limits[i])}\"".TrimStart(',');
+                    text.Append(CultureInfo.InvariantCulture, $"{Name}_bucket{Braced(bucket)} {total}\n");
+                }
+
+                text.Append(CultureInfo.InvariantCulture, $"{Name}_sum{Braced(labels)} {Number(series.Sum)}\n");
+                text.Append(CultureInfo.InvariantCulture, $"{Name}_count{Braced(labels)} {total}\n");
+            }
+        }
+
+        private Series Find(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+        {
+            foreach (var series in _series)
+            {
+                var isSame = series.Tags.Length == tags.Length;
+                for (var i = 0; isSame && i < tags.Length; i++)
+                    isSame = Equals(series.Tags[i].Value, tags[i].Value);
+                if (isSame)
+                    return series;
             }
 
-            text.Append(CultureInfo.InvariantCulture, $"{Name}_sum {Number(sum)}\n{Name}_count {total}\n");
+            _series.Add(new Series([.. tags], new long[_limits.Length]));
+            return _series[^1];
+        }
+
+        private sealed record Series(KeyValuePair<string, object?>[] Tags, long[] Counts)
+        {
+            public double Sum { get; set; }
         }
     }
 }

@@ -28,15 +28,15 @@ internal sealed class NodePages : IDisposable
         IPEndPoint endPoint, LocalMachine machine, NodeMetrics metrics, RecentEvents events, ILogger log)
     {
         var node = new NodePages(machine, metrics, events);
-        var pages = new SortedDictionary<string, Func<Task<HttpPage>>>(StringComparer.Ordinal)
+        var pages = new SortedDictionary<string, Func<string, Task<HttpPage>>>(StringComparer.Ordinal)
         {
-            ["/"] = StatusPage.ShowAsync,
-            ["/health"] = async () => Json(await node._health.ReadyAsync()),
-            ["/livez"] = async () => Text(await node._health.LiveAsync()),
-            ["/metrics"] = () => Task.FromResult(
+            ["/"] = _ => StatusPage.ShowAsync(),
+            ["/health"] = async query => Json(await node._health.HealthPageAsync(query)),
+            ["/livez"] = async _ => Text(await node._health.LiveAsync()),
+            ["/metrics"] = _ => Task.FromResult(
                 new HttpPage(200, node._metrics.Write(), PrometheusText.ContentType)),
-            ["/readyz"] = async () => Text(await node._health.ReadyAsync()),
-            ["/status"] = node._status.DescribeAsync,
+            ["/readyz"] = async query => Text(await node._health.ReadyPageAsync(query)),
+            ["/status"] = _ => node._status.DescribeAsync(),
         };
         node._http = await HttpPages.StartAsync(endPoint, pages, log);
         HttpLog.Serving(log, endPoint, string.Join(' ', pages.Keys));

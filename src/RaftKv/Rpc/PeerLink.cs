@@ -44,6 +44,9 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     /// <summary>Called whenever the peer's host says that nothing listens at its address.</summary>
     public Action? Gone { get; init; }
 
+    /// <summary>Counts what this link sends.</summary>
+    public PeerTraffic? Traffic { get; init; }
+
     /// <summary>Why the peer is unreachable; <see langword="null"/> if it is reachable.</summary>
     public string? Problem => _dialer.IsReady ? null : _dialer.LastFailure.Reason ?? "still connecting";
 
@@ -72,12 +75,13 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         try
         {
             if (!_dialer.IsUsable)
-                return false;
+                return Count(isSent: false, 0);
             // Older servers refuse the declaration, and a connection that is not ready may lead to one.
-            return _dialer.Send(message.Kind == MessageKind.AppendEntries
+            var frame = message.Kind == MessageKind.AppendEntries
                 && (!_dialer.IsReady || Version < ProtocolVersions.WithFastFailover)
                 ? MessageCodec.Write(_frames, WithoutDeclaration(message), group)
-                : MessageCodec.Write(_frames, message, group));
+                : MessageCodec.Write(_frames, message, group);
+            return Count(_dialer.Send(frame), frame.Length);
         }
         catch (FrameTooLargeException tooLarge)
         {
@@ -85,7 +89,7 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
             if (!_hasLoggedTooLarge)
                 RpcLog.TooLarge(_logger, message.Kind, _peer, tooLarge.Message);
             _hasLoggedTooLarge = true;
-            return false;
+            return Count(isSent: false, 0);
         }
     }
 
@@ -120,6 +124,15 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
 
     private static Message WithoutDeclaration(in Message message) => new(
         message.From, message.To, message.Term, message.Number, message.AppendEntries with { TakesNoLease = false });
+
+    private bool Count(bool isSent, int bytes)
+    {
+        if (isSent)
+            Traffic?.SentBytes += bytes;
+        else
+            Traffic?.SendFailures += 1;
+        return isSent;
+    }
 
     private void DialQuickly()
     {

@@ -10,10 +10,10 @@ namespace RaftKv.Scenarios.Node;
 /// <summary>Valid and invalid requests to the HTTP port.</summary>
 public sealed class HttpPagesTests : IAsyncLifetime
 {
-    private static readonly Dictionary<string, Func<Task<HttpPage>>> _pages = new()
+    private static readonly Dictionary<string, Func<string, Task<HttpPage>>> _pages = new()
     {
-        ["/good"] = () => Task.FromResult(new HttpPage(200, "good\n")),
-        ["/bad"] = () => throw new InvalidDataException("the page is broken"),
+        ["/good"] = _ => Task.FromResult(new HttpPage(200, "good\n")),
+        ["/bad"] = _ => throw new InvalidDataException("the page is broken"),
     };
 
     private readonly IPEndPoint _address = new(IPAddress.Loopback, LoopbackPorts.First(1));

@@ -12,6 +12,9 @@ internal readonly record struct KvAlarm(KvAlarmKind Kind, ulong Member)
     /// <summary>etcd's name of the kind.</summary>
     public string Name => Kind == KvAlarmKind.NoSpace ? "NOSPACE" : "CORRUPT";
 
+    /// <summary>Why the store refuses a write because of this alarm.</summary>
+    public KvRefusal Refusal => new(Kind == KvAlarmKind.NoSpace ? KvReason.NoSpace : KvReason.Corrupt);
+
     /// <summary>Reads the value of a request; <see langword="null"/> if it is invalid.</summary>
     public static (KvAlarm Alarm, bool IsRaised)? Read(ReadOnlySpan<byte> value) =>
         value is [0 or 1, (byte)KvAlarmKind.NoSpace or (byte)KvAlarmKind.Corrupt, ..] && value.Length == ValueBytes

@@ -1,3 +1,4 @@
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 
 namespace RaftKv.Server;
@@ -23,6 +24,29 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
     public Task<HealthReport> ReadyAsync() => Health is { } health
         ? AskAsync(health.CheckAsync, NodeHealth.LongestCheck + HealthCheck.Timeout)
         : Task.FromResult(new HealthReport([new("start", "the node is still reading its log")]));
+
+    /// <summary>Answers <c>/health</c>. As in etcd, each alarm is a failure.</summary>
+    /// <param name="query">With <c>serializable=true</c>, the node needs no leader.</param>
+    public async Task<HealthReport> HealthPageAsync(string query) => Page(
+        await (Parameters(query).Contains("serializable=true") ? LiveAsync() : ReadyAsync()), query,
+        Alarms.DistinctBy(alarm => alarm.Kind).Select(
+            alarm => new HealthResult(alarm.Name, $"{alarm.Refusal}") { Failure = $"ALARM {alarm.Name}" }));
+
+    /// <summary>Answers <c>/readyz</c>. As in etcd, a full store is ready, because it serves deletions.</summary>
+    /// <param name="query">The query of the URL.</param>
+    /// <param name="more">Further results.</param>
+    public async Task<HealthReport> ReadyPageAsync(string query, params HealthResult[] more) => Page(
+        await ReadyAsync(), query,
+        Alarms.Where(alarm => alarm.Kind == KvAlarmKind.Corrupt).Take(1)
+            .Select(alarm => new HealthResult("data_corruption", $"{alarm.Refusal}")).Concat(more));
+
+    private IReadOnlyList<KvAlarm> Alarms => Health?.Alarms() ?? [];
+
+    private static string[] Parameters(string query) => query.TrimStart('?').Split('&');
+
+    /// <summary>Adds results to a report, and leaves out the checks that the query names with <c>exclude</c>.</summary>
+    private static HealthReport Page(HealthReport report, string query, IEnumerable<HealthResult> more) =>
+        new([.. report.Results.Concat(more).Where(result => !Parameters(query).Contains($"exclude={result.Check}"))]);
 
     private async Task<HealthReport> AskAsync(Func<Task<HealthReport>> check, TimeSpan timeout)
     {

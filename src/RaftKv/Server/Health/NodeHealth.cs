@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
 
@@ -37,6 +38,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
     public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
 
+    /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
+    public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
+
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
 
@@ -44,7 +48,11 @@ internal sealed class NodeHealth : IDisposable
     public Func<Raft, bool> Needs { get; set; } = static _ => true;
 
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
-    public IReadOnlyList<string> Faults => [.. _rules.Select(rule => rule.Fault()).OfType<string>()];
+    public IReadOnlyList<string> Faults =>
+    [
+        .. _rules.Select(rule => rule.Fault()).OfType<string>(),
+        .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
+    ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
     public IReadOnlyList<string> Warnings => Certificate()?.Warning(_node.Time.GetUtcNow()) is { } soon ? [soon] : [];

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
@@ -37,6 +38,8 @@ public sealed class KvServer : IDisposable
         Space = new SpaceGuard(this);
         _chores = new LeaderChores(this, new HistoryRetention(options, machine, node.Time), electionTimeout / 3);
         replica.CompleteStatus = Describe;
+        if (group == GroupId.First)
+            node.Health.Alarms = () => machine.Alarms.Raised;
     }
 
     /// <summary>The replica, for status and checks.</summary>
@@ -72,6 +75,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>The bytes that count towards the quota. Any thread may read them.</summary>
     internal long UsedBytes => StateMachine.MemoryBytes + (HistoryCounts ? StateMachine.SettledHistoryBytes : 0);
+
+    /// <summary>The meter of the <see cref="KvServerMeter"/>, to which the etcd API adds.</summary>
+    internal Meter? Meter { get; set; }
 
     private bool HistoryCounts => _options.MaxHistoryBytes == 0;
 

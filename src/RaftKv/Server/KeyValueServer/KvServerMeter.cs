@@ -35,6 +35,7 @@ public sealed class KvServerMeter : IDisposable
         ArgumentNullException.ThrowIfNull(server);
         _server = server;
         Meter = new Meter(new MeterOptions(Name) { Scope = scope });
+        server.Meter = Meter;
         AddElections();
         AddLog();
         AddClients();
@@ -48,6 +49,8 @@ public sealed class KvServerMeter : IDisposable
     {
         _server.Replica.Storage.FlushSeconds = null;
         _server.Replica.Proposals.Seconds = null;
+        _server.Node.TimeSnapshotFlushes(null);
+        _server.Meter = null;
         Meter.Dispose();
     }
 
@@ -108,6 +111,9 @@ public sealed class KvServerMeter : IDisposable
         Counter(
             "raftkv_snapshot_write_bytes_total", "Bytes written to snapshots.",
             () => _server.Node.BytesWritten.Snapshots, "By");
+        _server.Node.TimeSnapshotFlushes(Meter.CreateHistogram(
+            "etcd_disk_backend_commit_duration_seconds", "s", "Time to fsync a part of a snapshot.", null,
+            new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds }));
         Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.Snapshots.NewestBytes, "By");
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
@@ -135,9 +141,14 @@ public sealed class KvServerMeter : IDisposable
         Gauge("raftkv_leases", "Leases in the store.", () => machine.LeaseCount);
         Gauge("raftkv_watches", "Requests that wait for changes at this node.", () => _server.Watches.Count);
         Gauge(
-            "raftkv_history_bytes", "Size of the old values that clients can still read.", () => machine.HistoryBytes,
-            "By");
-        Gauge("etcd_mvcc_db_total_size_in_bytes", "Memory that the store takes.", () => machine.MemoryBytes, "By");
+            "raftkv_history_bytes", "Size of the old values that clients can still read.",
+            () => machine.SettledHistoryBytes, "By");
+        Gauge(
+            "etcd_mvcc_db_total_size_in_bytes", "Memory of the store that counts towards the quota.",
+            () => _server.UsedBytes, "By");
+        Gauge(
+            "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the store has nothing to defragment.",
+            () => _server.UsedBytes, "By");
         Gauge(
             "etcd_server_quota_backend_bytes", "Size at which the store refuses to grow. The leader's limit applies.",
             () => _server.Limits.MaxStoreBytes, "By");

@@ -13,12 +13,16 @@ internal delegate void ReceiveFromPeer(GroupId group, in Message message, Hello 
 /// <param name="nodeOf">Returns the node of a replica.</param>
 internal sealed class ConsensusService(NodeId self, ReceiveFromPeer receive, Func<NodeId, NodeId> nodeOf) : IRpcService
 {
+    /// <summary>Counts the bytes of the messages.</summary>
+    public PeerLinks? Links { get; init; }
+
     public string? OnMessage(in Frame frame, Hello sender)
     {
         if (!MessageCodec.TryRead(frame.Body, out var message, out var error))
             return error;
         if (nodeOf(message.From) != sender.From || nodeOf(message.To) != self)
             return $"{sender.From} sent a message from {message.From} to {message.To}";
+        Links?.CountReceived(sender.From, Frame.HeaderBytes + frame.Body.Length);
         receive(frame.Route.Group, message, sender);
         return null;
     }

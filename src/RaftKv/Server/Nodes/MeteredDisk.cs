@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using RaftKv.Platform;
 using RaftKv.Storage;
 
@@ -17,6 +18,9 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
 
     /// <summary>The number of bytes written to snapshots so far.</summary>
     public long SnapshotBytesWritten { get; private set; }
+
+    /// <summary>Receives the time of each flush of a snapshot, by this clock.</summary>
+    public (Histogram<double> Seconds, TimeProvider Time)? SnapshotFlushes { get; set; }
 
     /// <summary>Sets <see cref="BytesToRead"/>.</summary>
     public async ValueTask MeasureAsync()
@@ -63,8 +67,16 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
 
         public void SetLength(long length) => file.SetLength(length);
 
-        public ValueTask FlushAsync() => file.FlushAsync();
+        public ValueTask FlushAsync() =>
+            isSnapshot && owner.SnapshotFlushes is var (seconds, time) ? FlushAsync(seconds, time) : file.FlushAsync();
 
         public void Dispose() => file.Dispose();
+
+        private async ValueTask FlushAsync(Histogram<double> seconds, TimeProvider time)
+        {
+            var began = time.GetTimestamp();
+            await file.FlushAsync();
+            seconds.Record(time.GetElapsedTime(began).TotalSeconds);
+        }
     }
 }

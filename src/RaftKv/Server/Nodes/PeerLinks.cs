@@ -30,6 +30,9 @@ internal sealed class PeerLinks(
     /// <summary>Called with a node and its address when nothing listens there.</summary>
     public Action<NodeId, string>? Gone { get; init; }
 
+    /// <summary>The traffic with each node that has a link. Any thread may read it.</summary>
+    public IReadOnlyList<PeerTraffic> Traffic { get; private set; } = [];
+
     /// <summary>
     /// Limits the time to connect. A failed attempt must not cost several elections. If an election time-out is too
     /// short to connect, it is too short to elect a leader.
@@ -59,6 +62,9 @@ internal sealed class PeerLinks(
                 _links[i].Link.Heard();
         }
     }
+
+    /// <summary>Counts a message from a node.</summary>
+    public void CountReceived(NodeId server, int bytes) => TrafficOf(server)?.ReceivedBytes += bytes;
 
     /// <summary>The address of a replica; <see langword="null"/> if it is unknown.</summary>
     public string? AddressOf(NodeId replica, Configuration configuration) =>
@@ -97,6 +103,17 @@ internal sealed class PeerLinks(
     {
         while (_links.Count > 0)
             Close(_links.Count - 1);
+    }
+
+    private PeerTraffic? TrafficOf(NodeId server)
+    {
+        for (var i = 0; i < Traffic.Count; i++)
+        {
+            if (Traffic[i].Peer == server)
+                return Traffic[i];
+        }
+
+        return null;
     }
 
     private PeerLink LinkTo(NodeId server, string address, Configuration configuration)
@@ -147,8 +164,10 @@ internal sealed class PeerLinks(
         {
             IsLeader = () => Follows(server),
             Gone = () => Gone?.Invoke(server, address),
+            Traffic = TrafficOf(server) ?? new PeerTraffic(server),
         };
         _links.Insert(position, new Entry(server, address, identity.Founding, link));
+        Traffic = [.. _links.Select(entry => entry.Link.Traffic!).Distinct()];
         return position;
     }
 

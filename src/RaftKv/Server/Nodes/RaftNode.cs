@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -55,7 +56,7 @@ public sealed class RaftNode : IDisposable
             Refused = RefusedServers.Add,
         };
         Health = new NodeHealth(this);
-        Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf));
+        Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
         Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
     }
 
@@ -85,6 +86,10 @@ public sealed class RaftNode : IDisposable
     internal RpcServer Rpc { get; }
 
     internal PeerLinks Links { get; }
+
+    /// <summary>Receives the time of each flush of a snapshot.</summary>
+    internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
+        _disk.SnapshotFlushes = seconds is null ? null : (seconds, Time);
 
     internal NodeHealth Health { get; }
 
