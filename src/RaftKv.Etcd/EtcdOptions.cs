@@ -55,6 +55,13 @@ public sealed record EtcdOptions
     /// </summary>
     public long MaxRangeMemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5;
 
+    /// <summary>All end points, each with or without <see cref="Tls"/>. Default: <see cref="EndPoint"/>.</summary>
+    internal IReadOnlyList<(IPEndPoint EndPoint, bool UsesTls)> Listeners
+    {
+        get => field ?? [(EndPoint, Tls is not null)];
+        init;
+    }
+
     /// <summary>The address for clients.</summary>
     internal string Url
     {

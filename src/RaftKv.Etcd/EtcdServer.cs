@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -69,11 +70,13 @@ public sealed class EtcdServer : IDisposable
         {
             etcd.Dispose();
             throw new IOException(
-                $"Cannot listen at {options.EndPoint} for etcd's clients: {failure.GetBaseException().Message}.",
+                $"Cannot listen at {string.Join(" and ", options.Listeners.Select(each => each.EndPoint))} for etcd's "
+                    + $"clients: {failure.GetBaseException().Message}.",
                 failure);
         }
 
-        EtcdLog.Serving(log, options.EndPoint);
+        foreach (var (endPoint, _) in options.Listeners)
+            EtcdLog.Serving(log, endPoint);
         return etcd;
     }
 
@@ -125,19 +128,20 @@ public sealed class EtcdServer : IDisposable
             limits.MaxRequestBodySize = null;
             limits.MinRequestBodyDataRate = null;
             limits.MinResponseDataRate = null;
-            kestrel.Listen(options.EndPoint, listen =>
-            {
-                listen.Protocols = HttpProtocols.Http1AndHttp2;
-                listen.Use(next => connection => limit.ServeAsync(connection, next));
-                if (options.Tls is { } tls)
-                    listen.UseHttps(new TlsHandshakeCallbackOptions
-                    {
-                        OnConnection = _ => ValueTask.FromResult(tls()),
-                    });
-                else
-                    listen.RecognizeHttp2();
-            });
+            foreach (var (endPoint, usesTls) in options.Listeners)
+                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null, limit));
         });
         return builder.Build();
+    }
+
+    private static void Configure(
+        ListenOptions listen, Func<SslServerAuthenticationOptions>? tls, ConnectionLimit limit)
+    {
+        listen.Protocols = HttpProtocols.Http1AndHttp2;
+        listen.Use(next => connection => limit.ServeAsync(connection, next));
+        if (tls is not null)
+            listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls()) });
+        else
+            listen.RecognizeHttp2();
     }
 }

@@ -46,7 +46,8 @@ internal sealed class ClusterIdentity
             return;
         var members = server.Replica.Raft.Configuration;
         _isKnown = members.Members.Count > 0;
-        if (members.IsRestored)
+        // Clusters that were founded with etcd's flags all have the same name.
+        if (members.IsRestored || members.HasNotes)
             Cluster = members.Founding;
     }
 }

@@ -5,6 +5,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Maintenance;
 
 namespace RaftKv.Etcd.Services;
 
@@ -12,6 +13,7 @@ namespace RaftKv.Etcd.Services;
 internal sealed class ClusterService(Store store, OtherMembers others, ILogger log)
 {
     private const string Scheme = "http://";
+    private const string SchemeWithTls = "https://";
 
     public IEnumerable<Method> Methods =>
     [
@@ -21,12 +23,17 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             async (request, call) => await AnswerAsync<MemberListResponse>(
                 request.Linearizable ? await CurrentAsync(call) : Configuration,
                 (response, header) => response.Header = header, response => response.Members)),
-        // Every member begins as a learner. A client promotes it when it has caught up.
+        // Every member begins as a learner. A client promotes it when it has caught up, or its profile tells it to ask.
         Change(
             "Add", MemberAddRequest.Parser,
             request => new MemberChange(
                 MemberChangeKind.AddLearner, new NodeId(Configuration.HighestId.Value + 1),
-                AddressOf(request.PeerURLs)),
+                AddressOf(request.PeerURLs))
+            {
+                Note = Configuration.HasNotes
+                    ? new MemberProfile("", UsesTls(request.PeerURLs[0])) { AwaitsVote = !request.IsLearner }.ToNote()
+                    : null,
+            },
             (MemberAddResponse response, ResponseHeader header) => response.Header = header,
             response => response.Members,
             (response, added) => response.Member = response.Members.FirstOrDefault(member => member.ID == added)),
@@ -60,17 +67,25 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
         throw Failures.MemberNotFound();
     }
 
+    private static bool UsesTls(string url) => url.StartsWith(SchemeWithTls, StringComparison.Ordinal);
+
+    /// <summary>A member that was added as a voter passes through the role of a learner unseen.</summary>
+    private static bool IsLearner(Consensus.Member member) =>
+        member.Role == MemberRole.Learner && MemberProfile.Of(member) is not { AwaitsVote: true };
+
     private static string AddressOf(IReadOnlyList<string> urls) =>
-        urls is [var url] && url.StartsWith(Scheme, StringComparison.Ordinal)
-            ? url[Scheme.Length..]
-            : throw EtcdException.Of(GrpcStatus.InvalidArgument, "a member needs one peer URL, http://HOST:PORT");
+        urls is [var url] && url.Split("://") is ["http" or "https", var address]
+        && !address.AsSpan().ContainsAny("/?#")
+            ? address
+            : throw EtcdException.Of(
+                GrpcStatus.InvalidArgument, "a member needs one peer URL, http://HOST:PORT or https://HOST:PORT");
 
     /// <summary>Refuses the changes for which etcd has a text. The leader checks everything again.</summary>
     private static void Check(MemberChange change, Configuration members)
     {
         if (members.Members.Any(member => member.Id != change.Id && member.Address == change.Address))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
-        if (change.Kind == MemberChangeKind.Promote && members.Find(change.Id) is { Role: MemberRole.Voter })
+        if (change.Kind == MemberChangeKind.Promote && members.Find(change.Id) is { } found && !IsLearner(found))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
     }
 
@@ -127,22 +142,25 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
         var response = new TResponse();
         setHeader(response, store.Header());
         // All members are asked at once.
-        foreach (var (member, url) in shown.Members.Select(each => (each, others.FindUrlAsync(each))).ToArray())
+        foreach (var (member, url) in shown.Members.Select(each => (each, FindUrlsAsync(each))).ToArray())
             members(response).Add(Describe(member, await url));
         return response;
     }
 
-    private Protocol.Member Describe(Consensus.Member member, string url)
+    private Task<string> FindUrlsAsync(Consensus.Member member) =>
+        MemberProfile.Of(member) is { } profile ? Task.FromResult(profile.ClientUrls) : others.FindUrlAsync(member);
+
+    private Protocol.Member Describe(Consensus.Member member, string urls)
     {
+        var profile = MemberProfile.Of(member);
         var described = new Protocol.Member
         {
             ID = store.Identity.Of(member.Id),
-            Name = $"node{member.Id.Value}",
-            IsLearner = member.Role == MemberRole.Learner,
+            Name = profile?.Name ?? $"node{member.Id.Value}",
+            IsLearner = IsLearner(member),
         };
-        described.PeerURLs.Add(Scheme + member.Address);
-        if (url.Length > 0)
-            described.ClientURLs.Add(url);
+        described.PeerURLs.Add((profile is { UsesTls: true } ? SchemeWithTls : Scheme) + member.Address);
+        described.ClientURLs.Add(urls.Split(',', StringSplitOptions.RemoveEmptyEntries));
         return described;
     }
 }

@@ -28,6 +28,22 @@ internal static class CertificateFit
         return certificates.HasTrustedIssuer ? null : "does not come from CaFile, or lacks its intermediate CA";
     }
 
+    /// <summary>Whether a certificate may be that of a server.</summary>
+    public static bool IsForServers(X509Certificate2 certificate) => Permits(certificate, ServerAuth);
+
+    /// <summary>Whether an alternative name matches the host of an address. The common name is a user's.</summary>
+    public static bool Names(X509Certificate2 certificate, string address)
+    {
+        try
+        {
+            return certificate.MatchesHostname(HostPort.Parse(address).Host, allowCommonName: false);
+        }
+        catch (Exception unusual) when (unusual is ArgumentException or FormatException or CryptographicException)
+        {
+            return false;
+        }
+    }
+
     private static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions
         .OfType<X509EnhancedKeyUsageExtension>()
         .All(listed => listed.EnhancedKeyUsages.Cast<Oid>().Any(oid => oid.Value == usage || oid.Value == AnyUsage));

@@ -10,6 +10,9 @@ namespace RaftKv.Hosting.Sockets;
 /// <param name="Anchors">The CAs of nodes and clients.</param>
 internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAnchors Anchors)
 {
+    /// <summary>The files, and the rules for peers.</summary>
+    public required TlsOptions Options { get; init; }
+
     /// <summary>When the own certificate expires, in UTC.</summary>
     public string ValidUntil => $"{Own?.TargetCertificate.NotAfter.ToUniversalTime():u}";
 
@@ -31,10 +34,11 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
                 + "could act as a member of the cluster. Nodes and clients need CAs of their own. If these have a "
                 + "common root, leave the root out of the files.");
         if (texts[1].Length == 0)
-            return new Certificates(null, anchors);
+            return new Certificates(null, anchors) { Options = options };
         var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
         sent.ImportFromPem(texts[1]);
-        var certificates = new Certificates(SslStreamCertificateContext.Create(own, sent, offline: true), anchors);
+        var context = SslStreamCertificateContext.Create(own, sent, offline: true);
+        var certificates = new Certificates(context, anchors) { Options = options };
         return isNode ? certificates.CheckNode(options, own, sent) : certificates;
     }
 

@@ -47,7 +47,7 @@ internal abstract class SocketConnection : IConnection
     public string RemoteAddress { get; }
 
     /// <inheritdoc/>
-    public bool MayBeServer => _tls is null or { Peer.IsMember: true };
+    public bool MayBeServer => _tls is null || (_tls.Peer.IsMember && _tls.Peer.NamesMember?.Invoke() != false);
 
     /// <inheritdoc/>
     public string? PeerName => _tls?.Peer.Name;

@@ -7,7 +7,11 @@ namespace RaftKv.Hosting.Sockets;
 /// <summary>A peer, as its certificate describes it.</summary>
 /// <param name="IsMember">Whether the certificate comes from the CA of the nodes.</param>
 /// <param name="Name">The common name in the certificate; <see langword="null"/> without one.</param>
-internal readonly record struct TlsPeer(bool IsMember, string? Name = null);
+internal readonly record struct TlsPeer(bool IsMember, string? Name = null)
+{
+    /// <summary>With a CA for members and clients: whether the certificate names a member now.</summary>
+    public Func<bool>? NamesMember { get; init; }
+}
 
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
 internal sealed class TlsHandshake(Certificates certificates)
@@ -15,23 +19,29 @@ internal sealed class TlsHandshake(Certificates certificates)
     /// <summary>The reason for refusing a server whose certificate does not name the dialled host.</summary>
     public const string ForAnotherHost = "it is for another host name or address";
 
-    private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
-
     /// <summary>The peer, as its certificate describes it.</summary>
     public TlsPeer Peer { get; private set; }
 
     /// <summary>Why this side refuses the peer's certificate; <see langword="null"/> if it does not.</summary>
     public string? Problem { get; private set; }
 
+    private SslProtocols Protocols => certificates.Options.Versions is not 0 and var versions
+        ? (SslProtocols)versions
+        : SslProtocols.Tls12 | SslProtocols.Tls13;
+
+    private CipherSuitesPolicy? CipherSuites => certificates.Options.CipherSuites is { } suites
+        && !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites.Select(suite => (TlsCipherSuite)suite)) : null;
+
     /// <summary>The options of a server. Members always show a certificate, clients if they have to.</summary>
     public SslServerAuthenticationOptions ServerOptions() => new()
     {
         ServerCertificateContext = certificates.Own,
-        ClientCertificateRequired = true,
+        ClientCertificateRequired = certificates.Options.AsksForCertificate,
         CertificateChainPolicy = certificates.Anchors.CreatePolicy(),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             certificate is null ? AcceptWithoutCertificate() : Accept(certificate, chain, errors, isServer: false),
         EnabledSslProtocols = Protocols,
+        CipherSuitesPolicy = CipherSuites,
         AllowRenegotiation = false,
         // A resumed session would trust a CA that has been replaced since.
         AllowTlsResume = false,
@@ -46,12 +56,13 @@ internal sealed class TlsHandshake(Certificates certificates)
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             Accept(certificate, chain, errors, isServer: true),
         EnabledSslProtocols = Protocols,
+        CipherSuitesPolicy = CipherSuites,
         AllowTlsResume = false,
     };
 
     private bool AcceptWithoutCertificate()
     {
-        if (certificates.Anchors.Clients.Count > 0)
+        if (certificates.Anchors.Clients.Count > 0 || certificates.Options.RequiresCertificate)
             Problem = "the peer has no certificate";
         return Problem is null;
     }
@@ -76,8 +87,23 @@ internal sealed class TlsHandshake(Certificates certificates)
         }
 
         var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-        Peer = new TlsPeer(verdict.IsMember, Printable(name));
+        Peer = new TlsPeer(verdict.IsMember, Printable(name))
+        {
+            NamesMember = certificates.Options.HasMemberAt is { } hasMemberAt
+                ? NamesMember(certificate.RawData, hasMemberAt)
+                : null,
+        };
         return true;
+    }
+
+    /// <summary>The members change, and the handshake may run on any thread. So the loop asks later.</summary>
+    private static Func<bool> NamesMember(byte[] shown, Func<Func<string, bool>, bool> hasMemberAt)
+    {
+        var certificate = X509CertificateLoader.LoadCertificate(shown);
+        var (isForServers, hasNamed) = (CertificateFit.IsForServers(certificate), false);
+        // A leader that removes itself must keep its connections until it has handed over.
+        return () => hasNamed = hasNamed
+            || (isForServers && hasMemberAt(address => CertificateFit.Names(certificate, address)));
     }
 
     /// <summary>The names in a certificate go into log files.</summary>

@@ -19,7 +19,8 @@ internal static class NodeCommandLine
         var root = CreateRoot();
         CommandHelp.Replace(root);
         // A value may begin with @. Do not treat it as a file with more arguments.
-        var parsed = root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parsed = root.Parse(
+            EtcdCommand.Shield(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Action is ParseErrorAction)
         {
             return await RefuseAsync(parsed, WrongUsage.Describe(parsed), error);
@@ -74,6 +75,7 @@ internal static class NodeCommandLine
         {
             ServeCommand.Create(),
             ServeCommand.CreateInit(),
+            EtcdCommand.Create(),
             RecoverCommand.Create(),
             ClusterCommand.Create(options),
             CertsCommand.Create(),

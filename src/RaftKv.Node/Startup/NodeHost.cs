@@ -20,26 +20,31 @@ internal sealed class NodeHost : IDisposable
         "To found a new cluster, use `init`. To join a cluster, use `serve --join`.";
 
     private readonly NodeOptions _options;
+    private readonly EtcdSettings? _settings;
     private readonly LocalMachine _machine;
     private readonly NodeMetrics _metrics;
     private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CertificateWatch? _certificates;
+    private readonly TlsCredentials? _forClients;
+    private readonly CertificateWatch? _clientCertificates;
+    private readonly List<NodePages> _pages = [];
     private StoreNode? _store;
     private EtcdServer? _etcd;
-    private NodePages? _pages;
     private FileHandleWatch? _handles;
 
-    private NodeHost(NodeOptions options, ILoggerFactory logging)
+    private NodeHost(NodeOptions options, EtcdSettings? settings, ILoggerFactory logging)
     {
-        _options = options;
+        (_options, _settings) = (options, settings);
+        var (tls, log) = (settings?.PeerTls ?? options.Tls(), logging.CreateLogger("RaftKv.Node"));
+        _forClients = settings?.ClientTls is { } forClients ? new TlsCredentials(forClients, log, isNode: true) : null;
         _machine = new LocalMachine(
-            $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault),
-            options.Tls());
+            $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault), tls);
         _metrics = new NodeMetrics(_machine);
+        var host = HostPort.Parse(options.ToServerOptions().Address).Host;
         if (_machine.Credentials is { } credentials)
-            _certificates = new CertificateWatch(
-                credentials, options.CertFile, HostPort.Parse(options.ToServerOptions().Address).Host,
-                logging.CreateLogger("RaftKv.Node"));
+            _certificates = new CertificateWatch(credentials, tls!.CertFile, host, log);
+        if (_forClients is not null)
+            _clientCertificates = new CertificateWatch(_forClients, settings!.ClientTls!.CertFile, host, log);
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
@@ -60,7 +65,16 @@ internal sealed class NodeHost : IDisposable
     /// <exception cref="UsageException">
     /// The node has no data to continue with, or too few file handles. Nothing is created.
     /// </exception>
-    public static async Task<Exception?> RunAsync(NodeOptions options, bool joins, CancellationToken cancellationToken)
+    public static Task<Exception?> RunAsync(NodeOptions options, bool joins, CancellationToken cancellationToken) =>
+        RunAsync(options, joins, null, cancellationToken);
+
+    /// <summary>Runs a node that founds or joins its cluster as etcd does.</summary>
+    /// <returns>The fault that stopped the node; <see langword="null"/> if it was told to stop.</returns>
+    public static Task<Exception?> RunAsync(EtcdSettings settings, CancellationToken cancellationToken) =>
+        RunAsync(settings.Options, joins: true, settings, cancellationToken);
+
+    private static async Task<Exception?> RunAsync(
+        NodeOptions options, bool joins, EtcdSettings? settings, CancellationToken cancellationToken)
     {
         var directory = options.DataDirectory;
         if (FileHandleWatch.StartProblem is { } problem)
@@ -74,12 +88,18 @@ internal sealed class NodeHost : IDisposable
         var log = logging.CreateLogger("RaftKv.Node");
         if (options.AnonymousClientsWarning() is { } open)
             NodeLog.Certificate(log, LogLevel.Warning, open);
+        foreach (var remark in settings?.Remarks ?? [])
+            NodeLog.Remark(log, remark);
         Exception? fault;
         try
         {
-            using var host = new NodeHost(options, logging);
-            if (options.HttpEndPoint() is { } endPoint)
-                host._pages = await NodePages.StartAsync(endPoint, host._machine, host._metrics, events, log);
+            using var host = new NodeHost(options, settings, logging);
+            foreach (var endPoint in new[] { options.HttpEndPoint() }.Union(settings?.MetricsListeners ?? []))
+            {
+                if (endPoint is not null)
+                    host._pages.Add(await NodePages.StartAsync(endPoint, host._machine, host._metrics, events, log));
+            }
+
             var loop = host._machine.Platform.Loop;
             loop.Post(_ => host.StartAsync(joins, log), null);
             await using var stop = cancellationToken.Register(() => loop.Post(_ => host.StopAsync(), null));
@@ -92,9 +112,9 @@ internal sealed class NodeHost : IDisposable
 
         if (fault is null)
             NodeLog.Stopped(log);
-        else if (fault is MissingStorageException)
+        else if (fault is MissingStorageException && settings is null)
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message} {HowToBegin}");
-        else if (fault is CorruptStorageException or ForeignStorageException)
+        else if (fault is CorruptStorageException or ForeignStorageException or MissingStorageException)
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message}");
         else if (fault is IOException)
             NodeLog.StoppedBy(log, fault.Message);
@@ -105,10 +125,11 @@ internal sealed class NodeHost : IDisposable
 
     public void Dispose()
     {
-        _pages?.Dispose();
+        _pages.ForEach(pages => pages.Dispose());
         _etcd?.Dispose();
         _metrics.Dispose();
         _certificates?.Dispose();
+        _clientCertificates?.Dispose();
         _machine.Dispose();
         _handles?.Dispose();
     }
@@ -141,19 +162,26 @@ internal sealed class NodeHost : IDisposable
                 Shards = _options.Shards,
                 Members = _options.Founders().Members,
                 HasEtcdPort = _options.EtcdPort > 0,
+                Plan = _settings?.Plan,
             };
-            _store = await StoreNode.StartAsync(store, _machine.Platform);
-            var server = _store.Server;
+            var platform = _machine.Platform;
+            _store = await StoreNode.StartAsync(store, _settings is null ? platform : platform with
+            {
+                Network = new SeveralListeners(platform.Network, _settings.PeerListeners),
+            });
+            (var server, options) = (_store.Server, _store.Options);
             if (_store.Shards is null)
                 EtcdUsers.Apply(server, _machine.Platform);
             Inform(server.Node.Health);
             _metrics.Show(server);
-            _pages?.Show(server, options.ClusterId);
+            _pages.ForEach(pages => pages.Show(server, options.ClusterId));
+            if (_store.Publisher is { } publisher && !await publisher.WaitUntilKnownAsync())
+                return;
             if (_options.Etcd() is { } etcd)
-                _etcd = await EtcdServer.StartAsync(
-                    server, options, _machine.Platform,
-                    etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write });
+                _etcd = await EtcdServer.StartAsync(server, options, platform, Complete(etcd));
             NodeLog.Serving(log, options.Replica.Raft.Id, options.ClusterId, options.Address);
+            if (_settings is not null && ServiceManager.SayReady() is { } problem)
+                NodeLog.Remark(log, problem);
         }
         catch (Exception fault)
         {
@@ -161,12 +189,25 @@ internal sealed class NodeHost : IDisposable
         }
     }
 
+    private EtcdOptions Complete(EtcdOptions etcd) => _settings is null
+        ? etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write }
+        : etcd with
+        {
+            Tls = _forClients is null ? null : () => _forClients.CreateHandshake().ServerOptions(),
+            Metrics = _metrics.Write,
+            Listeners = _settings.ClientListeners,
+            CertificatesLogIn = _settings.CertificatesLogIn,
+        };
+
     /// <summary>Tells the health check what only this process knows.</summary>
     private void Inform(NodeHealth health)
     {
-        health.Certificate = () => _certificates?.Expiry;
+        health.Certificate = () => new[] { _certificates?.Expiry, _clientCertificates?.Expiry }
+            .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
         health.Add(NodeHealth.Certificates, () => _certificates?.Fault(health.HasPeers));
         health.Add(NodeHealth.Ports, () => _machine.Refusal);
+        if (_settings is not null)
+            health.Add(NodeHealth.Ports, () => _etcd is null ? "the cluster does not know this member yet" : null);
     }
 
     private async void StopAsync()

@@ -18,6 +18,9 @@ internal static partial class NodeLog
     [LoggerMessage(EventId = 20, Message = "{Expiry}")]
     public static partial void Certificate(ILogger logger, LogLevel level, string expiry);
 
+    [LoggerMessage(21, LogLevel.Warning, "{Remark}")]
+    public static partial void Remark(ILogger logger, string remark);
+
     [LoggerMessage(4, LogLevel.Critical, "stopped because of a fault")]
     public static partial void Fault(ILogger logger, Exception fault);
 }

@@ -70,6 +70,9 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>Whether a quorum needs two majorities.</summary>
     public bool IsJoint { get; }
 
+    /// <summary>Whether a member has a <see cref="Member.Note"/>.</summary>
+    internal bool HasNotes => Array.Exists(_members, member => member.Note is { Length: > 0 });
+
     /// <summary>Creates a configuration of these voters, without addresses.</summary>
     public static Configuration Of(params IEnumerable<NodeId> voters) =>
         new(voters.Select(voter => new Member(voter, "", MemberRole.Voter)));

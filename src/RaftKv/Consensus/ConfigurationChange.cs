@@ -34,6 +34,8 @@ internal static class ConfigurationChange
                 return $"{change.Id.Name} occurs twice in the request";
             if (Objection(current, members, highestId, change) is { } objection)
                 return objection;
+            if (change.Note is { Length: > 0 } note && members.TryGetValue(change.Id, out var member))
+                members[change.Id] = member with { Note = note };
             if (change.Id > highestId)
                 highestId = change.Id;
         }
@@ -41,6 +43,8 @@ internal static class ConfigurationChange
         if (members.Count > Configuration.MaxMembers)
             return $"a cluster has at most {Configuration.MaxMembers} members, not {members.Count}";
         next = new Configuration(members.Values, highestId, current.Founding);
+        if (ConfigurationCodec.LengthOf(next) is > ConfigurationCodec.MaxBytes and var bytes)
+            return $"the members and their notes take {bytes} bytes; the limit is {ConfigurationCodec.MaxBytes}";
         return next.Voters.Count == 0 ? "no voter would be left" : null;
     }
 
@@ -102,6 +106,8 @@ internal static class ConfigurationChange
                 return null;
             case (MemberChangeKind.Move, _):
                 members[id] = member with { Address = address };
+                return null;
+            case (MemberChangeKind.Annotate, _):
                 return null;
             default:
                 return $"{id.Name} is already a {(member.VotesInNew ? "voter" : "learner")}";

@@ -17,6 +17,9 @@ public enum MemberChangeKind : byte
 
     /// <summary>Changes the address of a member.</summary>
     Move,
+
+    /// <summary>Changes only the name and the URLs that a node with etcd's flags has published.</summary>
+    Annotate,
 }
 
 /// <summary>The change of one member.</summary>
@@ -25,4 +28,8 @@ public enum MemberChangeKind : byte
 /// <param name="Address">
 /// The new address, for <see cref="MemberChangeKind.AddLearner"/> and <see cref="MemberChangeKind.Move"/>.
 /// </param>
-public readonly record struct MemberChange(MemberChangeKind Kind, NodeId Id, string Address = "");
+public readonly record struct MemberChange(MemberChangeKind Kind, NodeId Id, string Address = "")
+{
+    /// <summary>The member's new <see cref="Member.Note"/>; <see langword="null"/>: it stays.</summary>
+    internal string? Note { get; init; }
+}

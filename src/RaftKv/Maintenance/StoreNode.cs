@@ -9,13 +9,20 @@ using RaftKv.Storage;
 namespace RaftKv.Maintenance;
 
 /// <summary>The store of a node, as <c>serve</c> starts and stops it. Use it on the node's loop only.</summary>
-internal sealed partial class StoreNode(KvServer server, ShardHost? shards)
+internal sealed partial class StoreNode(
+    KvServer server, ShardHost? shards, KvServerOptions settings, MemberPublisher? publisher)
 {
     /// <summary>The server of the first group. In a store with shards, that is the controller.</summary>
     public KvServer Server { get; } = server;
 
     /// <summary>The shards; <see langword="null"/> if the store has none.</summary>
     public ShardHost? Shards { get; } = shards;
+
+    /// <summary>The options of the server, with the id that a <see cref="MemberPlan"/> has led to.</summary>
+    public KvServerOptions Options { get; } = settings;
+
+    /// <summary>Tells the cluster about a member with a <see cref="MemberPlan"/>.</summary>
+    public MemberPublisher? Publisher { get; } = publisher;
 
     /// <summary>Reads the data in the way that the directory demands, repairs it if need be, and serves it.</summary>
     /// <exception cref="IOException">
@@ -24,6 +31,8 @@ internal sealed partial class StoreNode(KvServer server, ShardHost? shards)
     public static async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
+        if (options.Plan is not null)
+            options = await MemberStart.PrepareAsync(options, platform, log);
         var shards = await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk);
         if (options.Shards > 0 && options.Shards != shards)
             LogOtherShards(log, options.Shards, shards);
@@ -35,12 +44,15 @@ internal sealed partial class StoreNode(KvServer server, ShardHost? shards)
         server.Replica.Failed += options.Failed;
         server.Node.Health.Configured = options.Members;
         options.Started?.Invoke(server);
-        return new StoreNode(server, shards > 0 ? await StartShardsAsync(server, shards, options) : null);
+        return new StoreNode(
+            server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,
+            options.Plan is { } plan ? new MemberPublisher(server, options.Server, plan, log) : null);
     }
 
     /// <summary>Stops in order. Leaders hand over first.</summary>
     public async Task StopAsync()
     {
+        Publisher?.Dispose();
         if (Shards is not null)
             await Shards.StopAsync();
         await Server.StopAsync();

@@ -19,6 +19,11 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
     /// <summary>Whether the node serves etcd's API, which needs a store without shards.</summary>
     public bool HasEtcdPort { get; init; }
 
+    /// <summary>
+    /// Lets the node found or join a cluster as etcd does; <see langword="null"/>: the options name its id.
+    /// </summary>
+    public MemberPlan? Plan { get; init; }
+
     /// <summary>Called before the node asks the other members to replace its damaged data.</summary>
     public Action<IOException>? Repairing { get; init; }
 

@@ -203,7 +203,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (!Hello.TryRead(frame.Body, out var hello, out var error))
             return error;
         var refused = hello.From != NodeId.None && !_connection.MayBeServer
-            ? new Refusal($"{hello.From} has no certificate of the nodes' CA, so it may act as a client only")
+            ? new Refusal($"{hello.From} has no certificate of a member, so it may act as a client only")
             : (_server.Self with { Founding = _server.Founding() }).WhyRefuse(hello);
         if (refused is { } refusal)
         {

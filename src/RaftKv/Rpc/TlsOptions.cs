@@ -25,6 +25,24 @@ public sealed record TlsOptions
     /// </summary>
     public string ClientCaFile { get; init; } = "";
 
+    /// <summary>Whether a server refuses peers without a certificate, even without a CA of the clients.</summary>
+    internal bool RequiresCertificate { get; init; }
+
+    /// <summary>Whether a server asks for certificates at all.</summary>
+    internal bool AsksForCertificate { get; init; } = true;
+
+    /// <summary>The versions of TLS, as the bits of <c>SslProtocols</c>; 0: 1.2 and 1.3.</summary>
+    internal int Versions { get; init; }
+
+    /// <summary>The numbers of the cipher suites; <see langword="null"/>: the system's choice.</summary>
+    internal IReadOnlyList<ushort>? CipherSuites { get; init; }
+
+    /// <summary>
+    /// For a CA that issues the certificates of clients, too: says whether a member has an address that passes a test.
+    /// Then only a server certificate for the host of such an address makes its owner a member. Called on the loop.
+    /// </summary>
+    internal Func<Func<string, bool>, bool>? HasMemberAt { get; init; }
+
     /// <summary>Checks the options, but not the files.</summary>
     /// <exception cref="ArgumentException">An option is missing; the message names it.</exception>
     public void Validate()

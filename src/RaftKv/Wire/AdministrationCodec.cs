@@ -29,12 +29,13 @@ internal static class AdministrationCodec
                 WhenSettled = membership.WhenSettled,
                 Force = membership.Force,
             };
-            foreach (var (kind, id, address) in membership.Changes)
+            foreach (var change in membership.Changes)
                 message.Membership.Changes.Add(new Protocol.MemberChange
                 {
-                    Kind = (Protocol.MemberChange.Types.Kind)kind,
-                    Id = id.Value,
-                    Address = address,
+                    Kind = (Protocol.MemberChange.Types.Kind)change.Kind,
+                    Id = change.Id.Value,
+                    Address = change.Address,
+                    Note = change.Note ?? "",
                 });
         }
         else if (request is StatusRequest)
@@ -99,14 +100,17 @@ internal static class AdministrationCodec
         foreach (var change in membership.Changes)
         {
             if (change.Id <= 0 || (MemberChangeKind)change.Kind is < MemberChangeKind.AddLearner
-                or > MemberChangeKind.Move)
+                or > MemberChangeKind.Annotate)
                 return (null, $"the change of member {change.Id} has the unknown kind {(int)change.Kind}");
             if (AddressText.Problem(change.Address) is { } problem)
                 return (null, $"member {change.Id} {problem}");
         }
 
-        var changes = membership.Changes
-            .Select(change => new MemberChange((MemberChangeKind)change.Kind, new NodeId(change.Id), change.Address));
+        var changes = membership.Changes.Select(
+            change => new MemberChange((MemberChangeKind)change.Kind, new NodeId(change.Id), change.Address)
+            {
+                Note = change.Note.Length > 0 ? change.Note : null,
+            });
         return (new MembershipRequest([.. changes], membership.WhenSettled) { Force = membership.Force }, null);
     }
 }

@@ -18,6 +18,9 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version in which a leader can declare that it takes no lease.</summary>
     public const int WithFastFailover = 4;
 
+    /// <summary>The first version whose servers can read the notes of members.</summary>
+    public const int WithNotes = 4;
+
     /// <summary>The versions that this code supports.</summary>
     public static ProtocolVersions Supported { get; } = new(1, WithEtcdRules);
 

@@ -36,16 +36,19 @@ internal static class ServeCommand
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             if (parsed.GetValue(untilEndOfInput))
                 _ = StopAtEndOfInputAsync(stop);
-            return await NodeHost.RunAsync(options, parsed.GetValue(join), stop.Token) switch
-            {
-                null => ExitCode.Good,
-                // The directory belongs to another node or has no data: an option names the wrong directory.
-                ForeignStorageException or MissingStorageException => ExitCode.Usage,
-                _ => ExitCode.Failed,
-            };
+            return ExitCodeOf(await NodeHost.RunAsync(options, parsed.GetValue(join), stop.Token));
         });
         return command;
     }
+
+    /// <summary>The exit code of a node that a fault has stopped, or none.</summary>
+    public static int ExitCodeOf(Exception? fault) => fault switch
+    {
+        null => ExitCode.Good,
+        // The directory belongs to another node or has no data: an option names the wrong directory.
+        ForeignStorageException or MissingStorageException => ExitCode.Usage,
+        _ => ExitCode.Failed,
+    };
 
     public static Command CreateInit()
     {

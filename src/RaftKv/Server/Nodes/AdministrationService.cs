@@ -68,6 +68,8 @@ internal sealed partial class AdministrationService(
         var raft = replica.Raft;
         if (request.Changes.Count > 0)
         {
+            if (raft.Role == Role.Leader && request.Changes.Any(each => each.Note is not null) && !AllReadNotes(raft))
+                return new KvReply(KvStatus.Rejected, "the leader has not met every member in this release yet");
             if (!request.Force && await CheckNewMembersAsync(replica, request.Changes) is { } objection)
                 return objection;
             var outcome = await replica.ChangeMembershipAsync(request.Changes, request.Force);
@@ -86,6 +88,9 @@ internal sealed partial class AdministrationService(
             new KvResult(KvStatus.Ok, ConfigurationCodec.Encode(raft.Configuration)),
             node.Links.AddressOf(raft.Leader, raft.Configuration));
     }
+
+    private bool AllReadNotes(Raft raft) => raft.Configuration.HasNotes || raft.Configuration.Members.All(member =>
+        (member.Id == raft.Id ? self.Versions.Newest : node.Links.VersionOf(member.Id)) >= ProtocolVersions.WithNotes);
 
     /// <summary>Checks the identity of new members, unless the change is refused for another reason anyway.</summary>
     private async Task<KvReply?> CheckNewMembersAsync(IReplica replica, IReadOnlyList<MemberChange> changes)

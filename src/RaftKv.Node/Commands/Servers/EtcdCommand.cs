@@ -1,0 +1,45 @@
+using System.Collections;
+using System.CommandLine;
+using RaftKv.Etcd.Services;
+using RaftKv.Node.Startup;
+
+namespace RaftKv.Node.Commands;
+
+/// <summary><c>etcd</c> runs the node of <c>serve</c> with etcd's flags and variables.</summary>
+internal static class EtcdCommand
+{
+    private const string Name = "etcd";
+
+    public static Command Create()
+    {
+        var flags = new Argument<string[]>("flags") { Description = "etcd's flags. `etcd --help` lists them." };
+        var command = new Command(Name, "Run one node with the flags and variables of etcd.") { flags };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+                .ToDictionary(variable => (string)variable.Key, variable => (string?)variable.Value ?? "");
+            var arguments = EtcdArguments.Parse(parsed.GetValue(flags) ?? [], environment);
+            if (arguments.WantsHelp || arguments.IsOn("version"))
+            {
+                await parsed.InvocationConfiguration.Output.WriteLineAsync(
+                    arguments.WantsHelp ? Help() : $"etcd Version: {MaintenanceService.Version}\nServed by RaftKv");
+                return ExitCode.Good;
+            }
+
+            var settings = new EtcdSettings(arguments);
+            return ServeCommand.ExitCodeOf(await NodeHost.RunAsync(settings, cancellationToken));
+        });
+        return command;
+    }
+
+    /// <summary>Keeps the parser of the other commands away from the flags, which have Go's syntax.</summary>
+    public static string[] Shield(string[] arguments) =>
+        arguments is [Name, .. var flags] ? [Name, "--", .. flags] : arguments;
+
+    private static string Help() => string.Join(
+        Environment.NewLine,
+        EtcdFlags.All.GroupBy(flag => (flag.Use, flag.Text)).SelectMany(flags => flags
+            .Select(flag => $"  --{flag.Name}{(flag.Default.Length > 0 ? $" '{flag.Default}'" : "")}")
+            .Append($"      {(flags.Key.Use == FlagUse.Used ? "" : $"{flags.Key.Use}. ")}{flags.Key.Text}"))
+        .Prepend("Usage: raftkv etcd [flags]. Each flag also has a variable, such as ETCD_DATA_DIR for --data-dir."));
+}

@@ -1,0 +1,49 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.Hosting.Sockets;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>A URL in etcd's flags: a scheme, a host and a port, and nothing else.</summary>
+/// <param name="UsesTls">Whether the scheme is <c>https</c>.</param>
+/// <param name="Address">The host and the port.</param>
+internal readonly record struct EtcdUrl(bool UsesTls, HostPort Address)
+{
+    /// <summary>Reads a URL.</summary>
+    /// <param name="text">The URL.</param>
+    /// <param name="flag">The flag that has it, for the message.</param>
+    /// <exception cref="UsageException">The text is no such URL.</exception>
+    public static EtcdUrl Parse(string text, string flag)
+    {
+        if (text.Trim().Split("://") is not [var scheme and ("http" or "https"), var address]
+            || address.AsSpan().ContainsAny("/?#@"))
+            throw new UsageException($"--{flag} needs http://HOST:PORT or https://HOST:PORT, but has '{text}'.");
+        try
+        {
+            return Encoding.UTF8.GetByteCount(address) <= Member.MaxAddressBytes
+                ? new EtcdUrl(scheme == "https", HostPort.ParseRemote(address))
+                : throw new FormatException($"An address has at most {Member.MaxAddressBytes} bytes.");
+        }
+        catch (FormatException problem)
+        {
+            throw new UsageException($"--{flag}: {problem.Message}");
+        }
+    }
+
+    /// <summary>Where to listen for this URL. As in Go, 0.0.0.0 includes IPv6.</summary>
+    /// <exception cref="UsageException">The host is a name.</exception>
+    public IPEndPoint ToEndPoint(string flag) => new(
+        Address.Host switch
+        {
+            "localhost" => IPAddress.Loopback,
+            "0.0.0.0" when Socket.OSSupportsIPv6 => IPAddress.IPv6Any,
+            var host when IPAddress.TryParse(host, out var ip) => ip,
+            _ => throw new UsageException($"--{flag} needs an IP address or localhost, but has '{this}'."),
+        },
+        Address.Port);
+
+    /// <inheritdoc/>
+    public override string ToString() => $"{(UsesTls ? "https" : "http")}://{Address}";
+}

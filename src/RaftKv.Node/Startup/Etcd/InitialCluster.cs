@@ -1,0 +1,75 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>The members that etcd's flags name, with the ids that they get as founders.</summary>
+/// <param name="Name">This member's name.</param>
+/// <param name="Url">This member's peer URL.</param>
+/// <param name="Founders">All members.</param>
+internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Founders)
+{
+    private const string PeerUrls = "initial-advertise-peer-urls";
+    private const int MaxNameBytes = 255;
+
+    /// <summary>This member's address.</summary>
+    public string Address => $"{Url.Address}";
+
+    /// <summary>This member's id.</summary>
+    public NodeId Self => Founders.Members.First(member => member.Address == Address).Id;
+
+    /// <summary>Reads the values of four flags; <see langword="null"/> stands for etcd's default.</summary>
+    /// <param name="name"><c>--name</c>.</param>
+    /// <param name="members"><c>--initial-cluster</c>.</param>
+    /// <param name="peerUrls"><c>--initial-advertise-peer-urls</c>.</param>
+    /// <param name="token"><c>--initial-cluster-token</c>.</param>
+    /// <exception cref="UsageException">A value is invalid, or they do not fit together.</exception>
+    public static InitialCluster Parse(string? name, string? members, string? peerUrls, string? token)
+    {
+        name = CheckName(name ?? "default");
+        var own = (peerUrls ?? "http://localhost:2380").Split(',') is [var one]
+            ? EtcdUrl.Parse(one, PeerUrls)
+            : throw new UsageException($"--{PeerUrls} cannot be honoured. A member has one peer URL.");
+        var all = members?.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ReadMember).ToArray()
+            ?? [(name, own)];
+        if (Problem(all, name, own) is { } problem)
+            throw new UsageException($"--initial-cluster {problem}.");
+        var founders = MemberPlan.Founders(
+            all.Select(member => ($"{member.Url.Address}", new MemberProfile(member.Name, own.UsesTls))),
+            token ?? "etcd-cluster");
+        return ConfigurationCodec.LengthOf(founders) <= ConfigurationCodec.MaxBytes / 2
+            ? new InitialCluster(name, own, founders)
+            : throw new UsageException(
+                $"--initial-cluster is too long: names and URLs may take {ConfigurationCodec.MaxBytes / 2} bytes.");
+    }
+
+    private static (string Name, EtcdUrl Url) ReadMember(string text) => text.Split('=', 2) is [var name, var url]
+        ? (CheckName(name.Trim()), EtcdUrl.Parse(url, "initial-cluster"))
+        : throw new UsageException($"--initial-cluster needs NAME=URL for each member, but has '{text}'.");
+
+    private static string CheckName(string name) =>
+        name.Any(char.IsControl) || Encoding.UTF8.GetByteCount(name) > MaxNameBytes
+            ? throw new UsageException($"A member's name has at most {MaxNameBytes} bytes and no control character.")
+            : name;
+
+    private static string? Problem((string Name, EtcdUrl Url)[] all, string name, EtcdUrl own)
+    {
+        if (all.Length > Configuration.MaxMembers)
+            return $"has {all.Length} members; the limit is {Configuration.MaxMembers}";
+        // `member add` prints no name for another member that has not started.
+        if (all.CountBy(member => member.Name).FirstOrDefault(each => each is { Key.Length: > 0, Value: > 1 }) is
+            { Key: { } repeated })
+            return $"names {repeated} twice, but a member has one peer URL";
+        if (all.CountBy(member => $"{member.Url.Address}", StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(each => each.Value > 1) is { Key: { } shared })
+            return $"has two members at {shared}";
+        if (!all.Any(member => member.Name == name))
+            return $"has no member with this one's --name, {name}";
+        if (all.First(member => member.Name == name).Url is var listed && listed != own)
+            return $"has {name}={listed}, but --{PeerUrls} is {own}";
+        return all.Any(member => member.Url.UsesTls != own.UsesTls)
+            ? "mixes http and https, but all members use TLS, or none does"
+            : null;
+    }
+}

@@ -1,0 +1,138 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// Decides whether a member with an empty directory founds a cluster, joins one, or has lost its data. etcd's flags say
+/// the same in the first and the last case, so the member asks the others.
+/// </summary>
+/// <remarks>
+/// It founds a cluster when a majority of the founders answers and none of them has seen an election. After an
+/// election, only the leader knows for certain whether this member has run.
+/// </remarks>
+internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
+{
+    private const string Replace =
+        "Run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that this prints.";
+
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
+
+    private readonly string[] _others =
+        [.. plan.Initial.Members.Select(member => member.Address).Where(address => address != options.Address)];
+
+    private readonly long _began = platform.Time.GetTimestamp();
+    private string? _reason;
+
+    /// <summary>A founder without others cannot ask. Within this time, a leader that misses it has dialled.</summary>
+    private TimeSpan TimeToListen => options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
+
+    /// <summary>Waits until the answers allow a decision.</summary>
+    /// <returns>The member's id, and the first configuration if it is a founder.</returns>
+    /// <exception cref="MissingStorageException">The member must not start.</exception>
+    public async Task<(NodeId Id, Configuration? Founders)> DecideAsync()
+    {
+        if (!plan.IsNew && _others.Length == 0)
+            throw Refusal("the cluster is said to exist, but --initial-cluster names no other member to ask.");
+        using var listener = plan.IsNew ? new BlankServer(options, platform) : null;
+        for (var hasSeenCluster = false; ; await Task.Delay(_pause, platform.Time))
+        {
+            string[] asked = [.. _others.Union(listener?.Callers ?? [])];
+            var answers = await MemberCalls.AskAsync(platform, options, asked);
+            var running = answers.Where(answer => answer.Status is { Term.Value: > 0 }).ToArray();
+            hasSeenCluster |= running.Length > 0;
+            listener?.HasSeenCluster = hasSeenCluster;
+            if (running.Length > 0 && await AskLeaderAsync(running) is { } members)
+                return Enter(members);
+            // A caller takes this node for a member, so the cluster exists, even if it does not answer now.
+            var isUnknownToOthers = listener?.Callers.Except(_others).Any() == false;
+            if (!hasSeenCluster && isUnknownToOthers && IsMajorityReady(answers))
+                return (options.Replica.Raft.Id, Founders());
+            if (platform.Time.GetElapsedTime(_began) > 2 * TimeToListen)
+                Explain(answers, plan.IsNew && !hasSeenCluster ? "a majority of the founders" : "the cluster's leader");
+        }
+    }
+
+    private bool IsMajorityReady(ServerAnswer[] answers) => _others.Length == 0
+        ? platform.Time.GetElapsedTime(_began) >= TimeToListen
+        : 1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2;
+
+    /// <summary>A server that still reads its data says nothing about its term.</summary>
+    private bool IsReady(ServerAnswer answer) => answer.Status is { IsStarting: false } status
+        && plan.Initial.Find(status.Id)?.Address == answer.Address
+        && (status.Configuration.Founding == 0 || status.Configuration.Founding == plan.Initial.Founding);
+
+    /// <summary>A lone founder may have missed its former cluster. With another fingerprint, they never mix.</summary>
+    private Configuration Founders() => _others.Length == 0
+        ? MemberPlan.WithFingerprint(plan.Initial.Members, platform.Entropy.NextUInt64())
+        : plan.Initial;
+
+    /// <returns>The committed members; <see langword="null"/> if no leader answers.</returns>
+    private async Task<Configuration?> AskLeaderAsync(ServerAnswer[] running)
+    {
+        var newest = running.Select(answer => answer.Status!).MaxBy(status => status.ConfigurationIndex)!;
+        var addresses = running.Select(answer => answer.Address)
+            .Union(newest.Configuration.Members.Select(member => member.Address));
+        await using var clerk = MemberCalls.CreateClerk(
+            platform, options, addresses.Where(address => address != options.Address), newest.Configuration.Founding);
+        try
+        {
+            var members = await clerk.GetSettledMembersAsync(CancellationToken.None);
+            // A caller that the flags do not name may stop this node, but it must not become its cluster.
+            if (!plan.IsNew)
+                plan.Addresses.Learn(members, newest.ConfigurationIndex);
+            return members;
+        }
+        catch (ClerkException)
+        {
+            // The cluster may have no leader for lack of this member.
+            return plan.IsNew && MemberProfile.Of(Find(newest.Configuration)) is { HasRun: true }
+                ? newest.Configuration
+                : null;
+        }
+    }
+
+    private (NodeId Id, Configuration? Founders) Enter(Configuration members)
+    {
+        if (Find(members) is not { } self)
+            throw Refusal($"the running cluster has no member at {options.Address}. Run `etcdctl member add` first.");
+        if (MemberProfile.Of(self) is not { HasRun: true } && self.Role == MemberRole.Learner)
+            return plan.IsNew
+                ? throw Refusal("it was added to a running cluster. Give --initial-cluster-state=existing.")
+                : (self.Id, null);
+        if (MemberProfile.Of(self) is not { HasRun: false })
+            throw Refusal($"the cluster knows that it has run. Its data is lost, so it must not vote again. {Replace}");
+        return members.Founding == plan.Initial.Founding && self.Id == options.Replica.Raft.Id
+            ? (self.Id, plan.Initial)
+            : throw Refusal(
+                "the running cluster was restored, or founded with another --initial-cluster or "
+                + $"--initial-cluster-token. Start the member like the others, or replace it. {Replace}");
+    }
+
+    private Member? Find(Configuration members) => members.Members.Cast<Member?>().FirstOrDefault(
+        member => options.Address.Equals(member!.Value.Address, StringComparison.OrdinalIgnoreCase));
+
+    private MissingStorageException Refusal(string reason) =>
+        new($"Member {plan.Profile.Name} has no data, and {reason}");
+
+    private void Explain(ServerAnswer[] answers, string awaited)
+    {
+        var details = answers.Select(answer => $"{answer.Address}: " + answer switch
+        {
+            { Failure: { } failure } => failure.Message,
+            { Status.IsStarting: true } => "is starting",
+            { Status.Term.Value: > 0 } => "runs",
+            _ => IsReady(answer) ? "is new" : "has another --initial-cluster or --initial-cluster-token",
+        });
+        var reason = $"{awaited} ({string.Join("; ", details)})";
+        if (reason != _reason)
+            LogWaiting(log, _reason = reason);
+    }
+
+    [LoggerMessage(8, LogLevel.Warning, "this member has no data, and waits for {Reason}", EventName = "Waiting")]
+    private static partial void LogWaiting(ILogger logger, string reason);
+}

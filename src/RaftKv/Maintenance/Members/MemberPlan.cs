@@ -1,0 +1,42 @@
+using System.IO.Hashing;
+using System.Text;
+using RaftKv.Consensus;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// What etcd's flags say about a member of a cluster. They name no id: a founder derives it from the first members, a
+/// new member asks the cluster, and after that the directory has it.
+/// </summary>
+/// <param name="Profile">The member's name and URLs.</param>
+/// <param name="Initial">The members of <c>--initial-cluster</c>, from <see cref="Founders"/>.</param>
+/// <param name="IsNew">Whether the flags say that the cluster is new.</param>
+internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, bool IsNew)
+{
+    /// <summary>Whether the flags leave out the member's address, so that the stored one counts.</summary>
+    public bool LacksAddress { get; init; }
+
+    /// <summary>The addresses of the members, as far as the node knows them.</summary>
+    public MemberAddresses Addresses { get; } = new();
+
+    /// <summary>The first configuration. It is the same for every order of the members.</summary>
+    /// <param name="members">The address and the profile of each founder.</param>
+    /// <param name="token">Distinguishes clusters with the same founders.</param>
+    public static Configuration Founders(IEnumerable<(string Address, MemberProfile Profile)> members, string token)
+    {
+        Member[] voters =
+        [
+            .. members.OrderBy(member => member.Address, StringComparer.Ordinal).Select((member, i) =>
+                new Member(new NodeId(i + 1), member.Address, MemberRole.Voter)
+                {
+                    Note = new MemberProfile(member.Profile.Name, member.Profile.UsesTls).ToNote(),
+                }),
+        ];
+        return WithFingerprint(voters, XxHash3.HashToUInt64(
+            [.. ConfigurationCodec.Encode(new Configuration(voters)), .. Encoding.UTF8.GetBytes(token)]));
+    }
+
+    /// <summary>The fingerprint is not 0, and lacks the mark of a restored cluster.</summary>
+    public static Configuration WithFingerprint(IEnumerable<Member> members, ulong bits) =>
+        new(members, founding: (bits >> 1) | 1);
+}

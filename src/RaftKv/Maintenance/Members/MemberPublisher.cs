@@ -1,0 +1,112 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Server;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// Keeps the cluster's <see cref="MemberProfile"/> of this member equal to its flags, and asks for the vote of a member
+/// that was added as a voter. Use it on the node's loop only.
+/// </summary>
+internal sealed partial class MemberPublisher : IDisposable
+{
+    private const int MostTimeoutsBetweenAttempts = 16;
+
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly KvServer _server;
+    private readonly KvServerOptions _options;
+    private readonly MemberPlan _plan;
+    private readonly ILogger _log;
+    private readonly string _note;
+    private int _timeoutsToWait = 1;
+    private string? _problem;
+    private bool _disposed;
+
+    /// <summary>Begins to publish.</summary>
+    public MemberPublisher(KvServer server, KvServerOptions options, MemberPlan plan, ILogger log)
+    {
+        (_server, _options, _plan, _log) = (server, options, plan, log);
+        _note = (plan.Profile with { HasRun = true }).ToNote();
+        plan.Addresses.Follow(Raft);
+        Run();
+    }
+
+    private Raft Raft => _server.Replica.Raft;
+
+    private NodePlatform Platform => _server.Node.Platform;
+
+    private bool IsStopped => _disposed || _server.Replica.IsStopped;
+
+    /// <summary>Whether the cluster may not know yet that this member has run.</summary>
+    private bool IsNew => Raft.Configuration.Find(Raft.Id) is { } self
+        ? MemberProfile.Of(self) is { HasRun: false }
+        : !Raft.IsRemoved;
+
+    /// <summary>Waits until the cluster would refuse this member without its data, or until the member stops.</summary>
+    /// <returns>Whether the member still runs.</returns>
+    public async Task<bool> WaitUntilKnownAsync()
+    {
+        if (!IsNew)
+            return !IsStopped;
+        while (!IsStopped && (IsNew || Raft.CommitIndex < Raft.ConfigurationIndex))
+            await Task.Delay(_pollInterval, Platform.Time);
+        return !IsStopped;
+    }
+
+    /// <summary>Stops publishing.</summary>
+    public void Dispose() => _disposed = true;
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void Run()
+    {
+        while (!IsStopped)
+        {
+            if (_plan.Addresses.AreInDoubt)
+                await AskForAddressesAsync();
+            var self = Raft.Configuration.Find(Raft.Id);
+            if (self is { } member && member.Note != _note)
+                await PublishAsync(member);
+            var timeout = _options.Replica.Raft.ElectionTimeout;
+            await Task.Delay(self is null && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
+        }
+    }
+
+    private async Task PublishAsync(Member self)
+    {
+        // The vote comes in one step with the note, so no voter that has joined can lose its data unnoticed.
+        var asksForVote = self.Role == MemberRole.Learner && MemberProfile.Of(self) is { AwaitsVote: true };
+        var change = new MemberChange(asksForVote ? MemberChangeKind.Promote : MemberChangeKind.Annotate, self.Id);
+        await using var clerk = MemberCalls.CreateClerk(Platform, _options, _plan.Addresses.All, _server.Node.Founding);
+        try
+        {
+            await clerk.ChangeMembersAsync([change with { Note = _note }], force: !asksForVote);
+            _timeoutsToWait = 1;
+        }
+        catch (ClerkException failure)
+        {
+            // The leader logs each refusal, and a cluster with an older release refuses until its upgrade is over.
+            if (failure is KvRejectedException or ClerkRefusedException)
+                _timeoutsToWait = Math.Min(2 * _timeoutsToWait, MostTimeoutsBetweenAttempts);
+            if (failure.Message != _problem && !IsStopped)
+                LogNotPublished(_log, _problem = failure.Message);
+        }
+    }
+
+    private async Task AskForAddressesAsync()
+    {
+        var answers = await MemberCalls.AskAsync(
+            Platform, _options, [.. _plan.Addresses.All.Where(address => address != _options.Address)],
+            _server.Node.Founding);
+        var known = answers.Select(answer => answer.Status).Where(status => status?.Configuration.Members.Count > 0);
+        if (known.MaxBy(status => status!.ConfigurationIndex) is { } newest)
+            _plan.Addresses.Learn(newest.Configuration, newest.ConfigurationIndex);
+    }
+
+    [LoggerMessage(
+        9, LogLevel.Information, "the cluster has not taken this member's name and URLs yet: {Reason}",
+        EventName = "NotPublished")]
+    private static partial void LogNotPublished(ILogger logger, string reason);
+}

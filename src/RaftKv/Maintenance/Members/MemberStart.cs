@@ -1,0 +1,77 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>Finds the id of a member with a <see cref="MemberPlan"/>, in its directory or at the others.</summary>
+internal static class MemberStart
+{
+    /// <summary>Founds the cluster if that is safe. Until the other members allow a decision, it waits.</summary>
+    /// <returns>The options with the member's id.</returns>
+    /// <exception cref="IOException">The disk fails, or the member must not start without its data.</exception>
+    public static async Task<StoreNodeOptions> PrepareAsync(
+        StoreNodeOptions options, NodePlatform platform, ILogger log)
+    {
+        var (plan, server) = (options.Plan!, options.Server);
+        if (NewStorage.HasData(await platform.Disk.ListAsync()))
+        {
+            var owner = await ReadOwnerAsync(platform.Disk);
+            var stored = await ReadMembersAsync(owner, server.Storage, platform.Disk);
+            plan.Addresses.Learn(stored ?? plan.Initial, LogIndex.Zero);
+            var address = (plan.LacksAddress ? stored?.Find(owner.Node)?.Address : null) ?? server.Address;
+            return As(options, server with { ClusterId = owner.ClusterId, Address = address }, owner.Node);
+        }
+
+        var (id, founders) = await new BlankMember(plan, server, platform, log).DecideAsync();
+        if (founders is not null)
+        {
+            plan.Addresses.Learn(founders, LogIndex.Zero);
+            await RaftNode.FoundAsync(server.ClusterId, id, founders, server.Storage, platform.Disk);
+        }
+
+        return As(options, server, id);
+    }
+
+    /// <summary>A new member may restart before it has got an entry. It does not vote while its log is empty.</summary>
+    private static StoreNodeOptions As(StoreNodeOptions options, KvServerOptions server, NodeId id) => options with
+    {
+        Server = server with
+        {
+            Replica = server.Replica with
+            {
+                Raft = server.Replica.Raft with { Id = id },
+                FirstStart = FirstStart.Joins,
+            },
+        },
+        // The flags may be years old. Their addresses help with a repair, but their ids mean nothing.
+        Members = [.. options.Plan!.Initial.Members.Select(member => member with { Id = NodeId.None })],
+    };
+
+    private static async Task<StorageIdentity> ReadOwnerAsync(IDisk disk)
+    {
+        if (await SegmentHeader.ReadFirstAsync(disk) is not var (name, sector))
+            throw CorruptStorageException.Missing(
+                SegmentHeader.FileName(1), "there are snapshots but no log, so the member's id and vote are lost");
+        return FirstReleaseLog.IsSegment(sector)
+            ? throw new ForeignStorageException(name, "release 0.1.0 has written it. Convert it with `serve` first.")
+            : SegmentHeader.OwnerOf(sector, name);
+    }
+
+    private static async Task<Configuration?> ReadMembersAsync(
+        StorageIdentity owner, StorageOptions storage, IDisk disk)
+    {
+        try
+        {
+            var stored = await StoredMembers.ReadAsync(owner.ClusterId, owner.Node, storage, disk);
+            return stored.Configuration.Members.Count > 0 ? stored.Configuration : null;
+        }
+        catch (IOException failure) when (failure is CorruptStorageException or MissingStorageException)
+        {
+            // The start finds that, too, and can repair damage.
+            return null;
+        }
+    }
+}

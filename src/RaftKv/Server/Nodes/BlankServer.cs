@@ -1,0 +1,68 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Rpc;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Listens for a node that has no data and does not know yet whether it may found a cluster. It tells other founders
+/// that it is there, and notes the servers that take it for a member. It neither votes nor stores anything.
+/// </summary>
+internal sealed class BlankServer : IRpcService, IDisposable
+{
+    private readonly RpcServer _server;
+    private readonly NodeId _id;
+    private readonly SortedSet<string> _callers = new(StringComparer.Ordinal);
+
+    /// <summary>Starts to listen.</summary>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
+    public BlankServer(KvServerOptions options, NodePlatform platform)
+    {
+        _id = options.Replica.Raft.Id;
+        var self = new RpcIdentity(options.ClusterId, _id, options.Address) { Versions = options.Versions };
+        _server = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
+        {
+            Refused = caller => Note(caller.Address),
+        };
+        _server.Register(new Route(ServiceId.Administration, Route.AnyGroup), this);
+        _server.Register(new Route(ServiceId.Consensus, Route.AnyGroup), this);
+    }
+
+    /// <summary>The addresses of the servers that have called.</summary>
+    public IReadOnlyCollection<string> Callers => _callers;
+
+    /// <summary>Whether the node knows that the cluster exists. Then no founder may count on it.</summary>
+    public bool HasSeenCluster { get; set; }
+
+    /// <inheritdoc/>
+    public void OnRequest(in Frame request, RpcReply reply) => reply.Send(
+        AdministrationCodec.TryRead(request.Body, out var asked, out _) && asked is StatusRequest
+            ? new KvReply(KvStatus.Ok)
+            {
+                Server = new ServerStatus(
+                    _id, Role.Follower, Term.Zero, NodeId.None, LogIndex.Zero, LogIndex.Zero, Configuration.Empty,
+                    LogIndex.Zero)
+                {
+                    IsStarting = HasSeenCluster,
+                },
+            }
+            : new KvReply(KvStatus.NotLeader));
+
+    /// <inheritdoc/>
+    public string? OnMessage(in Frame message, Hello sender)
+    {
+        Note(sender.Address);
+        return null;
+    }
+
+    /// <summary>Stops listening.</summary>
+    public void Dispose() => _server.Dispose();
+
+    private void Note(string address)
+    {
+        if (address.Length > 0 && _callers.Count < Configuration.MaxMembers)
+            _callers.Add(address);
+    }
+}
