@@ -50,12 +50,13 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
     private StatusResponse Describe(Server.KvServer server)
     {
         var raft = server.Replica.Raft;
+        var size = server.StateMachine.MemoryBytes + server.StateMachine.CompactableBytes;
         return new StatusResponse
         {
             Header = store.Header(server.StateMachine.Revision),
             Version = Version,
-            DbSize = server.StateMachine.StateBytes,
-            DbSizeInUse = server.StateMachine.StateBytes,
+            DbSize = size,
+            DbSizeInUse = size,
             Leader = store.Identity.Of(raft.Leader),
             RaftIndex = (ulong)raft.CommitIndex.Value,
             RaftTerm = (ulong)raft.Term.Value,

@@ -30,6 +30,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether the clients add, promote and remove members. Then no fault does.</summary>
     public bool ChangesMembers { get; init; }
 
+    /// <summary>The quota, automatic compaction and alarms; null: none of them.</summary>
+    public SpaceSettings? Space { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. Runs are short, and full of calls.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
@@ -93,7 +96,8 @@ internal sealed record EtcdSettings
             },
         };
         if (keys <= FewKeys)
-            return choose.Choose("theme", 7) switch { 0 => LongReads(drawn), 1 => LongWaits(drawn), _ => drawn };
+            return SpaceSettings.Draw(
+                choose.Choose("theme", 7) switch { 0 => LongReads(drawn), 1 => LongWaits(drawn), _ => drawn }, choose);
         // Otherwise the snapshots of many keys, in tiny chunks, would be most of the run.
         return drawn with
         {

@@ -14,13 +14,18 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
     private readonly Notes _notes;
-    private readonly Witness _witness = new();
+    private readonly Witness _witness;
     private readonly List<SimNode> _hosts = [];
 
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
         (_run, _world, _cluster) = (run, run.World, cluster);
-        _notes = new Notes(_world, new EtcdMembers(run, cluster, configuration), configuration);
+        if (configuration.Etcd!.Space is { } space)
+            cluster.Configure = space.Configure;
+        _notes = new Notes(
+            _world, new EtcdMembers(run, cluster, configuration), new SpaceLog(run, cluster, configuration),
+            configuration);
+        _witness = _notes.Witness;
         for (var number = 1; number <= configuration.Workload.Clerks; number++)
         {
             var lanes = Enumerable.Range(number * 10, configuration.Workload.CallersPerClerk).ToList();
@@ -66,7 +71,9 @@ internal sealed class EtcdWorkload : IWorkload
         // After another failure, the witness may lack changes.
         if (_world.Failure is not null)
             return;
-        var judgement = Judgement.Of(_notes.Calls, _witness.Changes, _notes.Configuration);
+        var judgement = AlarmCheck.Run(_notes.Calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
+            [.. AlarmCheck.WithoutRefusals(_notes.Calls)], _witness.Changes, _notes.Configuration,
+            _notes.Space.Compactions(_witness.Revision));
         if (judgement.First is not var (ticks, property, details))
             return;
         if (judgement.IsUndecided)
@@ -135,6 +142,7 @@ internal sealed class EtcdWorkload : IWorkload
             (mix.Watches, () => operation.InBackground(Activity.Watch, new Watcher(operation).RunAsync)),
             (mix.Locks, () => new LockOperations(operation).RunAsync()),
             (mix.Users, () => new UserOperations(operation).RunAsync()),
+            (_notes.Settings.Space?.Weight ?? 0, () => SpaceOperations.RunAsync(operation)),
             (mix.Members, () => new MemberOperations(operation, _cluster).RunAsync()))();
     }
 }

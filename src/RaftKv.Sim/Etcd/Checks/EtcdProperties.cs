@@ -13,6 +13,9 @@ internal static class EtcdProperties
     public const string Observation = "an observer reports the leaders in order";
     public const string HasLeader = "a call that requires a leader ends without one";
     public const string Members = "members agree with each other";
+    public const string Retention = "history is kept as the settings say";
+    public const string Alarms = "an alarm refuses writes, and nothing else does";
+    public const string Quota = "a full store raises its alarm and gets out of it";
 
     /// <summary>Says what a property demands; null if it is none of these.</summary>
     public static string? Explain(string property) => property switch
@@ -42,6 +45,14 @@ internal static class EtcdProperties
         Members =>
             "All members name the same cluster, one leader for a term and one hash for a revision. The answer to a "
             + "change of the members shows that change.",
+        Retention =>
+            "A leader compacts by itself only revisions that are older, or further back, than its options say. Without "
+            + "faults it does so soon.",
+        Alarms =>
+            "NOSPACE refuses exactly the calls that contain a put or grant a lease, and CORRUPT every change of keys. "
+            + "A client or a full store raises an alarm, and every member lists it until a client disarms it.",
+        Quota =>
+            "History counts towards the quota. After a deletion, a compaction and `alarm disarm`, writes work again.",
         _ => null,
     };
 }

@@ -11,17 +11,20 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false)
     /// <param name="calls">All calls, in the order in which they began.</param>
     /// <param name="changes">The events that the watch of all keys has reported.</param>
     /// <param name="configuration">The settings of the seed.</param>
+    /// <param name="own">The compactions that leaders have made by themselves.</param>
     public static Judgement Of(
-        IReadOnlyList<Exchange> calls, IEnumerable<Event> changes, SeedConfiguration configuration)
+        IReadOnlyList<Exchange> calls, IEnumerable<Event> changes, SeedConfiguration configuration,
+        IEnumerable<Exchange>? own = null)
     {
         if (SharedKey(calls) is { } shared)
             return new(shared);
         var rules = new StoreRules(configuration);
+        var all = calls.Concat(own ?? []).OrderBy(call => call.CalledTicks).ToList();
         var search = new OrderSearch(
-            new Evidence(calls, rules, configuration), rules, changes.ToLookup(change => change.Kv.ModRevision));
+            new Evidence(all, rules, configuration), rules, changes.ToLookup(change => change.Kv.ModRevision));
         if (search.Run() is not { Keys: var keys })
             return new(search.Explain(), search.IsUndecided);
-        var compactions = calls
+        var compactions = all
             .Where(call => call.Request is CompactionRequest && (call.IsUnknown || call.Error is null)).ToList();
         var watches = calls.Where(call => call.Request is WatchRequest)
             .Select(call => new WatchCheck(call, keys, compactions, configuration.Etcd!.Limits.MaxRequestBytes).Run());

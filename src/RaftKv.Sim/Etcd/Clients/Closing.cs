@@ -25,8 +25,11 @@ internal sealed class Closing(EtcdClient client, ScenarioRun run)
         }
 
         await EndLeasesAsync();
+        var space = new SpaceOperations(client, client.RepeatAsync);
+        await space.FillAsync(run);
         _notes.FinalRevision = (await client.InsistAsync(KeyRequests.Put("last", "1"))).Response?.Header.Revision ?? 1;
         await client.UntilAsync(() => _notes.Running(Activity.Watch) == 0);
+        await space.AwaitCompactionAsync(run);
     }
 
     /// <summary>Removes the first key of a line, but only after its caller has got its answer.</summary>

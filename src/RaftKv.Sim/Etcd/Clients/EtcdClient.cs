@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Etcd;
@@ -6,6 +7,9 @@ namespace RaftKv.Sim.Etcd;
 /// <summary>A client process. Use it on its host's loop.</summary>
 internal sealed class EtcdClient(SimNode host, Notes notes)
 {
+    /// <summary>Calls of other clients may still arrive, and fill the store or raise an alarm again.</summary>
+    private const int MostRecoveries = 5;
+
     private int _calls;
     private int _member = host.Index;
 
@@ -37,13 +41,33 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
         return call.EndAsync();
     }
 
-    /// <summary>Repeats a call as root, at one member after the other, until its outcome is known.</summary>
+    /// <summary>Like <see cref="RepeatAsync"/>, but frees space and disarms alarms if they refuse the call.</summary>
     public async Task<Exchange> InsistAsync(IMessage request)
+    {
+        for (var recoveries = 0; ; recoveries++)
+        {
+            var call = await RepeatAsync(request);
+            if (!AlarmCheck.IsRefused(call))
+                return call;
+            if (recoveries == MostRecoveries)
+            {
+                notes.World.Scheduler.Fail(null, new InvariantViolationException(
+                    EtcdProperties.Quota, $"{call} fails with \"{call.Error!.Text}\" after {recoveries} recoveries"));
+                return call;
+            }
+
+            await new SpaceOperations(this, RepeatAsync).RecoverAsync();
+        }
+    }
+
+    /// <summary>Repeats a call as root, at one member after the other, until its outcome is known.</summary>
+    public async Task<Exchange> RepeatAsync(IMessage request)
     {
         while (true)
         {
             var call = await EndAsync(Open(request, Member, Login.Root, requiresLeader: true), ElectionTimeout * 8);
-            if (!call.IsUnknown && call.Error?.Code != (int)RaftKv.Etcd.Calls.GrpcStatus.ResourceExhausted)
+            if (AlarmCheck.IsRefused(call)
+                || (!call.IsUnknown && call.Error?.Code != (int)RaftKv.Etcd.Calls.GrpcStatus.ResourceExhausted))
                 return call;
             ChangeMember();
             await WaitAsync(ElectionTimeout / 4);

@@ -5,13 +5,17 @@ using Pair = RaftKv.Etcd.Protocol.KeyValue;
 namespace RaftKv.Sim.Etcd;
 
 /// <summary>The shared state of a seed's clients, so that their requests meet the same keys and leases.</summary>
-internal sealed class Notes(SimWorld world, EtcdMembers members, SeedConfiguration configuration)
+internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space, SeedConfiguration configuration)
 {
     private readonly int[] _running = new int[Enum.GetValues<Activity>().Length];
 
     public SimWorld World => world;
 
     public EtcdMembers Members => members;
+
+    public SpaceLog Space => space;
+
+    public Witness Witness { get; } = new();
 
     public SeedConfiguration Configuration => configuration;
 

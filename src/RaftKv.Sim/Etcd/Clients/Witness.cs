@@ -5,7 +5,7 @@ namespace RaftKv.Sim.Etcd;
 /// <summary>
 /// A client that watches all keys from the first revision on. It tells the search which calls with an unknown outcome
 /// took effect, and when leases ended. It is not trusted: the model must make the same changes. No client compacts a
-/// revision that the witness lacks.
+/// revision that the witness lacks. If the leader does, the witness takes the changes from the <see cref="SpaceLog"/>.
 /// </summary>
 internal sealed class Witness
 {
@@ -21,6 +21,8 @@ internal sealed class Witness
     {
         while (!isDone())
         {
+            while (Revision + 1 < client.Notes.Space.Compacted)
+                _changes.AddRange(client.Notes.Space.ChangesOf(++Revision));
             var all = new WatchCreateRequest
             {
                 Key = KeyRequests.Zero,

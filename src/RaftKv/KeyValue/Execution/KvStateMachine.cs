@@ -20,6 +20,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private KvResult _result;
     private long _unseen;
 
+    // The oldest revision when its changes were last measured, and their bytes.
+    private (long Revision, long Bytes) _oldest;
+
     /// <summary>Creates an empty store.</summary>
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
     public KvStateMachine(KvOptions options)
@@ -99,6 +102,12 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary><see cref="HistoryBytes"/> after the last entry of the log. Any thread may read it.</summary>
     internal long SettledHistoryBytes { get; private set; }
 
+    /// <summary>
+    /// The part of <see cref="SettledHistoryBytes"/> that a compaction can free. It lacks the changes of the oldest
+    /// revision, because a full store makes no further revision after the deletion that is meant to free it.
+    /// </summary>
+    internal long CompactableBytes { get; private set; }
+
     internal Sizes Sizes => _options.Sizes;
 
     /// <summary>
@@ -142,7 +151,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         (var applied, _applying, _result) = (_applying, null, default);
         Applied?.Invoke(index, applied, result);
         _state.TidyHistory();
-        SettledHistoryBytes = HistoryBytes;
+        MeasureHistory();
         return true;
     }
 
@@ -304,11 +313,20 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>
     internal void Close() => _state.Close();
 
+    private void MeasureHistory()
+    {
+        SettledHistoryBytes = HistoryBytes;
+        if (_oldest.Revision != OldestRevision)
+            _oldest = (OldestRevision, SettledHistoryBytes - History.BytesFrom(History.FirstOf(OldestRevision + 1)));
+        CompactableBytes = SettledHistoryBytes - _oldest.Bytes;
+    }
+
     private void Replace(KvState state)
     {
         Close();
         Enter(state);
-        SettledHistoryBytes = HistoryBytes;
+        _oldest = default;
+        MeasureHistory();
         Restored?.Invoke();
     }
 

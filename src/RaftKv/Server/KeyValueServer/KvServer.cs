@@ -74,7 +74,7 @@ public sealed class KvServer : IDisposable
     internal SpaceGuard Space { get; }
 
     /// <summary>The bytes that count towards the quota. Any thread may read them.</summary>
-    internal long UsedBytes => StateMachine.MemoryBytes + (HistoryCounts ? StateMachine.SettledHistoryBytes : 0);
+    internal long UsedBytes => StateMachine.MemoryBytes + (HistoryCounts ? StateMachine.CompactableBytes : 0);
 
     /// <summary>The meter of the <see cref="KvServerMeter"/>, to which the etcd API adds.</summary>
     internal Meter? Meter { get; set; }

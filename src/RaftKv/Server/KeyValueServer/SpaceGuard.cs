@@ -21,12 +21,9 @@ internal sealed class SpaceGuard(KvServer server)
     public ulong Member { get; set; } = (ulong)server.Replica.Raft.Id.Value;
 
     /// <summary>Whether a request would exceed the quota, and no alarm says so yet.</summary>
-    public bool Overflows(KvRequest request)
-    {
-        var machine = server.StateMachine;
-        return server.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
-            && machine.StateBytes + cost > quota && machine.Alarms.Raised.Count == 0;
-    }
+    public bool Overflows(KvRequest request) =>
+        server.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
+        && server.UsedBytes + cost > quota && server.StateMachine.Alarms.Raised.Count == 0;
 
     /// <summary>Returns what to propose for a write that overflows, so that the replicas refuse it.</summary>
     /// <param name="command">The write.</param>

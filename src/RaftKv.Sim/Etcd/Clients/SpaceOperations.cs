@@ -1,0 +1,103 @@
+using Google.Protobuf;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.World;
+using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>Fills the store, raises alarms, and gets out of them as etcd's manual says.</summary>
+/// <param name="client">The client.</param>
+/// <param name="call">Makes a call.</param>
+internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exchange>> call)
+{
+    /// <summary>The election time-outs in which a cluster without faults raises its alarm or compacts.</summary>
+    private const int Timeouts = 40;
+
+    private readonly Notes _notes = client.Notes;
+
+    /// <summary>Runs a random operation while there are faults.</summary>
+    public static async Task RunAsync(Operation operation)
+    {
+        var space = new SpaceOperations(operation.Client, request => operation.CallAsync(request, Login.Root));
+        var kind = operation.Pick(AlarmType.Nospace, AlarmType.Nospace, AlarmType.Corrupt);
+        var alarm = new AlarmRequest { Action = (AlarmAction)operation.Choose(3), Alarm = kind };
+        if (alarm.Action != AlarmAction.Get)
+            alarm.MemberID = operation.Pick(0UL, ulong.MaxValue);
+        var fills = operation.Notes.Settings.Space!.QuotaBytes > 0 && !operation.OneIn(3);
+        var first = await operation.CallAsync(fills ? Ballast(0) : alarm, Login.Root);
+        if (!AlarmCheck.IsRefused(first) && (fills || alarm.Action != AlarmAction.Activate))
+            return;
+        await operation.PauseAsync(1);
+        await space.RecoverAsync();
+    }
+
+    /// <summary>Frees space and disarms all alarms.</summary>
+    public async Task RecoverAsync()
+    {
+        await DisarmAsync(AlarmType.Corrupt);
+        var deletion = await call(
+            new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("b"), RangeEnd = ByteString.CopyFromUtf8("c") });
+        var revision = deletion.Response?.Header.Revision ?? 0;
+        for (var waits = 0; waits < Timeouts && _notes.Witness.Revision < revision; waits++)
+            await client.WaitAsync(client.ElectionTimeout / 8);
+        if (_notes.Witness.Revision > 1)
+            await call(new CompactionRequest { Revision = _notes.Witness.Revision });
+        await call(new DefragmentRequest());
+        await DisarmAsync(AlarmType.None);
+    }
+
+    /// <summary>Fills the store after the faults, with history or with keys, until the alarm is raised.</summary>
+    public async Task FillAsync(ScenarioRun run)
+    {
+        if (_notes.Settings.Space is not { QuotaBytes: > 0 and var quota, UnlikeServers: 0 } space || space.Compacts())
+            return;
+        await RecoverAsync();
+        var step = _notes.Revision % 2;
+        for (var puts = 0; !AlarmCheck.IsRefused(await call(Ballast(puts * step))); puts++)
+        {
+            if (puts * SpaceSettings.BallastBytes <= quota)
+                continue;
+            run.Fail(EtcdProperties.Quota, $"the store takes {puts + 1} large values, although its quota is {quota}");
+            return;
+        }
+
+        // A leader raises no alarm before it has met every member in this release.
+        var hasAlarms = _notes.Configuration.Raft.OlderServers == 0;
+        for (var waits = 0; hasAlarms && (await ListAsync(AlarmType.Nospace)).Count == 0; waits++)
+        {
+            if (waits == Timeouts)
+            {
+                run.Fail(EtcdProperties.Quota, "the store refuses writes, but raises no alarm");
+                return;
+            }
+
+            await client.WaitAsync(client.ElectionTimeout);
+            await call(Ballast(0));
+        }
+    }
+
+    /// <summary>Waits after the faults until the leader has compacted as much as the settings allow.</summary>
+    public async Task AwaitCompactionAsync(ScenarioRun run)
+    {
+        if (_notes.Settings.Space is not { UnlikeServers: 0 } space || !space.Compacts())
+            return;
+        var due = _notes.FinalRevision - space.KeepRevisions;
+        for (var waits = 0; waits < Timeouts && _notes.Space.Compacted < due; waits++)
+            await client.WaitAsync(client.ElectionTimeout);
+        if (_notes.Space.Compacted < due)
+            run.Fail(EtcdProperties.Retention, $"history begins at revision {_notes.Space.Compacted}, not at {due}");
+    }
+
+    private static PutRequest Ballast(long number) =>
+        KeyRequests.Put($"ballast{number}", new string('.', SpaceSettings.BallastBytes));
+
+    private async Task<IList<AlarmMember>> ListAsync(AlarmType kind) =>
+        (await call(new AlarmRequest { Alarm = kind })).Response is AlarmResponse list ? list.Alarms : [];
+
+    private async Task DisarmAsync(AlarmType kind)
+    {
+        foreach (var alarm in await ListAsync(kind))
+            await call(
+                new AlarmRequest { Action = AlarmAction.Deactivate, Alarm = alarm.Alarm, MemberID = alarm.MemberID });
+    }
+}

@@ -1,0 +1,69 @@
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using static RaftKv.Sim.Swarm;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>A seed whose servers keep history as etcd does, and whose clients raise and disarm alarms.</summary>
+internal sealed record SpaceSettings
+{
+    /// <summary>The size of the value with which clients fill the store.</summary>
+    public const int BallastBytes = 6_000;
+
+    /// <summary>How often the clients fill the store or use alarms, in the parts of <see cref="EtcdMix"/>.</summary>
+    public int Weight { get; init; }
+
+    /// <summary>The quota, which has room for all keys and leases of the clients; 0: none.</summary>
+    public int QuotaBytes { get; init; }
+
+    /// <summary>See <see cref="KeyValue.KvOptions.KeepRevisions"/>.</summary>
+    public int KeepRevisions { get; init; }
+
+    /// <summary>See <see cref="KeyValue.KvOptions.KeepHistoryFor"/>.</summary>
+    public TimeSpan KeepHistoryFor { get; init; }
+
+    /// <summary>The servers that keep the default options of history and have no quota: bit n for server n.</summary>
+    public int UnlikeServers { get; init; }
+
+    /// <summary>Adds these settings to every third seed.</summary>
+    public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
+    {
+        if (choose.Choose("etcd's history", 3) < 2)
+            return drawn;
+        var mode = choose.Choose("automatic compaction", 4);
+        var space = new SpaceSettings
+        {
+            Weight = Pick(choose, "alarms", 0, 5, 12),
+            QuotaBytes = drawn.Storage.Limits.MaxValueBytes < BallastBytes
+                ? 0
+                : Pick(choose, "quota", 0, 26_000, 26_000, 40_000),
+            KeepRevisions = mode == 2 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
+            KeepHistoryFor = mode == 3 ? drawn.ElectionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
+            UnlikeServers = Pick(choose, "other history", 0, 0, 0b10, 0b1100),
+        };
+        return drawn with
+        {
+            Etcd = drawn.Etcd! with { Space = space },
+            // Otherwise the snapshots of a full store, in tiny chunks, would be most of the run.
+            Raft = drawn.Raft with { SnapshotBytesPerSecond = 0 },
+            Storage = drawn.Storage with { SnapshotChunkBytes = Math.Max(drawn.Storage.SnapshotChunkBytes, 8192) },
+        };
+    }
+
+    /// <summary>Whether a leader may compact by itself.</summary>
+    public bool Compacts() => KeepRevisions > 0 || KeepHistoryFor > TimeSpan.Zero;
+
+    /// <summary>Gives a server its options.</summary>
+    public KvServerOptions Configure(KvServerOptions server) =>
+        (UnlikeServers >> server.Replica.Raft.Id.Value & 1) == 1 ? server : server with
+        {
+            KeyValue = server.KeyValue with
+            {
+                MaxHistoryBytes = 0,
+                KeepHistoryFor = KeepHistoryFor,
+                KeepRevisions = KeepRevisions,
+                KeepRevisionsInterval = server.Replica.Raft.ElectionTimeout * 2,
+                Limits = server.KeyValue.Limits with { MaxStoreBytes = QuotaBytes },
+            },
+        };
+}
