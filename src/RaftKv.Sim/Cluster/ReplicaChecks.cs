@@ -66,8 +66,11 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     public override void Restored(SnapshotId snapshot) => checks.Restored(_raft!, snapshot.Index, state());
 
     /// <summary>No simulated server forges messages, so a refused message shows a bug.</summary>
-    public override void Refused(Notice refusal) =>
-        throw new InvariantViolationException("messages make sense", $"{_raft!.Id} refused {refusal}");
+    public override void Refused(Notice refusal)
+    {
+        if (refusal is not { Kind: NoticeKind.ImpossibleMessage, Value: >= Faults.WrongMessage.Term })
+            throw new InvariantViolationException("messages make sense", $"{_raft!.Id} refused {refusal}");
+    }
 
     public override void ReadDecided(in ReadResult read)
     {

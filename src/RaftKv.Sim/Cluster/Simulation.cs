@@ -49,6 +49,8 @@ internal sealed class Simulation
             new DiskHangFaults(_world, _cluster, configuration, _workload),
             new DiskLossFaults(_world, _cluster, configuration),
             new MembershipFaults(_world, _cluster, configuration),
+            new LongTurnFaults(_world, _cluster, configuration),
+            new StrangerFaults(_world, _cluster, configuration),
             new ReadProbes(_world, _cluster, configuration),
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, _world, _cluster.Hosts, configuration.Faults),
         ];

@@ -56,6 +56,12 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between transfers of leadership and orderly shutdowns; zero: none.</summary>
     public TimeSpan TransferEvery { get; init; }
 
+    /// <summary>Mean time between the connections of <see cref="Faults.StrangerFaults"/>; zero: none.</summary>
+    public TimeSpan StrangerEvery { get; init; }
+
+    /// <summary>Mean time between <see cref="Faults.LongTurnFaults"/>; zero: none.</summary>
+    public TimeSpan LongTurnsEvery { get; init; }
+
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }
 }

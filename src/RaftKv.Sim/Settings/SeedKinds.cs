@@ -22,7 +22,7 @@ internal static class SeedKinds
             < 20 => EtcdSettings.Draw(drawn, choose),
             < 48 => OperationSettings.Draw(drawn, choose),
             < 63 => OperatorSettings.Draw(drawn, choose),
-            < 71 => Snapshots(Short(drawn), choose),
+            < 71 => WithLongTurns(Snapshots(Short(drawn), choose), choose),
             < 76 => ReadLeases(Short(drawn), choose),
             < 81 => Members(Short(drawn), choose),
             < 87 => Rivals(Short(drawn), choose),
@@ -30,10 +30,22 @@ internal static class SeedKinds
             < 91 => Alone(Short(drawn), Pick(choose, "nodes", 3, 3, 5)).WithHangingDisksOnly(),
             < 92 => Alone(Short(drawn), nodes: 3).WithHours() with { GivesUpSoon = false },
             < 95 => Refusals(Short(drawn), choose),
-            _ => Short(drawn),
+            _ => WithLongTurns(Short(drawn), choose),
         };
-        return drawn with { Sizes = SmallSizes.Draw(drawn.Sizes, choose) };
+        return drawn with
+        {
+            Sizes = SmallSizes.Draw(drawn.Sizes, choose),
+            ClusterFaults = drawn.ClusterFaults with
+            {
+                StrangerEvery = choose.Choose("strangers", 8) == 7 ? drawn.Faults.Duration / 20 : default,
+            },
+        };
     }
+
+    private static SeedConfiguration WithLongTurns(SeedConfiguration drawn, IDecisions choose) =>
+        choose.Choose("long turns", 3) < 2
+            ? drawn
+            : drawn with { ClusterFaults = drawn.ClusterFaults with { LongTurnsEvery = drawn.ElectionTimeout * 4 } };
 
     /// <summary>
     /// Limits the work of a seed. Two short runs with different settings find more than one that is twice as long.

@@ -46,7 +46,8 @@ internal sealed class StoreOracle
     public Sizes Sizes => _configuration.Sizes;
 
     /// <summary>How fast the servers' clocks can run, in per cent of true time.</summary>
-    public int FastestPercent => _configuration.ClusterFaults.StandsStill ? int.MaxValue
+    public int FastestPercent =>
+        _configuration.ClusterFaults is { StandsStill: true } or { LongTurnsEvery.Ticks: > 0 } ? int.MaxValue
         : !_configuration.Faults.ClockFaults ? 100
         : _configuration.Raft.LeaseReads ? 100 + _configuration.Raft.ClockDriftPercent
         : 200;

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 
 namespace RaftKv.Sim.Workload;
 
@@ -67,6 +68,7 @@ internal sealed class AdministrationOperations(SimCluster cluster, SeedConfigura
 #pragma warning disable CS0618 // Programs that were written against a release call the extension method.
         var now = await (job.Draw.OneIn(4)
             ? ClerkMemberExtensions.ChangeMembersAsync(job.Clerk, [change], job.Token)
+            : job.Draw.OneIn(2) ? SettledChange.MakeAsync(job.Clerk, change, force: false, job.Token)
             : job.Clerk.ChangeMembersAsync([change], force: job.Draw.OneIn(3), job.Token));
 #pragma warning restore CS0618
         _openChanges--;

@@ -85,8 +85,15 @@ internal sealed class TallyService
         var checks = new ReplicaChecks(_checks, _world.Scheduler, () => tally.StateHash) { Group = _group };
         try
         {
-            var replica = await server.Node.StartGroupAsync(
-                _group, options.Replica with { FirstStart = start }, tally, checks);
+            // A tally gets few commands, so it needs frequent snapshots to have any.
+            var own = options.Replica with
+            {
+                FirstStart = start,
+                SnapshotEveryEntries = 3,
+                SnapshotLogPercent = 0,
+                TrailingEntries = 0,
+            };
+            var replica = await server.Node.StartGroupAsync(_group, own, tally, checks);
             if (platform.Loop.IsStopped)
                 return;
             _hasData[host] = true;
