@@ -33,6 +33,9 @@ internal sealed record EtcdLimits
     /// <summary>The most renewals of one stream that are in progress.</summary>
     public int RenewalsAtATime { get; init; } = 256;
 
+    /// <summary>The size of a page in a snapshot: a power of 2, and at least 512.</summary>
+    public int SnapshotPageBytes { get; init; } = 4096;
+
     /// <summary>How long a client that wants to know the progress of a watch waits for a sign of life.</summary>
     public TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -1,5 +1,6 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
+using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -45,6 +46,7 @@ internal sealed class EtcdServices : IDisposable
             .. new ElectionService(_store, line, leases).Methods,
             .. cluster.Methods,
             .. new MaintenanceService(_store, cluster).Methods,
+            new SnapshotService(_store, log).Method,
             .. new AuthService(_store, users, hasher, log).Methods,
         ];
         (_byPath, _logIn) = (Methods.ToDictionary(method => method.Path), users.Find);

@@ -40,11 +40,6 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
             "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", MoveLeaderRequest.Parser,
             Method.ForAdministrators,
             MoveLeaderAsync),
-        Method.Stream(
-            "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser,
-            _ => throw EtcdException.Unimplemented(
-                "RaftKv has no etcd database file; make a backup with 'raftkv snapshot save', "
-                + "or copy the keys with 'etcdctl make-mirror'")),
     ];
 
     private StatusResponse Describe(Server.KvServer server)

@@ -31,7 +31,8 @@ internal static class Tokens
             || expiry <= now.ToUnixTimeSeconds())
             return null;
         // One name can be the escaped form of another. The signature tells them apart.
-        return store.Users.FirstOrDefault(user => NameOf(user) == token[..name]
+        // A user without a password gets no token. Only the secret would sign it, and an imported one may be known.
+        return store.Users.FirstOrDefault(user => NameOf(user) == token[..name] && user.Password is { Hash.Length: > 0 }
             && CryptographicOperations.FixedTimeEquals(
                 Encoding.UTF8.GetBytes(token[(signed + 1)..]),
                 Encoding.UTF8.GetBytes(Sign(token[..signed], store, user))));

@@ -58,11 +58,18 @@ internal static class SnapshotCommand
 
     private static Command CreateVerify()
     {
-        var file = ClientOptions.Text("FILE", "The backup.");
-        var command = new Command("verify", "Read a whole backup, check it, and say what it contains.") { file };
+        var (file, skipHash) = (BackupArgument(), SkipHashCheck());
+        var command = new Command("verify", "Read a whole backup, check it, and say what it contains.")
+        {
+            file, skipHash,
+        };
         command.SetAction(async (parsed, _) =>
         {
-            await DescribeAsync(Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
+            var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
+            if (await EtcdSnapshotFile.RecognizesAsync(backup))
+                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).VerifyAsync();
+            else
+                await DescribeAsync(backup, output);
             return ExitCode.Good;
         });
         return command;
@@ -70,21 +77,31 @@ internal static class SnapshotCommand
 
     private static Command CreateRestore()
     {
-        var file = ClientOptions.Text("FILE", "The backup.");
+        var (file, skipHash, bump, flags) = (BackupArgument(), SkipHashCheck(), RevisionBump(), new NodeFlags());
+        bump.Description += " For a snapshot of etcd, the default is 0.";
         var command = new Command(
             "restore", "Make a node's data directory from a backup to found a new cluster, like `init`.") { file };
-        var flags = new NodeFlags();
-        var bump = RevisionBump();
-        flags.AddTo(command, bump);
+        flags.AddTo(command, bump, skipHash);
         command.SetAction(async (parsed, _) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
             var options = flags.Load(parsed);
-            RequireFit(options, (await DescribeAsync(backup, output))[^1].Shard);
-            await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
-                PlainFiles.Of(backup, out var name), name,
-                options.ToServerOptions(createScratchFile: machine.CreateScratchFile), options.Founders(), disk,
-                parsed.GetValue(bump)));
+            var founders = options.Founders();
+            if (await EtcdSnapshotFile.RecognizesAsync(backup))
+            {
+                RequireFit(options, shards: 0);
+                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).RestoreAsync(
+                    options, founders, parsed.GetResult(bump) is { Implicit: false } ? parsed.GetValue(bump) : 0);
+            }
+            else
+            {
+                RequireFit(options, (await DescribeAsync(backup, output))[^1].Shard);
+                await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
+                    PlainFiles.Of(backup, out var name), name,
+                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk,
+                    parsed.GetValue(bump)));
+            }
+
             await output.WriteLineAsync(
                 $"{options.DataDirectory} holds this state for node {options.Id} of a new cluster. Run the same "
                 + "command for each of its Members before you start them.");
@@ -92,6 +109,13 @@ internal static class SnapshotCommand
         });
         return command;
     }
+
+    private static Argument<string> BackupArgument() => ClientOptions.Text("FILE", "The backup, or a snapshot of etcd.");
+
+    private static Option<bool> SkipHashCheck() => new("--skip-hash-check")
+    {
+        Description = "Accept a file of etcd whose hash is absent or wrong, such as the file 'db' of a stopped member.",
+    };
 
     private static string Existing(string path) =>
         File.Exists(path) ? path : throw new UsageException($"There is no file {path}.");

@@ -95,6 +95,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>A hash of the sessions with their remembered results.</summary>
     internal ulong SessionsHash => _state.Sessions.Digest;
 
+    internal KvState State => _state;
+
     internal KvHistory History => _state.History;
 
     internal KvAlarms Alarms => _state.Alarms;

@@ -1,0 +1,106 @@
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Services;
+using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Etcd.Snapshots;
+
+/// <summary>The call <c>Maintenance.Snapshot</c>: sends this member's store as a snapshot of etcd.</summary>
+internal sealed partial class SnapshotService(Store store, ILogger log)
+{
+    private const int PagesPerResponse = 64;
+
+    /// <summary>A client that reads nothing for so many time-outs loses its call, so the history can shrink.</summary>
+    private const int TimeoutsOfSilence = 12;
+
+    /// <summary>The longest key of bbolt.</summary>
+    private const int LongestNameBytes = 32 * 1024;
+
+    public Method Method => Method.Stream(
+        "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser, SendAsync);
+
+    private async Task SendAsync(Call call)
+    {
+        await call.ReadAsync(Protocol.SnapshotRequest.Parser);
+        call.Access?.Administrate();
+        // After a linearizable read, this member has all acknowledged writes. A member without a leader sends what it
+        // has, as in etcd: that is how the data of a cluster without a majority is saved.
+        if (call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader)
+            await store.ExecuteAsync(KvRequest.Get("k"), call.Cancellation);
+        var (keys, users) = await store.ReadStateAsync(Open, call.Cancellation);
+        using var export = new SnapshotExport(keys, users, store.Limits);
+        store.Memory.Change(0, keys.MemoryBytes);
+        try
+        {
+            await SendAsync(export, keys, call);
+        }
+        finally
+        {
+            store.Memory.Change(keys.MemoryBytes, 0);
+        }
+
+        if (users.Users.Count(UserRows.LosesPassword) is > 0 and var count)
+            LogLostPasswords(log, count);
+    }
+
+    private (KvRevisionReader Keys, UserStore Users) Open()
+    {
+        var machine = store.Server.StateMachine;
+        // The leader replaces an unreadable value within a second.
+        var users = StoredUsers.Parse(machine.Read(UserRules.Key).GetValueOrDefault().Span)
+            ?? throw Failures.TimedOut();
+        var names = users.Users.Select(user => user.Name).Concat(users.Roles.Select(role => role.Name));
+        return names.Any(name => System.Text.Encoding.UTF8.GetByteCount(name) > LongestNameBytes)
+            ? throw EtcdException.Of(GrpcStatus.FailedPrecondition, "a user or a role has a name of more than 32 KiB")
+            : (new KvRevisionReader(machine.State), users);
+    }
+
+    private async Task SendAsync(SnapshotExport export, KvRevisionReader keys, Call call)
+    {
+        using var silence = store.Platform.Time.CreateTimer(
+            _ => call.Cancel(Failures.TimedOut()), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        var (chunk, used, sent) = (new byte[PagesPerResponse * store.Limits.SnapshotPageBytes], 0, 0L);
+        while (!export.IsComplete)
+        {
+            // When a snapshot has replaced the state, clients retry after "leader changed".
+            var work = await store.ReadStateAsync(
+                () => keys.IsClosed ? throw Failures.LeaderChanged() : export.Step(), call.Cancellation);
+            while (export.Output.TryDequeue(out var pages))
+            {
+                for (int at = 0, bytes; at < pages.Length; at += bytes)
+                {
+                    bytes = Math.Min(pages.Length - at, chunk.Length - used);
+                    pages.AsSpan(at, bytes).CopyTo(chunk.AsSpan(used));
+                    if ((used += bytes) == chunk.Length || sent + used == export.DatabaseBytes)
+                        await WriteAsync(chunk.AsMemory(0, used));
+                }
+            }
+
+            await store.SpendAsync(work, call.Cancellation);
+        }
+
+        await WriteAsync(export.Hash);
+
+        async Task WriteAsync(ReadOnlyMemory<byte> bytes)
+        {
+            (used, sent) = (0, sent + bytes.Length);
+            silence.Change(store.Limits.RequestTimeout * TimeoutsOfSilence, Timeout.InfiniteTimeSpan);
+            await call.WriteAsync(new SnapshotResponse
+            {
+                Header = store.Header(keys.Revision),
+                RemainingBytes = (ulong)Math.Max(0, export.DatabaseBytes - sent),
+                Blob = ByteString.CopyFrom(bytes.Span),
+            });
+            silence.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the etcd snapshot lacks the passwords of {Count} users, because etcd cannot check their hashes. Set them "
+        + "again after a restore, or back up with 'raftkv snapshot save'")]
+    private static partial void LogLostPasswords(ILogger logger, int count);
+}
