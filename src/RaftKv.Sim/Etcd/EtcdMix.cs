@@ -28,6 +28,8 @@ internal sealed record EtcdMix
     /// <summary>Calls of the services Cluster and Maintenance.</summary>
     public int Members { get; init; }
 
+    public int Snapshots { get; init; }
+
     public static EtcdMix Draw(IDecisions choose) => new()
     {
         Ranges = Pick(choose, "ranges", 10, 25),
@@ -40,5 +42,6 @@ internal sealed record EtcdMix
         Locks = Pick(choose, "locks", 0, 0, 5, 12),
         Users = Pick(choose, "users", 0, 0, 0, 15),
         Members = Pick(choose, "members", 0, 0, 8),
+        Snapshots = Pick(choose, "snapshots", 0, 1, 2),
     };
 }

@@ -115,7 +115,7 @@ internal sealed record EtcdSettings
     {
         Etcd = drawn.Etcd! with
         {
-            Mix = new EtcdMix { Ranges = 15, Puts = 30, Deletes = 3, Transactions = 8, Compactions = 20 },
+            Mix = new() { Ranges = 15, Puts = 30, Deletes = 3, Transactions = 8, Compactions = 20, Snapshots = 2 },
             Limits = drawn.Etcd.Limits with { KeysPerTurn = 1 },
             TurnTime = drawn.ElectionTimeout / 30,
         },
@@ -160,6 +160,7 @@ internal sealed record EtcdSettings
     private static EtcdLimits DrawLimits(IDecisions choose, TimeSpan electionTimeout, int keys) => new()
     {
         CertificatesLogIn = true,
+        SnapshotPageBytes = 512,
         MaxRequestBytes = Pick(choose, "fragment bytes", 1 << 20, 300, 100),
         MaxTransactionOperations = keys > FewKeys ? 128 : Pick(choose, "transaction operations", 128, 128, 4),
         MaxRangeMemoryBytes = Pick(choose, "range memory", int.MaxValue, int.MaxValue, 300),

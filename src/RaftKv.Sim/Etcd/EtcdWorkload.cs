@@ -143,6 +143,7 @@ internal sealed class EtcdWorkload : IWorkload
             (mix.Locks, () => new LockOperations(operation).RunAsync()),
             (mix.Users, () => new UserOperations(operation).RunAsync()),
             (_notes.Settings.Space?.Weight ?? 0, () => SpaceOperations.RunAsync(operation)),
+            (mix.Snapshots, () => new SnapshotOperations(operation).RunAsync()),
             (mix.Members, () => new MemberOperations(operation, _cluster).RunAsync()))();
     }
 }

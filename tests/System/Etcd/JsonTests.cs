@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
 using RaftKv.Etcd.Protocol;
 using Xunit;
 
@@ -48,11 +50,13 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task A_refused_snapshot_names_the_command_for_backups()
+    public async Task A_snapshot_is_a_stream_of_blobs()
     {
         var (status, body) = await node.PostAsync("v3/maintenance/snapshot", "{}");
-        Assert.Equal(501, status);
-        Assert.Contains("raftkv snapshot save", body, StringComparison.Ordinal);
+        Assert.Equal(200, status);
+        var blobs = body.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => Convert.FromBase64String((string)JsonNode.Parse(line)!["result"]!["blob"]!)).ToList();
+        Assert.Equal(SHA256.HashData([.. blobs[..^1].SelectMany(blob => blob)]), blobs[^1]);
     }
 
     [Fact]

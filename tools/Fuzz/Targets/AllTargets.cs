@@ -17,6 +17,7 @@ internal static class AllTargets
         ["configuration"] = StateTargets.Configuration,
         ["state"] = KvSnapshotTarget.State,
         ["changes"] = KvSnapshotTarget.Changes,
+        ["etcd-snapshot"] = () => new EtcdSnapshotTarget(),
         ["storage"] = () => new StorageTarget(),
         ["server"] = () => new ServerTarget(),
         ["options"] = () => new OptionsTarget(),

@@ -16,6 +16,7 @@ internal static class EtcdProperties
     public const string Retention = "history is kept as the settings say";
     public const string Alarms = "an alarm refuses writes, and nothing else does";
     public const string Quota = "a full store raises its alarm and gets out of it";
+    public const string Snapshots = "an etcd snapshot has the store of one revision";
 
     /// <summary>Says what a property demands; null if it is none of these.</summary>
     public static string? Explain(string property) => property switch
@@ -53,6 +54,9 @@ internal static class EtcdProperties
             + "A client or a full store raises an alarm, and every member lists it until a client disarms it.",
         Quota =>
             "History counts towards the quota. After a deletion, a compaction and `alarm disarm`, writes work again.",
+        Snapshots =>
+            "A snapshot has the keys, the history, the leases and the users of its revision, for etcd and after a "
+            + "restore. A member with a leader includes all writes that were acknowledged before the call.",
         _ => null,
     };
 }

@@ -69,7 +69,7 @@ internal sealed class Evidence
             },
         },
         MemberAddRequest or MemberRemoveRequest or MemberUpdateRequest or MemberPromoteRequest or HashRequest
-            or HashKVRequest or DefragmentRequest or MoveLeaderRequest => new AuthUserListRequest(),
+            or HashKVRequest or DefragmentRequest or MoveLeaderRequest or SnapshotRequest => new AuthUserListRequest(),
         ResignRequest or ProclaimRequest or AuthenticateRequest => null,
         var request => StoreRules.Knows(request) ? request : null,
     };

@@ -22,14 +22,14 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false)
         var all = calls.Concat(own ?? []).OrderBy(call => call.CalledTicks).ToList();
         var search = new OrderSearch(
             new Evidence(all, rules, configuration), rules, changes.ToLookup(change => change.Kv.ModRevision));
-        if (search.Run() is not { Keys: var keys })
+        if (search.Run() is not { Keys: var keys } last)
             return new(search.Explain(), search.IsUndecided);
         var compactions = all
             .Where(call => call.Request is CompactionRequest && (call.IsUnknown || call.Error is null)).ToList();
         var watches = calls.Where(call => call.Request is WatchRequest)
             .Select(call => new WatchCheck(call, keys, compactions, configuration.Etcd!.Limits.MaxRequestBytes).Run());
         return new(calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
-            .MinBy(finding => finding.Ticks));
+            .Concat(SnapshotCheck.Run(last, all, rules)).MinBy(finding => finding.Ticks));
     }
 
     /// <summary>Callers with one lease are one owner. Callers without a lease must not become one.</summary>

@@ -49,7 +49,7 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
         LeaseKeepAliveRequest => false,
         LeaderRequest => call.Path != MethodPaths.Observe,
         HashKVRequest { Revision: > 0 } => error == EtcdError.Compacted || error == EtcdError.FutureRevision,
-        SnapshotRequest => error.Code == (int)GrpcStatus.Unimplemented,
+        SnapshotRequest => error.Code == (int)GrpcStatus.ResourceExhausted,
         MemberAddRequest or MemberRemoveRequest or MemberUpdateRequest or MemberPromoteRequest or MoveLeaderRequest =>
             error.Code != (int)GrpcStatus.Internal,
         var request => request is WatchRequest || StoreRules.Knows(request),

@@ -12,7 +12,7 @@ internal sealed class Closing(EtcdClient client, ScenarioRun run)
     private readonly Notes _notes = client.Notes;
 
     private bool AreCallsGoingOn => _notes.Running(Activity.Caller) + _notes.Running(Activity.Renewals)
-        + _notes.Running(Activity.Lock) > 0 || _notes.Members.HasAbandonedCalls;
+        + _notes.Running(Activity.Lock) + _notes.Running(Activity.Snapshot) > 0 || _notes.Members.HasAbandonedCalls;
 
     public async Task RunAsync()
     {

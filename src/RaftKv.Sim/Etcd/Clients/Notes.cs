@@ -71,4 +71,5 @@ internal enum Activity
     Observer,
     Renewals,
     Lock,
+    Snapshot,
 }
