@@ -13,7 +13,7 @@ internal static class BoltNode
     public const int HeaderBytes = 16;
     public const int ElementBytes = 16;
 
-    /// <summary>The value of a bucket: the page of its root, and a counter. With page 0, its only leaf follows.</summary>
+    /// <summary>A bucket has the page of its root, and a counter. With page 0, its only leaf follows.</summary>
     public const int BucketBytes = 16;
 
     private const ushort Branch = 1;

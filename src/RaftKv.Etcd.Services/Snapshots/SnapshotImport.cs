@@ -107,7 +107,7 @@ internal sealed class SnapshotImport
             throw new InvalidDataException($"it lacks etcd's buckets '{Schema.Keys}' and '{Schema.Meta}'");
     }
 
-    /// <returns>The compacted revision. A compaction that has only begun counts, because etcd would finish it.</returns>
+    /// <returns>The compacted revision. An unfinished compaction counts, because etcd would finish it.</returns>
     private async Task<long> ReadMetaAsync()
     {
         long compacted = 1;
@@ -133,7 +133,8 @@ internal sealed class SnapshotImport
             if (!key.Span.SequenceEqual(Schema.Encode(lease.Id)) || lease.Ttl > KvLimits.LongestLease.TotalSeconds)
                 throw BoltReader.Damaged($"the lease {lease.Id:x} is malformed");
             if (lease.Id < 1)
-                throw new InvalidDataException($"it has the lease {lease.Id}, and RaftKv has no ids below 1. Revoke it");
+                throw new InvalidDataException(
+                    $"it has the lease {lease.Id}, and RaftKv has no ids below 1. Revoke it");
             var seconds = Math.Max(lease.Ttl, 1);
             var remaining = lease.RemainingTtl > 0 ? Math.Min(lease.RemainingTtl, seconds) : seconds;
             loader.AddLease(lease.Id, 1000 * seconds, 1000 * remaining);

@@ -184,7 +184,12 @@ public sealed class EtcdSnapshotTests
     private static Row Put(long revision, string key, string value = "", long lease = 0) => (
         Schema.Keys, Schema.EncodeRevision(revision), new RaftKv.Etcd.Protocol.KeyValue
         {
-            Key = Bytes(key), Value = Bytes(value), CreateRevision = 2, ModRevision = revision, Version = 1, Lease = lease,
+            Key = Bytes(key),
+            Value = Bytes(value),
+            CreateRevision = 2,
+            ModRevision = revision,
+            Version = 1,
+            Lease = lease,
         }.ToByteArray());
 
     private static Row Delete(long revision, string key) => (

@@ -21,7 +21,8 @@ public sealed class SnapshotCallTests
     {
         _cluster = new SimCluster(_world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
         _cluster.ServerStarted += (host, server, options, platform) => _members[host] = (
-            new EtcdServices(server, options, platform, new EtcdLimits(), new QuickHasher(platform, () => 1)), platform);
+            new EtcdServices(server, options, platform, new EtcdLimits(), new QuickHasher(platform, () => 1)),
+            platform);
         foreach (var host in _cluster.Hosts)
             host.Start();
         _world.RunFor(TimeSpan.FromSeconds(5));

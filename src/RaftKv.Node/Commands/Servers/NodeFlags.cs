@@ -32,13 +32,17 @@ internal sealed class NodeFlags
     }
 
     /// <summary>Reads the node's options from the command line, the environment and the file.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="derived">Options that other flags of the command have set.</param>
     /// <exception cref="UsageException">An option is unknown or invalid.</exception>
-    public NodeOptions Load(ParseResult parsed)
+    public NodeOptions Load(ParseResult parsed, Dictionary<string, string?>? derived = null)
     {
         var set = _flags.Where(flag => parsed.GetValue(flag.Value) is not null)
             .ToDictionary(flag => flag.Key, flag => parsed.GetValue(flag.Value));
         foreach (var text in parsed.GetValue(_member) ?? [])
             AddMember(set, text);
+        foreach (var (name, value) in derived ?? [])
+            set[name] = value;
         return NodeOptionsLoader.Load(parsed.GetValue(_config), set, parsed.InvocationConfiguration.Error.WriteLine);
     }
 

@@ -81,25 +81,32 @@ internal static class SnapshotCommand
         bump.Description += " For a snapshot of etcd, the default is 0.";
         var command = new Command(
             "restore", "Make a node's data directory from a backup to found a new cluster, like `init`.") { file };
-        flags.AddTo(command, bump, skipHash);
+        var (ofEtcd, compacts) = (new EtcdRestoreFlags(), new Option<bool>("--mark-compacted")
+        {
+            Description = "Accepted as in etcdutl. A bump always compacts the history.",
+        });
+        flags.AddTo(command, [bump, compacts, skipHash, .. ofEtcd.All]);
         command.SetAction(async (parsed, _) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
-            var options = flags.Load(parsed);
-            var founders = options.Founders();
-            if (await EtcdSnapshotFile.RecognizesAsync(backup))
+            var (options, founders) = ofEtcd.Load(parsed, flags);
+            var isOfEtcd = await EtcdSnapshotFile.RecognizesAsync(backup);
+            // A move from etcd loses no write, so its clients go on at their revisions.
+            var by = isOfEtcd && parsed.GetResult(bump) is not { Implicit: false } ? 0 : parsed.GetValue(bump);
+            if (by == 0 && parsed.GetValue(compacts))
+                throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
+            if (isOfEtcd)
             {
                 RequireFit(options, shards: 0);
-                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).RestoreAsync(
-                    options, founders, parsed.GetResult(bump) is { Implicit: false } ? parsed.GetValue(bump) : 0);
+                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
+                    .RestoreAsync(options, founders, by);
             }
             else
             {
                 RequireFit(options, (await DescribeAsync(backup, output))[^1].Shard);
                 await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
                     PlainFiles.Of(backup, out var name), name,
-                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk,
-                    parsed.GetValue(bump)));
+                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by));
             }
 
             await output.WriteLineAsync(
@@ -110,7 +117,8 @@ internal static class SnapshotCommand
         return command;
     }
 
-    private static Argument<string> BackupArgument() => ClientOptions.Text("FILE", "The backup, or a snapshot of etcd.");
+    private static Argument<string> BackupArgument() =>
+        ClientOptions.Text("FILE", "The backup, or a snapshot of etcd.");
 
     private static Option<bool> SkipHashCheck() => new("--skip-hash-check")
     {

@@ -60,8 +60,8 @@ internal static class Differences
         new("progress of idle watches", "every 10 minutes", "every 5 seconds"),
         new("renewing a lease", "in the leader's memory", "waits for a flush, which it shares with others"),
         new("backup", "`etcdctl snapshot save`",
-            "[`raftkv snapshot save`](operations.md#back-up-and-restore). Neither reads the other's files; "
-            + "`etcdctl make-mirror` copies keys without revisions and leases"),
+            "[the same](#move-in-and-out), but without passwords that were set here. "
+            + "[`raftkv snapshot save`](operations.md#back-up-and-restore) keeps them"),
         new("`member add`", "adds a voter or a learner",
             "adds a learner: start it with `serve --join`, then call `member promote`. "
             + "`member list` names it `nodeN`, and shows it as started before it runs"),

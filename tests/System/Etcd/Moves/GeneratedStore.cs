@@ -105,7 +105,11 @@ internal sealed class GeneratedStore(int seed) : IDisposable
         }
 
         foreach (var user in (await CallAsync<AuthUserListResponse>(new AuthUserListRequest())).Users)
-            lines.Add($"{user}: {(await CallAsync<AuthUserGetResponse>(new AuthUserGetRequest { Name = user })).Roles}");
+        {
+            var found = await CallAsync<AuthUserGetResponse>(new AuthUserGetRequest { Name = user });
+            lines.Add($"{user}: {found.Roles}");
+        }
+
         // The versions differ in what they show of the role 'root'.
         foreach (var role in (await CallAsync<AuthRoleListResponse>(new AuthRoleListRequest())).Roles.Except(["root"]))
             lines.Add($"{role}: {(await CallAsync<AuthRoleGetResponse>(new AuthRoleGetRequest { Role = role })).Perm}");

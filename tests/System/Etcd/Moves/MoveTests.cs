@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
@@ -51,7 +52,8 @@ public sealed class MoveTests : IAsyncLifetime
         Assert.NotNull(await store.LogInAsync("admin", "admin"));
         Assert.Null(await store.LogInAsync("admin", ""));
         Assert.Null(await store.LogInAsync("machine", ""));
-        Assert.Contains("permission denied", await EtcdctlAsync("snapshot", "save", Data + ".db", "--user", "admin:admin"));
+        Assert.Contains(
+            "permission denied", await EtcdctlAsync("snapshot", "save", Data + ".db", "--user", "admin:admin"));
         await store.WriteAsync(100, compacts: false);
         // Now the revision is ahead of the last key.
         await store.AddUserAsync("new");
@@ -96,6 +98,7 @@ public sealed class MoveTests : IAsyncLifetime
 
         string[] restore = ["snapshot", "restore", database];
         Assert.Contains("--skip-hash-check", await RaftKvAsync(ExitCode.Failed, [.. restore, .. NodeFlags]));
+        Assert.Contains("one kind", await RaftKvAsync(ExitCode.Usage, [.. restore, "--name", "a", .. NodeFlags]));
         Assert.False(Directory.Exists(Data));
         await RaftKvAsync(ExitCode.Good, [.. restore, "--skip-hash-check", .. NodeFlags]);
         await store.ConnectAsync(StartRaftKv());
@@ -111,7 +114,7 @@ public sealed class MoveTests : IAsyncLifetime
         var saved = Data + ".db";
         _moves++;
         await store.ConnectAsync(await ToEtcdAsync(saved));
-        var revision = long.Parse(before[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
+        var revision = long.Parse(before[0].Split(' ')[1], CultureInfo.InvariantCulture);
         Assert.Contains($"\"revision\":{revision + 1000},", await EtcdctlAsync("get", "k", "-w", "json"));
     }
 
@@ -145,7 +148,7 @@ public sealed class MoveTests : IAsyncLifetime
 
     private async Task<string> ToRaftKvAsync(string file)
     {
-        await RaftKvAsync(ExitCode.Good, ["snapshot", "restore", file, .. NodeFlags]);
+        await RaftKvAsync(ExitCode.Good, ["snapshot", "restore", file, .. EtcdFlags]);
         return StartRaftKv();
     }
 
