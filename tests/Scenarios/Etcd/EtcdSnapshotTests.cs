@@ -148,8 +148,8 @@ public sealed class EtcdSnapshotTests
         for (var revision = store.OldestRevision; revision <= store.Revision; revision++)
             Assert.Equal(List(store, revision), List(moved, revision));
 
-        KvResult Apply(KvRequest request, ClientId client) =>
-            store.Apply(new((long)++index), new KvCommand(request, client, new(index), new(index)));
+        KvResult Apply(KvRequest request, ClientId client) => store.Apply(
+            new((long)++index), KvCommandCodec.Encode(new KvCommand(request, client, new(index), new(index))));
 
         static IEnumerable<string> List(KvStateMachine store, long revision) =>
             store.Query(KvRequest.Scan(new KvScan { Revision = revision })).Page!.Items
