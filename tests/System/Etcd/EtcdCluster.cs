@@ -13,13 +13,14 @@ internal sealed class EtcdCluster : IAsyncDisposable
     private readonly int _port = LoopbackPorts.First(2 * (Founders + 1));
     private readonly Dictionary<int, (CancellationTokenSource Stop, Task<Exception?> Running)> _nodes = [];
     private readonly Dictionary<int, GrpcClient> _clients = [];
+    private Action<NodeOptions>? _configure;
 
     /// <summary>The client of a node, by its id.</summary>
     public GrpcClient this[int id] => _clients[id];
 
-    public static async Task<EtcdCluster> StartAsync()
+    public static async Task<EtcdCluster> StartAsync(Action<NodeOptions>? configure = null)
     {
-        var cluster = new EtcdCluster();
+        var cluster = new EtcdCluster { _configure = configure };
         for (var id = 1; id <= Founders; id++)
         {
             await NodeHost.InitAsync(cluster.Options(id));
@@ -33,9 +34,12 @@ internal sealed class EtcdCluster : IAsyncDisposable
 
     public string Address(int id) => $"127.0.0.1:{_port + (2 * id) - 2}";
 
+    public string Endpoint(int id) => $"127.0.0.1:{Options(id).EtcdPort}";
+
     public void Start(int id)
     {
         var (stop, options) = (new CancellationTokenSource(), Options(id));
+        _configure?.Invoke(options);
         _nodes[id] = (stop, NodeHost.RunAsync(options, joins: id > Founders, stop.Token));
         if (!_clients.ContainsKey(id))
             _clients[id] = new GrpcClient($"127.0.0.1:{options.EtcdPort}");

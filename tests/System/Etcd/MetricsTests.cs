@@ -1,0 +1,69 @@
+using System.Globalization;
+using RaftKv.Etcd.Protocol;
+using Xunit;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>The metrics that etcd's published alerts use, on a cluster of three nodes.</summary>
+public sealed class MetricsTests
+{
+    private const string Range = "grpc_method=\"Range\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"";
+
+    [Fact]
+    public async Task Calls_peers_and_disks_are_measured_under_etcds_names()
+    {
+        await using var cluster = await EtcdCluster.StartAsync(options => options.SnapshotEveryEntries = 2);
+        var ids = new Dictionary<int, ulong>();
+        var leaderId = 0UL;
+        for (var id = 1; id <= 3; id++)
+        {
+            var status = await cluster[id].CallAsync(
+                "/etcdserverpb.Maintenance/Status", new StatusRequest(), StatusResponse.Parser);
+            (ids[id], leaderId) = (status.Header.MemberId, status.Leader);
+        }
+
+        var leader = ids.Single(member => member.Value == leaderId).Key;
+        var follower = (leader % 3) + 1;
+        var peer = $"=\"{ids[follower]:x}\"}}";
+        await RangeAsync(revision: 0);
+        await RangeAsync(revision: 0);
+        await Assert.ThrowsAsync<GrpcFailure>(() => RangeAsync(revision: 1_000_000));
+
+        var samples = await ScrapeAsync();
+        Assert.Equal(3, samples[$"grpc_server_started_total{{{Range}}}"]);
+        Assert.Equal(2, samples[$"grpc_server_handled_total{{grpc_code=\"OK\",{Range}}}"]);
+        Assert.Equal(1, samples[$"grpc_server_handled_total{{grpc_code=\"OutOfRange\",{Range}}}"]);
+        Assert.Equal(3, samples[$"grpc_server_handling_seconds_bucket{{{Range},le=\"+Inf\"}}"]);
+        Assert.Contains("etcd_server_proposals_failed_total", samples);
+        await AwaitPositiveAsync(
+            "etcd_server_has_leader", "etcd_server_leader_changes_seen_total", "etcd_server_quota_backend_bytes",
+            "etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes",
+            "etcd_disk_wal_fsync_duration_seconds_count", "etcd_disk_backend_commit_duration_seconds_count",
+            $"etcd_network_peer_sent_bytes_total{{To{peer}", $"etcd_network_peer_received_bytes_total{{From{peer}",
+            $"etcd_network_peer_round_trip_time_seconds_count{{To{peer}");
+
+        var failures = $"etcd_network_peer_sent_failures_total{{To{peer}";
+        var before = (await ScrapeAsync())[failures];
+        await cluster.StopAsync(follower);
+        await Eventually.HoldsAsync("messages fail", async () => (await ScrapeAsync())[failures] > before);
+
+        Task RangeAsync(long revision) => cluster[leader].CallAsync(
+            "/etcdserverpb.KV/Range", new RangeRequest { Key = EtcdNode.Bytes("a"), Revision = revision },
+            RangeResponse.Parser);
+
+        async Task AwaitPositiveAsync(params string[] names)
+        {
+            foreach (var name in names)
+                await Eventually.HoldsAsync(name, async () => (await ScrapeAsync()).GetValueOrDefault(name) > 0);
+        }
+
+        async Task<Dictionary<string, double>> ScrapeAsync()
+        {
+            using var http = new HttpClient();
+            var text = await http.GetStringAsync(new Uri($"http://{cluster.Endpoint(leader)}/metrics"));
+            return text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line[0] != '#')
+                .Select(line => line.Split(' '))
+                .ToDictionary(words => words[0], words => double.Parse(words[1], CultureInfo.InvariantCulture));
+        }
+    }
+}
