@@ -82,6 +82,9 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("SessionTimeoutSeconds", "0")]
     [InlineData("SnapshotEveryEntries", "0")]
     [InlineData("MaxStoreMegabytes", "-1")]
+    [InlineData("MaxHistoryMegabytes", "0")]
+    [InlineData("KeepHistorySeconds", "-1")]
+    [InlineData("KeepRevisions", "-1")]
     [InlineData("ValueMemoryMegabytes", "64")]
     [InlineData("SegmentBytes", "100")]
     public void An_invalid_option_is_reported_with_its_source(string name, string value)
