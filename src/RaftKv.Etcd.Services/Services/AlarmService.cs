@@ -10,7 +10,7 @@ internal sealed class AlarmService
 {
     private readonly Store _store;
 
-    public AlarmService(Store store) => (_store, store.Server.Space.Member) = (store, store.Identity.Self);
+    public AlarmService(Store store) => (_store, store.Server.AlarmIdOf) = (store, store.Identity.Of);
 
     public Method Method => Method.Unary(
         "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser,

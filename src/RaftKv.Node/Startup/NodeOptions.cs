@@ -163,6 +163,10 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(0, int.MaxValue)]
     public int KeepRevisions { get; set; }
 
+    [Description("How often the leader compares the members' data. A difference raises the alarm CORRUPT. 0: never.")]
+    [Range(0, int.MaxValue)]
+    public int CompareStatesSeconds { get; set; }
+
     [Description("Memory in MiB for values and history; the others are on the disk. Needs MaxStoreMegabytes. 0: "
         + "everything is in memory.")]
     [Range(0, 1024 * 1024 * 1024)]
@@ -199,6 +203,8 @@ internal sealed class NodeOptions : IValidatableObject
             yield return Problem(nameof(ValueMemoryMegabytes), "needs MaxStoreMegabytes: how large the store may be.");
         if (MaxHistoryMegabytes == 0 && EtcdPort == 0)
             yield return Problem(nameof(MaxHistoryMegabytes), "may be 0 only with EtcdPort, which can disarm alarms.");
+        if (CompareStatesSeconds > 0 && EtcdPort == 0)
+            yield return Problem(nameof(CompareStatesSeconds), "needs EtcdPort, which can disarm alarms.");
         if (Shards > 0 && EtcdPort > 0)
             yield return Problem(nameof(EtcdPort), "is not possible with Shards: etcd's API needs one group.");
         if (Shards > 0 && Id > ShardMap.MaxShards)
@@ -323,6 +329,7 @@ internal sealed class NodeOptions : IValidatableObject
                 MaxHistoryBytes = (long)MaxHistoryMegabytes << 20,
                 KeepHistoryFor = TimeSpan.FromSeconds(KeepHistorySeconds),
                 KeepRevisions = KeepRevisions,
+                CompareStatesEvery = TimeSpan.FromSeconds(CompareStatesSeconds),
                 ValueMemory = ValueMemoryMegabytes > 0 && createScratchFile is not null
                     ? new ValueMemory((long)ValueMemoryMegabytes << 20, createScratchFile) : null,
                 Limits = new()

@@ -22,6 +22,9 @@ internal sealed record SpaceSettings
     /// <summary>See <see cref="KeyValue.KvOptions.KeepHistoryFor"/>.</summary>
     public TimeSpan KeepHistoryFor { get; init; }
 
+    /// <summary>How often the leader compares the states. It must never find a difference.</summary>
+    public TimeSpan CompareStatesEvery { get; init; }
+
     /// <summary>The servers that keep the default options of history and have no quota: bit n for server n.</summary>
     public int UnlikeServers { get; init; }
 
@@ -40,6 +43,7 @@ internal sealed record SpaceSettings
             KeepRevisions = mode == 2 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
             KeepHistoryFor = mode == 3 ? drawn.ElectionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
             UnlikeServers = Pick(choose, "other history", 0, 0, 0b10, 0b1100),
+            CompareStatesEvery = drawn.ElectionTimeout * Pick(choose, "comparison", 0, 0, 3),
         };
         return drawn with
         {
@@ -62,6 +66,7 @@ internal sealed record SpaceSettings
                 MaxHistoryBytes = 0,
                 KeepHistoryFor = KeepHistoryFor,
                 KeepRevisions = KeepRevisions,
+                CompareStatesEvery = CompareStatesEvery,
                 KeepRevisionsInterval = server.Replica.Raft.ElectionTimeout * 2,
                 Limits = server.KeyValue.Limits with { MaxStoreBytes = QuotaBytes },
             },

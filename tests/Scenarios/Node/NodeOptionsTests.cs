@@ -85,6 +85,7 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("MaxHistoryMegabytes", "0")]
     [InlineData("KeepHistorySeconds", "-1")]
     [InlineData("KeepRevisions", "-1")]
+    [InlineData("CompareStatesSeconds", "60")]
     [InlineData("ValueMemoryMegabytes", "64")]
     [InlineData("SegmentBytes", "100")]
     public void An_invalid_option_is_reported_with_its_source(string name, string value)

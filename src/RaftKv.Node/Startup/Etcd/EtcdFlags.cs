@@ -27,6 +27,7 @@ internal static class EtcdFlags
         .. Used("quota-backend-bytes#=0", "Memory for keys, values and history. 0: 2 GiB, at most 30 % of the memory."),
         .. Used("auto-compaction-mode=periodic", "`periodic` or `revision`."),
         .. Used("auto-compaction-retention=0", "History to keep: hours, a duration, or revisions. 0: all."),
+        .. Used("+corrupt-check-time~=0s", "How often the leader compares the members' data. 0s: never."),
         .. Used("max-request-bytes#=1572864", "The longest request; at most 7 MiB."),
         .. Used("max-txn-ops#=128", "The most operations in a transaction; at most 3,000."),
         .. Used("cert-file key-file", "The certificate for clients at https URLs, and its key."),
@@ -57,7 +58,7 @@ internal static class EtcdFlags
             "It tunes etcd's connections."),
         .. Logged("+watch-progress-notify-interval~", "Idle watches get their progress every 5 seconds."),
         .. Logged(
-            "experimental-initial-corrupt-check? +corrupt-check-time~ experimental-compact-hash-check-enabled? "
+            "experimental-initial-corrupt-check? experimental-compact-hash-check-enabled? "
                 + "+compact-hash-check-time~",
             "Each start checks the data, and `raftkv client status` compares the members."),
         .. Logged(

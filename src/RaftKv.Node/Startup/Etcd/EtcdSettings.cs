@@ -167,6 +167,8 @@ internal sealed class EtcdSettings
             [nameof(NodeOptions.MaxHistoryMegabytes)] = 0,
             [nameof(NodeOptions.KeepHistorySeconds)] = seconds,
             [nameof(NodeOptions.KeepRevisions)] = revisions,
+            [nameof(NodeOptions.CompareStatesSeconds)] =
+                Math.Max(Seconds("corrupt-check-time"), Seconds("experimental-corrupt-check-time")),
             [nameof(NodeOptions.EtcdMaxRequestBytes)] =
                 _flags.Number("max-request-bytes", 1, KvLimits.HighestEtcdBytes),
             [nameof(NodeOptions.EtcdMaxTransactionOperations)] = _flags.Number("max-txn-ops", 1, 3000),
@@ -186,6 +188,10 @@ internal sealed class EtcdSettings
             options.MaxStoreMegabytes = DefaultQuotaMegabytes;
         return options;
     }
+
+    private int Seconds(string flag) => GoValues.Seconds(_flags[flag]) is >= 0 and <= int.MaxValue and { } time
+        ? (int)Math.Ceiling(time)
+        : throw _flags.Invalid(flag, "must be a duration such as 30m");
 
     private (int Seconds, int Revisions) Retention()
     {

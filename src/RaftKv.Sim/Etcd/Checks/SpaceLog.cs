@@ -105,7 +105,7 @@ internal sealed class SpaceLog
         var ((kind, member), isRaised) = KvAlarm.Read(command.Value.Span)!.Value;
         var (alarm, before) = (((AlarmType)kind, member), Alarms[^1].Raised);
         if (command.ClientId == default && (NearlyFullTicks > now || kind != KvAlarmKind.NoSpace || !isRaised))
-            _run.Fail(EtcdProperties.Alarms, $"the leader changes the alarm {kind}, although the store has room");
+            _run.Fail(EtcdProperties.Alarms, $"the leader changes the alarm {kind}, although nothing is wrong");
         if (command.ClientId == default || _alarmRequests.Add((command.ClientId, command.RequestId)))
             Alarms.Add((now, isRaised ? before.Add(alarm) : before.Remove(alarm)));
     }

@@ -42,6 +42,12 @@ public sealed record KvOptions
     /// </summary>
     public long KeepRevisions { get; init; }
 
+    /// <summary>
+    /// How often the leader compares the states of the members. If they differ, it raises the alarm CORRUPT, and the
+    /// store refuses all changes until the etcd API disarms it. Default zero: never.
+    /// </summary>
+    public TimeSpan CompareStatesEvery { get; init; }
+
     /// <summary>The time between two compactions for <see cref="KeepRevisions"/>, as in etcd.</summary>
     internal TimeSpan KeepRevisionsInterval { get; init; } = TimeSpan.FromMinutes(5);
 
@@ -62,6 +68,7 @@ public sealed record KvOptions
         RequireNotNegative(MaxHistoryBytes, nameof(MaxHistoryBytes));
         RequireNotNegative(KeepHistoryFor, nameof(KeepHistoryFor));
         RequireNotNegative(KeepRevisions, nameof(KeepRevisions));
+        RequireNotNegative(CompareStatesEvery, nameof(CompareStatesEvery));
         Limits.Validate();
     }
 

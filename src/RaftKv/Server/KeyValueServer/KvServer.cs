@@ -22,6 +22,7 @@ public sealed class KvServer : IDisposable
     private readonly RequestsInProgress _requests;
     private readonly Referral _referral;
     private readonly LeaderChores _chores;
+    private readonly SpaceGuard _space;
     private bool _isAlone;
 
     private KvServer(
@@ -35,8 +36,8 @@ public sealed class KvServer : IDisposable
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
         Turns = new TurnBudget(node.Loop);
-        Space = new SpaceGuard(this);
-        _chores = new LeaderChores(this, new HistoryRetention(options, machine, node.Time), electionTimeout / 3);
+        _space = new SpaceGuard(this);
+        _chores = new LeaderChores(this, options, electionTimeout / 3);
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;
@@ -70,8 +71,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
 
-    /// <summary>Raises the alarm NOSPACE.</summary>
-    internal SpaceGuard Space { get; }
+    /// <summary>Returns the id under which an alarm names a member.</summary>
+    internal Func<NodeId, ulong> AlarmIdOf { get; set; } = static member => (ulong)member.Value;
 
     /// <summary>The bytes that count towards the quota. Any thread may read them.</summary>
     internal long UsedBytes => StateMachine.MemoryBytes + (HistoryCounts ? StateMachine.CompactableBytes : 0);
@@ -245,16 +246,24 @@ public sealed class KvServer : IDisposable
         : _options.Limits;
 
     /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
-    private bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
+    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
         (member.Id == Replica.Raft.Id ? Node.Options.Versions.Newest : Node.Links.VersionOf(member.Id))
         >= ProtocolVersions.WithEtcdRules);
+
+    /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
+    internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)
+    {
+        var alarm = new KvAlarm(kind, AlarmIdOf(member));
+        if (!StateMachine.Alarms.Raised.Contains(alarm))
+            await ProposeAsync(new KvCommand(alarm.ToRequest(isRaised: true), default, new(1), new(1)));
+    }
 
     /// <summary>Proposes a command as the leader.</summary>
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
         command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
-        if (HistoryCounts && StateMachine.HasHistory && Space.Overflows(command.Request))
-            command = Space.Refuse(command, mayRaiseAlarm: AllHaveEtcdRules());
+        if (HistoryCounts && StateMachine.HasHistory && _space.Overflows(command.Request))
+            command = _space.Refuse(command);
         var bytes = KvCommandCodec.Encode(command);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (bytes.Length > Replica.MaxCommandBytes)

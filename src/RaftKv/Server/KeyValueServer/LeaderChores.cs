@@ -13,16 +13,19 @@ internal sealed class LeaderChores : IDisposable
 {
     private readonly KvServer _server;
     private readonly HistoryRetention _retention;
+    private readonly StateComparison _comparison;
     private readonly TimeSpan _interval;
     private readonly ITimer _timer;
     private bool _isBusy;
 
     /// <param name="server">The store.</param>
-    /// <param name="retention">Says which history to forget.</param>
+    /// <param name="options">The options of the store.</param>
     /// <param name="interval">The time between two looks. Leases end up to this much later than due.</param>
-    public LeaderChores(KvServer server, HistoryRetention retention, TimeSpan interval)
+    public LeaderChores(KvServer server, KvOptions options, TimeSpan interval)
     {
-        (_server, _retention, _interval) = (server, retention, interval);
+        (_server, _interval) = (server, interval);
+        _retention = new HistoryRetention(options, server.StateMachine, server.Node.Time);
+        _comparison = new StateComparison(server, options.CompareStatesEvery);
         _timer = server.Node.Time.CreateTimer(_ => OnTimer(), null, interval, Timeout.InfiniteTimeSpan);
     }
 
@@ -45,6 +48,8 @@ internal sealed class LeaderChores : IDisposable
             return;
         _retention.Look();
         DoNext();
+        if (_server.Replica.Raft.Role == Role.Leader)
+            _comparison.Look();
         // Without a leader, nothing changes here. Another server may know more.
         if (_server.Replica.Raft.Leader == NodeId.None)
             _server.Watches.WakeRequests();

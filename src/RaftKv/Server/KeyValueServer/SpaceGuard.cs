@@ -17,23 +17,19 @@ internal sealed class SpaceGuard(KvServer server)
 
     private bool _isRaising;
 
-    /// <summary>The member that the alarm names.</summary>
-    public ulong Member { get; set; } = (ulong)server.Replica.Raft.Id.Value;
-
     /// <summary>Whether a request would exceed the quota, and no alarm says so yet.</summary>
     public bool Overflows(KvRequest request) =>
         server.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
         && server.UsedBytes + cost > quota && server.StateMachine.Alarms.Raised.Count == 0;
 
     /// <summary>Returns what to propose for a write that overflows, so that the replicas refuse it.</summary>
-    /// <param name="command">The write.</param>
-    /// <param name="mayRaiseAlarm">
-    /// Whether all members know alarms. Otherwise a command that every release refuses takes the write's place. It has
-    /// the write's number, so a retry of an applied write still gets its result.
-    /// </param>
-    public KvCommand Refuse(KvCommand command, bool mayRaiseAlarm)
+    /// <remarks>
+    /// Unless all members know alarms, a command that every release refuses takes the write's place. It has the write's
+    /// number, so a retry of an applied write still gets its result.
+    /// </remarks>
+    public KvCommand Refuse(KvCommand command)
     {
-        if (!mayRaiseAlarm)
+        if (!server.AllHaveEtcdRules())
             return command with { Request = KvRequest.GrantLease(TimeSpan.FromSeconds(1)), Limits = _noRoom };
         Raise();
         return command;
@@ -44,8 +40,7 @@ internal sealed class SpaceGuard(KvServer server)
         if (_isRaising)
             return;
         _isRaising = true;
-        var request = new KvAlarm(KvAlarmKind.NoSpace, Member).ToRequest(isRaised: true);
-        await server.ProposeAsync(new KvCommand(request, default, new RequestId(1), new RequestId(1)));
+        await server.RaiseAsync(KvAlarmKind.NoSpace, server.Replica.Raft.Id);
         _isRaising = false;
     }
 }

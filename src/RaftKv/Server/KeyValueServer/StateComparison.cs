@@ -1,0 +1,58 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Lets the leader compare the hash of its state with those of the other members, and raise the alarm CORRUPT if they
+/// differ after the same entry.
+/// </summary>
+internal sealed class StateComparison(KvServer server, TimeSpan interval)
+{
+    private long _began = server.Node.Time.GetTimestamp();
+    private bool _isRunning;
+
+    /// <summary>Compares the states if that is due. Call it regularly while this member leads.</summary>
+    public async void Look()
+    {
+        var time = server.Node.Time;
+        if (interval == TimeSpan.Zero || _isRunning || time.GetElapsedTime(_began) < interval)
+            return;
+        (_isRunning, _began) = (true, time.GetTimestamp());
+        var raft = server.Replica.Raft;
+        var answers = raft.Configuration.Members.Where(member => member.Id != raft.Id).Select(CompareAsync).ToArray();
+        List<(NodeId Member, bool Differs)> compared = [];
+        foreach (var answer in answers)
+        {
+            if (await answer is { } known)
+                compared.Add(known);
+        }
+
+        var odd = compared.Where(member => member.Differs).Select(member => member.Member).ToList();
+        // If several members differ from the leader, and none agrees with it, the leader is the suspect.
+        foreach (var member in odd.Count > 1 && odd.Count == compared.Count ? [raft.Id] : odd)
+        {
+            if (!server.Replica.IsStopped && raft.Role == Role.Leader && server.AllHaveEtcdRules())
+                await server.RaiseAsync(KvAlarmKind.Corrupt, member);
+        }
+
+        _isRunning = false;
+    }
+
+    /// <returns><see langword="null"/> if the member does not answer, or has no hash at the same entry.</returns>
+    private async Task<(NodeId, bool)?> CompareAsync(Member member)
+    {
+        var options = server.Node.Options;
+        using var channel = new RpcChannel(
+            server.Node.Platform, new RpcIdentity(options.ClusterId, NodeId.None), member.Address,
+            options.NodeOf(member.Id), options.Rpc, server.Group);
+        var answer = await channel.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
+        if (server.Replica.IsStopped)
+            return null;
+        var differences = ((IReplica)server.Replica).StateHashes.Join(
+            answer.Reply?.Server?.Hashes ?? [], own => own.Index, other => other.Index,
+            (own, other) => own.Hash != other.Hash).ToList();
+        return differences is [.., var differs] ? (member.Id, differs) : null;
+    }
+}

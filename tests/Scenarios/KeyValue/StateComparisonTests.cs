@@ -1,0 +1,54 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.KeyValue;
+
+/// <summary>Three servers without the simulator's checks, which would notice the damage first.</summary>
+public sealed class StateComparisonTests
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(2);
+
+    [Theory]
+    [InlineData(Role.Follower, true)]
+    [InlineData(Role.Leader, true)]
+    [InlineData(Role.Follower, false)]
+    public void The_leader_raises_CORRUPT_for_the_member_with_another_state(Role role, bool compares)
+    {
+        var world = new SimWorld(seed: 1);
+        var servers = Start(world, new KvOptions { CompareStatesEvery = compares ? _interval : default });
+        world.RunFor(_interval * 3);
+        Assert.All(servers, server => Assert.Empty(server.StateMachine.Alarms.Raised));
+        var damaged = servers.Find(server => server.Replica.Raft.Role == role)!;
+
+        damaged.StateMachine.BumpRevision(1);
+        world.RunFor(_interval * 3);
+
+        KvAlarm[] expected = compares ? [new(KvAlarmKind.Corrupt, (ulong)damaged.Replica.Raft.Id.Value)] : [];
+        Assert.All(servers, server => Assert.Equal(expected, server.StateMachine.Alarms.Raised));
+        Assert.Null(world.Failure);
+    }
+
+    private static List<KvServer> Start(SimWorld world, KvOptions options)
+    {
+        var servers = new List<KvServer>();
+        var founders = new Configuration(
+            Enumerable.Range(1, 3).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
+        foreach (var member in founders.Members)
+        {
+            var server = new KvServerOptions
+            {
+                ClusterId = "sim",
+                Address = member.Address,
+                Replica = new() { Raft = new() { Id = member.Id }, FirstStart = FirstStart.Founds(founders) },
+                KeyValue = options,
+            };
+            world.AddNode(member.Address, async platform => servers.Add(await KvServer.StartAsync(server, platform)))
+                .Start();
+        }
+
+        return servers;
+    }
+}
