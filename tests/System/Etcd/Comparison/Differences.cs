@@ -36,7 +36,8 @@ internal static class Differences
             Rewrite = WithoutNegativeRevisions,
         },
         new("compaction", "on request or by a setting",
-            "also when the history exceeds 64 MiB. Revision 1 counts as compacted from the start")
+            "the same with `raftkv etcd`; `serve` also compacts beyond `MaxHistoryMegabytes`. "
+            + "Revision 1 counts as compacted from the start")
         {
             Refusal = call => call.Request is CompactionRequest { Revision: 0 or 1 } ? EtcdError.Compacted : null,
         },
@@ -65,7 +66,10 @@ internal static class Differences
         new("`member add`", "adds a voter or a learner",
             "adds a learner: start it with `serve --join`, then call `member promote`. "
             + "`member list` names it `nodeN`, and shows it as started before it runs"),
-        new("alarms", "when the quota is exceeded", "none; writes fail with the same error"),
+        new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
+            "limits the memory. A refused write changes nothing. `serve` raises no alarm"),
+        new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
+            "NOSPACE refuses them, and leases expire"),
     ];
 
     /// <summary>These errors come before a row's refusal, and have their own codes in Lock and Election.</summary>
