@@ -20,6 +20,7 @@ internal sealed class OperatorRun
     private readonly SiteClients _clients;
     private readonly BackupActs _backups;
     private readonly RestartActs _restarts;
+    private readonly EtcdFlagActs _flags;
 
     /// <summary>The acts with their weights. An act returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _acts;
@@ -36,7 +37,8 @@ internal sealed class OperatorRun
         var damage = new DamageActs(_site);
         var loss = new DiskLossActs(_site, members, shards);
         var strangers = new StrangerActs(_site, _clients, _backups, damage);
-        _acts =
+        _flags = new EtcdFlagActs(_site, members);
+        _acts = settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
             (4, _backups.Save),
             (4, new RestoreActs(_site, _clients, _backups).Restore),
@@ -63,9 +65,16 @@ internal sealed class OperatorRun
 
     public void Run()
     {
-        Found();
+        _site.Cluster.Nodes.AddRange(_site.Machines.Take(_site.Configuration.Nodes));
+        var foundsWithFlags = _settings.UsesEtcdFlags && _site.Protocol == ProtocolVersions.Supported.Newest;
+        if (!foundsWithFlags)
+            Found();
         _clients.Start();
         _site.BeginStorm();
+        if (foundsWithFlags)
+            _flags.Found();
+        else if (_settings.UsesEtcdFlags)
+            _flags.Adopt();
         var plan = _world.Decisions.Incidents.PlanOf(Concern.Membership, Lane);
         var pauses = _world.Decisions.Stream(Concern.Membership, Lane);
         for (var number = 1; number <= _settings.Acts; number++)
@@ -97,7 +106,6 @@ internal sealed class OperatorRun
     private void Found()
     {
         var cluster = _site.Cluster;
-        cluster.Nodes.AddRange(_site.Machines.Take(_site.Configuration.Nodes));
         var founders = new Configuration(cluster.Nodes.Select(node => node.Member));
         _site.Say($"founds a cluster of {cluster.Nodes.Count} nodes with {cluster.Shards} shards");
         foreach (var node in cluster.Nodes)

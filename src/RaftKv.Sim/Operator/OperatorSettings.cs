@@ -18,6 +18,9 @@ internal sealed record OperatorSettings
     /// <summary>The percentage of commands in which a disk fails or the machine crashes.</summary>
     public required int MishapPercent { get; init; }
 
+    /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagActs"/>.</summary>
+    public bool UsesEtcdFlags { get; init; }
+
     /// <summary>Adds an operator to the settings of a cluster.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
@@ -26,7 +29,7 @@ internal sealed record OperatorSettings
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isCalm = Often(choose, "calm");
-        return cluster with
+        var drawn = cluster with
         {
             Operator = new OperatorSettings
             {
@@ -68,6 +71,9 @@ internal sealed record OperatorSettings
                 ValuesOnDisk = 0,
             },
         };
+        return shards == 0 && choose.Choose("etcd's flags", 4) == 3
+            ? drawn with { Operator = drawn.Operator with { UsesEtcdFlags = true, Acts = 4 } }
+            : drawn;
     }
 
     /// <summary>Runs the seed.</summary>

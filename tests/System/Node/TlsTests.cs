@@ -115,7 +115,7 @@ public sealed class TlsTests : IDisposable
         await ServeAsync(_ => Assert.Fail("The message was accepted."));
         var result = await CallAsync(_certificates.Clients, new RpcIdentity("c", new NodeId(2), "127.0.0.1:1"));
         Assert.Equal(RpcOutcome.Refused, result.Outcome);
-        Assert.Contains("n2 has no certificate of the nodes' CA", result.Reason);
+        Assert.Contains("n2 has no certificate of a member", result.Reason);
     }
 
     [Fact]

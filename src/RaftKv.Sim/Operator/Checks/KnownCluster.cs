@@ -102,6 +102,9 @@ internal sealed class KnownCluster
     /// <summary>The members can read a new entry, whatever release they run.</summary>
     public void RequireReadable(string replica, in LogEntry entry)
     {
+        if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
+            && members.HasNotes && Nodes.Exists(node => node.Options.Versions.Newest < ProtocolVersions.WithNotes))
+            throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
         var version = entry.Data.Span[0];

@@ -60,10 +60,15 @@ internal sealed record Promise(string Name, string Explanation)
         "members and shards are where the operator wants them",
         "A command that changes the members or moves shards ends when the change is complete.");
 
+    public static readonly Promise LostData = new(
+        "a member that has lost its data does not start",
+        "etcd's flags stay the same after a loss. So a member without data asks the others whether it has run.");
+
     private static readonly Promise[] _all =
     [
         Backup, Keep, Restore, Revisions, Watch, Writes, Identity, WholeOrNothing, Refusal, Repair, Health, Upgrade,
-        Placement, new(Waiting.Progress, "When the faults have ended, each command ends, and the cluster works."),
+        Placement, LostData,
+        new(Waiting.Progress, "When the faults have ended, each command ends, and the cluster works."),
     ];
 
     /// <summary>Explains a property; null if it is no promise to an operator.</summary>

@@ -55,6 +55,9 @@ internal sealed class Machine
     /// <summary>Changes the options at each start of the node.</summary>
     public Func<StoreNodeOptions, StoreNodeOptions> Configure { get; set; } = static options => options;
 
+    /// <summary>Changes the network at each start of the node.</summary>
+    public Func<INetwork, StoreNodeOptions, INetwork> Network { get; set; } = static (network, _) => network;
+
     /// <summary>The node; null until it has read its data, and after its process has ended.</summary>
     public StoreNode? Node => _serving is var (node, loop) && !loop.IsStopped ? node : null;
 
@@ -179,7 +182,9 @@ internal sealed class Machine
         };
         try
         {
-            var node = await StoreNode.StartAsync(Configure(options), platform);
+            options = Configure(options);
+            platform = platform with { Network = Network(platform.Network, options) };
+            var node = await StoreNode.StartAsync(options, platform);
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);
         }
