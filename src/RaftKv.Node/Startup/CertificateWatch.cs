@@ -15,7 +15,7 @@ internal sealed class CertificateWatch : IDisposable
     private readonly ILogger _log;
     private readonly ITimer _timer;
     private readonly string _file;
-    private readonly string _host;
+    private string _host;
     private string? _logged;
     private string? _asServer;
     private string? _asMember;
@@ -35,6 +35,13 @@ internal sealed class CertificateWatch : IDisposable
     public string? Fault(bool hasPeers) => (_asServer ?? (hasPeers ? _asMember : null)) is { } reason
         ? $"the certificate in {_file} {reason}; replace the file, which needs no restart"
         : null;
+
+    /// <summary>Checks the certificate for another host from now on.</summary>
+    public void Expect(string host)
+    {
+        _host = host;
+        _timer.Change(TimeSpan.Zero, _interval);
+    }
 
     /// <summary>Stops watching.</summary>
     public void Dispose() => _timer.Dispose();

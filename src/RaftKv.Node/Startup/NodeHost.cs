@@ -172,6 +172,7 @@ internal sealed class NodeHost : IDisposable
             (var server, options) = (_store.Server, _store.Options);
             if (_store.Shards is null)
                 EtcdUsers.Apply(server, _machine.Platform);
+            _certificates?.Expect(HostPort.Parse(options.Address).Host);
             Inform(server.Node.Health);
             _metrics.Show(server);
             _pages.ForEach(pages => pages.Show(server, options.ClusterId));
@@ -204,7 +205,10 @@ internal sealed class NodeHost : IDisposable
     {
         health.Certificate = () => new[] { _certificates?.Expiry, _clientCertificates?.Expiry }
             .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
-        health.Add(NodeHealth.Certificates, () => _certificates?.Fault(health.HasPeers));
+        // With etcd's flags, clients get another certificate, so a lone member needs none for its peers.
+        health.Add(
+            NodeHealth.Certificates,
+            () => _settings is null || health.HasPeers ? _certificates?.Fault(health.HasPeers) : null);
         health.Add(NodeHealth.Ports, () => _machine.Refusal);
         if (_settings is not null)
             health.Add(NodeHealth.Ports, () => _etcd is null ? "the cluster does not know this member yet" : null);

@@ -31,9 +31,9 @@ internal sealed partial class StoreNode(
     public static async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
-        if (options.Plan is not null)
-            options = await MemberStart.PrepareAsync(options, platform, log);
-        var shards = await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk);
+        (options, var shards) = options.Plan is null
+            ? (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk))
+            : await MemberStart.PrepareAsync(options, platform, log);
         if (options.Shards > 0 && options.Shards != shards)
             LogOtherShards(log, options.Shards, shards);
         if (shards > 0 && options.HasEtcdPort)

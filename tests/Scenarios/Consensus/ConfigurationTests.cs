@@ -32,6 +32,23 @@ public sealed class ConfigurationTests
         Assert.Equal(largest, decoded);
     }
 
+    [Fact]
+    public void Only_a_configuration_with_notes_has_the_new_format_and_it_stays_within_the_limit()
+    {
+        var plain = new Configuration(_members);
+        var change = new MemberChange(MemberChangeKind.Annotate, _members[0].Id);
+
+        Assert.Null(ConfigurationChange.Begin(plain, [change with { Note = "é" }], out var noted));
+
+        var bytes = ConfigurationCodec.Encode(noted);
+        Assert.Equal((2, 3), (ConfigurationCodec.Encode(plain)[0], bytes[0]));
+        Assert.True(ConfigurationCodec.TryDecode(bytes, out var decoded));
+        Assert.Equal([_members[0] with { Note = "é" }, .. _members[1..]], decoded.Members);
+        Assert.False(ConfigurationCodec.TryDecode(bytes.AsSpan(..^1), out _));
+        var tooLong = change with { Note = new string('n', ConfigurationCodec.MaxBytes) };
+        Assert.Contains("the limit is", ConfigurationChange.Begin(plain, [tooLong], out _));
+    }
+
     /// <summary>
     /// The bytes: version, highest id (4), members (2), fingerprint (8); each member's id (4), role, address.
     /// </summary>

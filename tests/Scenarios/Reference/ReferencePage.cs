@@ -54,8 +54,9 @@ internal static partial class ReferencePage
             # Reference
 
             Commands and exit codes of [raftkv](#raftkv), [raftkv-sim](#raftkv-sim) and
-            [historychecker](#historychecker); [options of a node](#options-of-a-node), [environment
-            variables](#environment-variables), [limits](#limits), [HTTP routes](#http-routes) and [metrics](#metrics).
+            [historychecker](#historychecker); [options of a node](#options-of-a-node), [flags of
+            etcd](#flags-of-etcd), [environment variables](#environment-variables), [limits](#limits),
+            [HTTP routes](#http-routes) and [metrics](#metrics).
 
             A test writes this page from the code: `{RewriteCommand}`.
 
@@ -64,7 +65,15 @@ internal static partial class ReferencePage
             Each option is a name in the file of `--config`, an environment variable (`RAFTKV_MaxSessions`) and a flag.
             A flag overrides the environment, and the environment overrides the file.
 
-            {NodeOptionTable()}## Environment variables
+            {NodeOptionTable()}## Flags of etcd
+
+            [`raftkv etcd`](etcd.md#etcds-command-line) takes these. Each has a variable, too, such as `ETCD_DATA_DIR`.
+
+            {EtcdFlagTable(FlagUse.Used, "meaning")}These have no effect, and are logged:
+
+            {EtcdFlagTable(FlagUse.Logged, "reason")}These are refused, unless they have their default:
+
+            {EtcdFlagTable(FlagUse.Refused, "reason")}## Environment variables
 
             {Variables()}## Limits
 
@@ -113,6 +122,13 @@ internal static partial class ReferencePage
                 : $"{range.Minimum} to {range.Maximum}",
             Text(option.GetCustomAttribute<DescriptionAttribute>()!.Description),
         });
+
+    private static string EtcdFlagTable(FlagUse use, string text) => Table(
+        ["flags and defaults", text],
+        from flag in EtcdFlags.All
+        where flag.Use == use
+        group Code($"--{flag.Name}{(flag.Default.Length > 0 ? $"={flag.Default}" : "")}") by flag.Text into names
+        select new[] { string.Join(", ", names), Text(names.Key) });
 
     private static string Variables()
     {

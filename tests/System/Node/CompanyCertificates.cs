@@ -18,9 +18,10 @@ internal sealed class CompanyCertificates : IDisposable
     /// <param name="editionOf">Another certificate whose subject and key this one has.</param>
     /// <param name="signer">The CA that really signs, if it is not the issuer.</param>
     /// <param name="usage">The only extended key usage; <see langword="null"/> for all.</param>
+    /// <param name="host">The address that it names; <see langword="null"/>: 127.0.0.1.</param>
     public void Issue(
         string name, string? issuer, int days = 100, string? editionOf = null, string? signer = null,
-        string? usage = null)
+        string? usage = null, string? host = null)
     {
         var key = editionOf is null ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : _issued[editionOf].Key;
         var request = new CertificateRequest($"CN={editionOf ?? name}", key, HashAlgorithmName.SHA256);
@@ -28,7 +29,7 @@ internal sealed class CompanyCertificates : IDisposable
         if (usage is not null)
             request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(usage)], false));
         var hosts = new SubjectAlternativeNameBuilder();
-        hosts.AddIpAddress(IPAddress.Loopback);
+        hosts.AddIpAddress(host is null ? IPAddress.Loopback : IPAddress.Parse(host));
         request.CertificateExtensions.Add(hosts.Build());
         var certificate = request.Create(
             issuer is null ? request.SubjectName : _issued[issuer].Certificate.SubjectName,

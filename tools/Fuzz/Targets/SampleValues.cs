@@ -7,12 +7,13 @@ namespace RaftKv.Fuzz.Targets;
 /// <summary>Values of every kind that is encoded, from which the valid inputs are made.</summary>
 internal static class SampleValues
 {
-    /// <summary>Configurations: none, an ordinary one and a joint one.</summary>
+    /// <summary>Configurations: none, an ordinary one, a joint one, and one with a note.</summary>
     public static Configuration[] Configurations { get; } =
     [
         Configuration.Empty,
         new([new(new(1), "a:7001", MemberRole.Voter), new(new(2), "b:7002", MemberRole.Learner)], new(7), 0xF00D),
         new([.. Enum.GetValues<MemberRole>().Select((role, i) => new Member(new(i + 1), $"hôst{i}:70", role))]),
+        new([new(new(1), "a:2380", MemberRole.Voter) { Note = "r\né\n" }, new(new(2), "b:2380", MemberRole.Learner)]),
     ];
 
     /// <summary>A request of each operation.</summary>

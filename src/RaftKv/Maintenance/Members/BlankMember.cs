@@ -28,8 +28,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private readonly long _began = platform.Time.GetTimestamp();
     private string? _reason;
 
-    /// <summary>A founder without others cannot ask. Within this time, a leader that misses it has dialled.</summary>
-    private TimeSpan TimeToListen => options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
+    private TimeSpan TimeToListen => BlankServer.TimeToListen(options);
 
     /// <summary>Waits until the answers allow a decision.</summary>
     /// <returns>The member's id, and the first configuration if it is a founder.</returns>
@@ -57,12 +56,13 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         }
     }
 
+    /// <summary>A lone founder can only listen. A server that still reads its data may have seen an election.</summary>
     private bool IsMajorityReady(ServerAnswer[] answers) => _others.Length == 0
         ? platform.Time.GetElapsedTime(_began) >= TimeToListen
-        : 1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2;
+        : 1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2
+            && !answers.Any(answer => answer.Status is { IsStarting: true });
 
-    /// <summary>A server that still reads its data says nothing about its term.</summary>
-    private bool IsReady(ServerAnswer answer) => answer.Status is { IsStarting: false } status
+    private bool IsReady(ServerAnswer answer) => answer.Status is { } status
         && plan.Initial.Find(status.Id)?.Address == answer.Address
         && (status.Configuration.Founding == 0 || status.Configuration.Founding == plan.Initial.Founding);
 

@@ -69,8 +69,9 @@ internal sealed partial class MemberPublisher : IDisposable
             var self = Raft.Configuration.Find(Raft.Id);
             if (self is { } member && member.Note != _note)
                 await PublishAsync(member);
+            var isCheap = self is null || Raft.Configuration.Members.Count == 1;
             var timeout = _options.Replica.Raft.ElectionTimeout;
-            await Task.Delay(self is null && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
+            await Task.Delay(isCheap && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
         }
     }
 
@@ -79,10 +80,18 @@ internal sealed partial class MemberPublisher : IDisposable
         // The vote comes in one step with the note, so no voter that has joined can lose its data unnoticed.
         var asksForVote = self.Role == MemberRole.Learner && MemberProfile.Of(self) is { AwaitsVote: true };
         var change = new MemberChange(asksForVote ? MemberChangeKind.Promote : MemberChangeKind.Annotate, self.Id);
+        change = change with { Note = _note };
+        if (Raft.Configuration.Members.Count == 1)
+        {
+            // Nobody has needed the peer URL of a lone member, so it may lead nowhere.
+            await _server.Replica.ChangeMembershipAsync([change], force: true);
+            return;
+        }
+
         await using var clerk = MemberCalls.CreateClerk(Platform, _options, _plan.Addresses.All, _server.Node.Founding);
         try
         {
-            await clerk.ChangeMembersAsync([change with { Note = _note }], force: !asksForVote);
+            await clerk.ChangeMembersAsync([change], force: !asksForVote);
             _timeoutsToWait = 1;
         }
         catch (ClerkException failure)

@@ -10,19 +10,22 @@ namespace RaftKv.Maintenance;
 internal static class MemberStart
 {
     /// <summary>Founds the cluster if that is safe. Until the other members allow a decision, it waits.</summary>
-    /// <returns>The options with the member's id.</returns>
+    /// <returns>The options with the member's id, and the number of shards.</returns>
     /// <exception cref="IOException">The disk fails, or the member must not start without its data.</exception>
-    public static async Task<StoreNodeOptions> PrepareAsync(
+    public static async Task<(StoreNodeOptions Options, int Shards)> PrepareAsync(
         StoreNodeOptions options, NodePlatform platform, ILogger log)
     {
         var (plan, server) = (options.Plan!, options.Server);
         if (NewStorage.HasData(await platform.Disk.ListAsync()))
         {
             var owner = await ReadOwnerAsync(platform.Disk);
+            options = As(options, server with { ClusterId = owner.ClusterId }, owner.Node);
+            // Members that have lost their data must not take this one for absent while it reads.
+            using var listener = new BlankServer(options.Server, platform) { HasSeenCluster = true };
             var stored = await ReadMembersAsync(owner, server.Storage, platform.Disk);
             plan.Addresses.Learn(stored ?? plan.Initial, LogIndex.Zero);
             var address = (plan.LacksAddress ? stored?.Find(owner.Node)?.Address : null) ?? server.Address;
-            return As(options, server with { ClusterId = owner.ClusterId, Address = address }, owner.Node);
+            return await OpenAsync(options with { Server = options.Server with { Address = address } }, platform);
         }
 
         var (id, founders) = await new BlankMember(plan, server, platform, log).DecideAsync();
@@ -32,8 +35,11 @@ internal static class MemberStart
             await RaftNode.FoundAsync(server.ClusterId, id, founders, server.Storage, platform.Disk);
         }
 
-        return As(options, server, id);
+        return await OpenAsync(As(options, server, id), platform);
     }
+
+    private static async Task<(StoreNodeOptions, int)> OpenAsync(StoreNodeOptions options, NodePlatform platform) =>
+        (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk));
 
     /// <summary>A new member may restart before it has got an entry. It does not vote while its log is empty.</summary>
     private static StoreNodeOptions As(StoreNodeOptions options, KvServerOptions server, NodeId id) => options with

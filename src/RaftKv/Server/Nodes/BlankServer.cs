@@ -7,8 +7,8 @@ using RaftKv.Wire;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Listens for a node that has no data and does not know yet whether it may found a cluster. It tells other founders
-/// that it is there, and notes the servers that take it for a member. It neither votes nor stores anything.
+/// Listens for a node that does not know yet how it starts. It tells founders whether they may count on the node, and
+/// notes the servers that take it for a member. It neither votes nor stores anything.
 /// </summary>
 internal sealed class BlankServer : IRpcService, IDisposable
 {
@@ -33,8 +33,12 @@ internal sealed class BlankServer : IRpcService, IDisposable
     /// <summary>The addresses of the servers that have called.</summary>
     public IReadOnlyCollection<string> Callers => _callers;
 
-    /// <summary>Whether the node knows that the cluster exists. Then no founder may count on it.</summary>
+    /// <summary>Whether the node knows that the cluster exists. Then nobody may found it again.</summary>
     public bool HasSeenCluster { get; set; }
+
+    /// <summary>Within this time, a leader that misses a node has dialled it.</summary>
+    public static TimeSpan TimeToListen(KvServerOptions options) =>
+        options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
 
     /// <inheritdoc/>
     public void OnRequest(in Frame request, RpcReply reply) => reply.Send(
