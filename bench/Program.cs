@@ -11,9 +11,11 @@ const string Usage = """
            start PROGRAM...   from the start of three node processes to the first put, for several builds in turns
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
            traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
-           peers PROGRAM [ROUNDS]    RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
+           peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
+                                     WORD chooses systems: clerk, api, etcd, redis
+                                     and parts: put, get (both also with follower, single), failover, kubernetes
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: calls, renewals, watchers, ranges or delete
+                                     CASE: renewals, watchers, ranges or delete
     """;
 
 if (args is ["start", _, ..])
@@ -40,9 +42,10 @@ if (args is ["large", var node, .. var size] && size.Length <= 1)
     return 0;
 }
 
-if (args is ["peers", var program, .. var rounds] && rounds.Length <= 1)
+if (args is ["peers", var program, .. var words] && words.Skip(1).All(PeerBench.IsChoice)
+    && int.TryParse(words.FirstOrDefault("5"), CultureInfo.InvariantCulture, out var rounds) && rounds > 0)
 {
-    await PeerBench.RunAsync(program, rounds is [var text] ? int.Parse(text, CultureInfo.InvariantCulture) : 5);
+    await PeerBench.RunAsync(program, rounds, [.. words.Skip(1)]);
     return 0;
 }
 

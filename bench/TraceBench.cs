@@ -85,9 +85,9 @@ internal static class TraceBench
         using var traces = share == 0 ? null : Sdk.CreateTracerProviderBuilder().AddSource(Tracing.SourceName)
             .SetSampler(new TraceIdRatioBasedSampler(share)).AddOtlpExporter().Build();
         // Let the nodes export the previous round's spans first.
-        await PeerBench.LoadAsync(client, isPut: true, Callers, _round / 2);
+        await Load.RunAsync(caller => client.PutAsync(caller, Load.Value), Callers, _round / 2);
         var (cpu, watch) = (servers.Cpu, Stopwatch.StartNew());
-        var puts = (await PeerBench.LoadAsync(client, isPut: true, Callers, _round)).Length;
+        var puts = (await Load.RunAsync(caller => client.PutAsync(caller, Load.Value), Callers, _round)).Length;
         return (puts / watch.Elapsed.TotalSeconds, (servers.Cpu - cpu).TotalSeconds / puts);
     }
 

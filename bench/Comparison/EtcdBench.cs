@@ -12,7 +12,6 @@ internal static class EtcdBench
     public static IReadOnlyDictionary<string, Func<string, Task<string>>> Cases { get; } =
         new Dictionary<string, Func<string, Task<string>>>
         {
-            ["calls"] = CallAsync,
             ["renewals"] = RenewAsync,
             ["watchers"] = WatchAsync,
             ["ranges"] = ReadAllAsync,
@@ -23,25 +22,6 @@ internal static class EtcdBench
     {
         foreach (var program in programs)
             Console.WriteLine($"{program}\t{await Cases[name](program)}");
-    }
-
-    /// <summary>Puts and gets of 64 callers at the leader of three members.</summary>
-    private static async Task<string> CallAsync(string program)
-    {
-        using var servers = await StartAsync(program, 3);
-        await using var client = new EtcdCallers([new Uri($"http://{servers.Endpoints[0]}")]);
-        var (duration, parts) = (TimeSpan.FromSeconds(3), new List<string>());
-        foreach (var isPut in (bool[])[true, false])
-        {
-            // The runtime compiles the hot code again during the first seconds.
-            await PeerBench.LoadAsync(client, isPut, 64, 2 * duration);
-            var cpu = servers.Processes.Cpu;
-            var count = (await PeerBench.LoadAsync(client, isPut, 64, duration)).Length;
-            parts.Add($"{count / duration.TotalSeconds:F0} {(isPut ? "puts" : "gets")}/s, each with "
-                + $"{(servers.Processes.Cpu - cpu).TotalMicroseconds / count:F0} us of the servers' CPU");
-        }
-
-        return string.Join("; ", parts);
     }
 
     /// <summary>Renews 1,000 leases again and again on one stream to the leader of three members.</summary>

@@ -15,6 +15,16 @@ internal sealed class EtcdCallers(Uri[] servers) : IPeerClient
 
     private int _server;
 
+    /// <summary>The number of the server that gets the calls.</summary>
+    public int Server
+    {
+        get => _server;
+        set => _server = value;
+    }
+
+    /// <summary>The address of that server.</summary>
+    public Uri Address => servers[_server];
+
     public Task PutAsync(int caller, byte[] value) =>
         CallAsync("Put", [.. Key(caller), 0x12, .. Length(value), .. value]);
 
@@ -36,7 +46,9 @@ internal sealed class EtcdCallers(Uri[] servers) : IPeerClient
     private static byte[] Length(byte[] field) =>
         field.Length < 0x80 ? [(byte)field.Length] : [(byte)(field.Length | 0x80), (byte)(field.Length >> 7)];
 
-    private async Task CallAsync(string method, byte[] message)
+    /// <summary>Calls a method of the service <c>KV</c>.</summary>
+    /// <returns>The encoded response.</returns>
+    public async Task<ReadOnlyMemory<byte>> CallAsync(string method, byte[] message)
     {
         var body = new byte[5 + message.Length];
         BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(1), message.Length);
@@ -54,13 +66,14 @@ internal sealed class EtcdCallers(Uri[] servers) : IPeerClient
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
             request.Headers.TE.Add(new TransferCodingWithQualityHeaderValue("trailers"));
             using var answer = await _http.SendAsync(request);
-            await answer.Content.ReadAsByteArrayAsync();
+            var response = await answer.Content.ReadAsByteArrayAsync();
             // An answer without a message has the status among its headers.
             if (!answer.TrailingHeaders.TryGetValues("grpc-status", out var status)
                 && !answer.Headers.TryGetValues("grpc-status", out status))
                 throw new HttpRequestException($"{server} answered {answer.StatusCode} without a gRPC status.");
             if (status.First() != "0")
                 throw new HttpRequestException($"{server} answered with gRPC status {status.First()}.");
+            return response.AsMemory(5);
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {

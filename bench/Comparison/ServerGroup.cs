@@ -65,7 +65,9 @@ internal sealed class ServerGroup : IDisposable
             process.Dispose();
         }
 
-        System.IO.Directory.Delete(Directory, recursive: true);
+        _processes.Clear();
+        if (System.IO.Directory.Exists(Directory))
+            System.IO.Directory.Delete(Directory, recursive: true);
     }
 
     private Process Run(string program, IEnumerable<string> arguments)

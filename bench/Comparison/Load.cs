@@ -1,0 +1,48 @@
+using System.Diagnostics;
+
+namespace RaftKv.Bench.Comparison;
+
+/// <summary>Callers that each wait for an answer before they ask again.</summary>
+internal static class Load
+{
+    /// <summary>The value of a put.</summary>
+    public static byte[] Value { get; } = new byte[64];
+
+    /// <returns>The times of all operations in milliseconds, in order of their length.</returns>
+    public static async Task<double[]> RunAsync(Func<int, Task> operate, int callers, TimeSpan duration)
+    {
+        var began = Stopwatch.GetTimestamp();
+        var times = await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(async () =>
+        {
+            var own = new List<double>();
+            while (Stopwatch.GetElapsedTime(began) < duration)
+            {
+                var before = Stopwatch.GetTimestamp();
+                await operate(caller);
+                own.Add(Stopwatch.GetElapsedTime(before).TotalMilliseconds);
+            }
+
+            return own;
+        })));
+        return [.. times.SelectMany(own => own).Order()];
+    }
+
+    /// <summary>Warms up for a third of the duration, and then measures.</summary>
+    /// <returns>
+    /// Operations a second, the microseconds of CPU time for each at the servers and in this process, the median and
+    /// the 99th percentile in milliseconds, and the servers' megabytes at the end.
+    /// </returns>
+    public static async Task<double[]> MeasureAsync(
+        ServerGroup servers, Func<int, Task> operate, int callers, TimeSpan duration)
+    {
+        await RunAsync(operate, callers, duration / 3);
+        var (theirs, ours) = (servers.Cpu, Environment.CpuUsage.TotalTime);
+        var times = await RunAsync(operate, callers, duration);
+        return
+        [
+            times.Length / duration.TotalSeconds, (servers.Cpu - theirs).TotalMicroseconds / times.Length,
+            (Environment.CpuUsage.TotalTime - ours).TotalMicroseconds / times.Length,
+            times[times.Length / 2], times[times.Length * 99 / 100], servers.Megabytes,
+        ];
+    }
+}
