@@ -36,7 +36,7 @@ internal sealed class KubernetesLoad(EtcdCallers client)
         }));
         using var watcher = new GrpcClient(client.Address.Authority);
         await using var watches = await watcher.OpenAsync("/etcdserverpb.Watch/Watch", WatchResponse.Parser);
-        await CreateWatchesAsync(watches);
+        await CreateWatchesAsync(watches, _revisions.Max() + 1);
         _updates = 0;
         using var lists = new PeriodicTimer(_listInterval);
         var (watching, listing) = (WatchAsync(watches), ListAsync(lists));
@@ -58,14 +58,20 @@ internal sealed class KubernetesLoad(EtcdCallers client)
 
     private static ByteString Key(int number) => Bytes($"/registry/pods/{number % Namespaces:d4}/{number}");
 
-    private static async Task CreateWatchesAsync(GrpcClient.Stream<WatchResponse> watches)
+    private static async Task CreateWatchesAsync(GrpcClient.Stream<WatchResponse> watches, long revision)
     {
         for (var name = 0; name < Namespaces; name++)
         {
             var prefix = $"/registry/pods/{name:d4}";
             await watches.WriteAsync(new WatchRequest
             {
-                CreateRequest = new() { Key = Bytes($"{prefix}/"), RangeEnd = Bytes($"{prefix}0"), PrevKv = true },
+                CreateRequest = new()
+                {
+                    Key = Bytes($"{prefix}/"),
+                    RangeEnd = Bytes($"{prefix}0"),
+                    StartRevision = revision,
+                    PrevKv = true,
+                },
             });
         }
 

@@ -31,7 +31,10 @@ internal static class PeerBench
             {
                 await using var run = new PeerRun(peer);
                 await foreach (var row in run.MeasureAsync(Chosen(_parts)))
+                {
                     results.Add((peer.Name, row));
+                    Console.Error.WriteLine($"{peer.Name}\t{row.What}\t{string.Join('\t', row.Numbers.Select(Text))}");
+                }
             }
         }
 
