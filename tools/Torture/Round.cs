@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Node.Commands;
 using RaftKv.Torture.Processes;
@@ -21,8 +22,9 @@ internal sealed class Round(int number, TestedCluster cluster) : IAsyncDisposabl
     /// <summary>Starts the clients.</summary>
     public void Start()
     {
+        var reads = cluster.LeaseReads ? new ReadOptions { Consistency = ReadConsistency.Lease } : ReadOptions.Default;
         _clients = [.. Enumerable.Range(1, Clients).Select(
-            id => new RandomClient(id, cluster.Endpoints, _history.Observer(id), Prefix))];
+            id => new RandomClient(id, cluster.Endpoints, _history.Observer(id), Prefix) { Reads = reads })];
         _work = Task.WhenAll(_clients.Select(client => Task.Run(() => client.WorkAsync(_stop.Token))));
     }
 

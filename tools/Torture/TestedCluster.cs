@@ -20,6 +20,9 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
     private readonly List<TestedNode> _nodes = [];
     private int _lastId;
 
+    /// <summary>Whether leaders answer reads by their lease.</summary>
+    public bool LeaseReads { get; init; }
+
     /// <summary>The members.</summary>
     public IReadOnlyList<TestedNode> Nodes
     {
@@ -268,6 +271,7 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
         DataDirectory = DataDirectory(id),
         ElectionTimeoutMs = electionTimeoutMs,
         HeartbeatIntervalMs = electionTimeoutMs / 4,
+        LeaseReads = LeaseReads,
         EtcdPort = ServesEtcd ? LoopbackPorts.First(1) : 0,
         SegmentBytes = 1024 * 1024,
         SnapshotEveryEntries = 1000,

@@ -43,6 +43,8 @@ internal sealed class TestedNode : IDisposable
         })!;
         if ((EtcdPort = options.EtcdPort) > 0)
             file[nameof(options.EtcdPort)] = EtcdPort;
+        if (options.LeaseReads)
+            file[nameof(options.LeaseReads)] = true;
         File.WriteAllText(_configFile, file.ToJsonString());
         if (DiskFaultLibrary.Missing is null)
             Disk = new DiskFaultLibrary(options.DataDirectory);

@@ -29,13 +29,17 @@ internal static class TortureCommand
         {
             Description = "The folder of an older build. Clusters begin with it and are upgraded node by node.",
         };
+        var leaseReads = new Option<bool>("--lease-reads")
+        {
+            Description = "Leaders answer reads by their lease.",
+        };
         var command = new RootCommand("Runs a real cluster under faults and checks what its clients see.")
         {
-            minutes, seed, electionTimeout, olderBuild,
+            minutes, seed, electionTimeout, olderBuild, leaseReads,
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),
-            parsed.GetValue(olderBuild), output, cancellationToken));
+            parsed.GetValue(olderBuild), parsed.GetValue(leaseReads), output, cancellationToken));
         var parsed = command.Parse(arguments);
         var exitCode = await parsed.InvokeAsync(new InvocationConfiguration
         {
@@ -47,7 +51,7 @@ internal static class TortureCommand
     }
 
     private static async Task<int> RunAsync(
-        TimeSpan time, int seed, int electionTimeoutMs, string? olderBuild, TextWriter output,
+        TimeSpan time, int seed, int electionTimeoutMs, string? olderBuild, bool leaseReads, TextWriter output,
         CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-torture-").FullName;
@@ -55,7 +59,10 @@ internal static class TortureCommand
         log.Say("run", $"seed {seed}, {time.TotalMinutes} min, files in {directory}");
         if (DiskFaultLibrary.Missing is { } missing)
             log.Say("run", $"without disk errors: {missing}");
-        using var cluster = new TestedCluster(directory, electionTimeoutMs, olderBuild, log);
+        using var cluster = new TestedCluster(directory, electionTimeoutMs, olderBuild, log)
+        {
+            LeaseReads = leaseReads,
+        };
         var run = new TortureRun(cluster, log, directory, seed);
         var running = run.RunAsync(time);
         var isOver = await Task.WhenAny(running, Task.Delay(Timeout.Infinite, cancellationToken)) == running;

@@ -15,9 +15,12 @@ internal sealed class RandomClient(int id, string endpoints, IClerkObserver obse
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
-    private readonly ReadOptions _anywhere = new() { Servers = endpoints.Split(',') };
+    private readonly string[] _servers = endpoints.Split(',');
     private readonly Random _random = new(id);
     private volatile CancellationTokenSource _operation = new();
+
+    /// <summary>How its reads are answered.</summary>
+    public ReadOptions Reads { get; init; } = ReadOptions.Default;
 
     /// <summary>Cancels the operation that is under way.</summary>
     public void GiveUp() => _operation.Cancel();
@@ -31,6 +34,7 @@ internal sealed class RandomClient(int id, string endpoints, IClerkObserver obse
         {
             OperationTimeout = Timeout.InfiniteTimeSpan,
             Observer = observer,
+            Reads = Reads,
         });
         for (var number = 0; !cancellationToken.IsCancellationRequested; number++)
         {
@@ -63,7 +67,7 @@ internal sealed class RandomClient(int id, string endpoints, IClerkObserver obse
                 using (var patience = CancellationTokenSource.CreateLinkedTokenSource(_operation.Token))
                 {
                     patience.CancelAfter(_patience);
-                    await clerk.ReadAsync(KvRequest.Get(key), _anywhere, patience.Token);
+                    await clerk.ReadAsync(KvRequest.Get(key), Reads with { Servers = _servers }, patience.Token);
                 }
 
                 break;
