@@ -40,6 +40,7 @@ internal sealed class Store
         server.Turns.KeysPerTurn = limits.KeysPerTurn;
         server.StateMachine.Applied += (_, _, _) => OnChange();
         server.StateMachine.Restored += OnChange;
+        server.Replica.Notices.LeaderFound += () => FollowLeader(node.Address);
     }
 
     /// <summary>This member's server.</summary>
@@ -163,6 +164,14 @@ internal sealed class Store
                 ? Clerk.ReadAsync(request, _stale, cancellationToken)
                 : Clerk.ExecuteAsync(request, cancellationToken),
             cancellationToken);
+    }
+
+    /// <summary>Keeps writes from waiting for a leader that hangs and has been replaced.</summary>
+    private void FollowLeader(string self)
+    {
+        var raft = Server.Replica.Raft;
+        if ((raft.Leader == raft.Id ? self : Server.Node.Links.AddressOf(raft.Leader, raft.Configuration)) is { } at)
+            Clerk.Follow(raft.Term, at);
     }
 
     private void OnChange() => _waitingForState.ForEach(changed => changed.Set());

@@ -12,12 +12,15 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
     /// <summary>
     /// The channel to an address. Opens it if necessary, and then closes channels to servers that are no longer known.
     /// </summary>
-    public IKvChannel To(string address)
+    public IKvChannel To(string address) => Find(address) ?? Open(address);
+
+    /// <summary>The channel to an address; <see langword="null"/> if there is none.</summary>
+    public IKvChannel? Find(string address)
     {
         foreach (var known in _channels)
             if (known.Address == address)
                 return known.Channel;
-        return Open(address);
+        return null;
     }
 
     public void Dispose()

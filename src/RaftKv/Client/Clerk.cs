@@ -132,6 +132,9 @@ public sealed partial class Clerk : IAsyncDisposable, IDisposable
     internal Task PauseAsync(CancellationToken cancellationToken) =>
         Task.Delay(_options.AttemptTimeout / 10, _platform.Time, cancellationToken);
 
+    /// <summary>Tells a Clerk inside a node, on the loop, of a leader that the node has found.</summary>
+    internal void Follow(Term term, string leader) => _store.Attempts.Probe.Follow(term, leader);
+
     /// <summary>Replaces the endpoints.</summary>
     internal void TryServers(IReadOnlyList<string> servers) => _store.Attempts.Servers.Replace(servers);
 

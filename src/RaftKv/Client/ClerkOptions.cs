@@ -28,7 +28,8 @@ public sealed record ClerkOptions
 
     /// <summary>
     /// The time-out of one attempt at one server. It is a quarter of this until the server has welcomed the Clerk, so
-    /// that a hanging server costs little time. Default 1 s.
+    /// that a hanging server costs little time. If the leader answers nothing for a tenth of this, the Clerk asks the
+    /// other servers whether it has a successor. Default 1 s.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 

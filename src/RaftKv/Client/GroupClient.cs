@@ -45,8 +45,9 @@ internal sealed class GroupClient : IDisposable
     /// <summary>Runs an operation to its end.</summary>
     public async Task<Ending> RunAsync(ClerkOperation operation, CancellationToken callers)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, Closing);
-        var budget = Attempts.NewBudget(operation, either.Token);
+        using var either =
+            callers.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(callers, Closing) : null;
+        var budget = Attempts.NewBudget(operation, either?.Token ?? Closing);
         try
         {
             return operation.Request.IsReadOnly

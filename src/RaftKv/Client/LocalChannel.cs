@@ -38,6 +38,11 @@ internal sealed class LocalChannel(
         AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         connection.CallAsync(request, timeout, cancellationToken);
 
+    // The node's own server ends its commands when it learns of another leader.
+    public void AbandonCommands()
+    {
+    }
+
     public void Dispose()
     {
         connection.Dispose();

@@ -19,7 +19,11 @@ internal sealed class RetryLoop : IDisposable
         _servers = new KnownServers(options.Endpoints);
         _channels = new ChannelPool(_servers, open);
         _leader = new LeaderCache(_servers);
+        Probe = new LeaderProbe(platform, options.AttemptTimeout, _servers, _channels, _leader);
     }
+
+    /// <summary>Finds the successor of a leader that hangs.</summary>
+    public LeaderProbe Probe { get; }
 
     /// <summary>The servers to try.</summary>
     public KnownServers Servers => _servers;
@@ -49,18 +53,27 @@ internal sealed class RetryLoop : IDisposable
     }
 
     /// <summary>Closes the connections.</summary>
-    public void Dispose() => _channels.Dispose();
+    public void Dispose()
+    {
+        Probe.Dispose();
+        _channels.Dispose();
+    }
 
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(KvCommand command, OperationBudget budget) =>
-        SettleAsync((channel, timeout) => channel.CallAsync(command, timeout, budget.Stop), budget);
+        SettleAsync(
+            (channel, timeout) => channel.CallAsync(command, timeout, budget.Stop), budget,
+            isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
+    /// <param name="attempt">Sends the request once, with a time-out.</param>
+    /// <param name="budget">The budget of the operation.</param>
+    /// <param name="isProbed">Whether the request is a command that the leader should answer at once.</param>
     /// <returns>
     /// The response, with status Ok, Rejected or Expired; <see langword="null"/> if the budget is used up. InDoubt: an
     /// attempt without a response may have been applied, or may still be.
     /// </returns>
     public async Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
-        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget)
+        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget, bool isProbed = false)
     {
         var inDoubt = false;
         while (!budget.IsOver)
@@ -71,7 +84,13 @@ internal sealed class RetryLoop : IDisposable
             // A server that has not welcomed us yet may hang. Move on soon, while this connection continues to open.
             var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.Wait;
             var timeout = left < patience ? left : patience;
-            var result = await attempt(channel, timeout);
+            var call = attempt(channel, timeout);
+            var waits = isProbed && !call.IsCompleted;
+            if (waits)
+                Probe.Begin();
+            var result = await call;
+            if (waits)
+                Probe.End(isAnswered: result.Outcome == RpcOutcome.Replied);
             if (result.Outcome == RpcOutcome.TooLarge)
                 return (new KvReply(KvStatus.Rejected, result.Reason), inDoubt);
             var status = result.Reply?.Status;

@@ -40,6 +40,8 @@ internal sealed class ShardConnections(Func<string, RpcChannel> open)
             AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
             connection.CallAsync(shard, request, timeout, cancellationToken);
 
+        public void AbandonCommands() => connection.AbandonCommands(shard);
+
         public void Dispose() => owner.Release(address);
     }
 }

@@ -18,4 +18,7 @@ internal interface IKvChannel : IDisposable
     /// <summary>Sends an administrator's request once, like a command.</summary>
     Task<RpcResult> CallAsync(
         AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>Ends the commands without a response as if they had timed out, because another server leads.</summary>
+    void AbandonCommands();
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftKv.Consensus;
 using RaftKv.Platform;
 
 namespace RaftKv.Rpc;
@@ -27,9 +28,9 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         _calls.TryGetValue(correlation, out var call) && call.ExpectsBytes;
 
     /// <summary>Adds a call. Do so before it can get a result.</summary>
-    public Task<RpcResult> Add(ulong correlation, bool expectsBytes = false)
+    public Task<RpcResult> Add(ulong correlation, bool expectsBytes = false, GroupId? commandOf = null)
     {
-        var call = new PendingCall(this, correlation) { ExpectsBytes = expectsBytes };
+        var call = new PendingCall(this, correlation) { ExpectsBytes = expectsBytes, CommandOf = commandOf };
         _calls.Add(correlation, call);
         return call.Task;
     }
@@ -63,6 +64,14 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         Array.Sort(all, static (left, right) => left.Key.CompareTo(right.Key));
         foreach (var (_, call) in all)
             call.Complete(result);
+    }
+
+    /// <summary>Ends the time of a group's commands now, in their order.</summary>
+    public void ExpireCommands(GroupId group)
+    {
+        var commands = _calls.Where(call => call.Value.CommandOf == group).Select(call => call.Key).Order().ToArray();
+        foreach (var correlation in commands)
+            Complete(correlation, expired());
     }
 
     /// <inheritdoc/>
@@ -126,6 +135,9 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         private readonly TaskCompletionSource<RpcResult> _completion = new();
 
         public bool ExpectsBytes { get; init; }
+
+        /// <summary>The group of a command; <see langword="null"/> for other requests.</summary>
+        public GroupId? CommandOf { get; init; }
 
         public CancellationTokenRegistration Cancellation { get; set; }
 

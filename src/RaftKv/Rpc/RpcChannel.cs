@@ -84,9 +84,15 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
         return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)
-            ? Call(correlation, frame, timeout, cancellationToken)
+            ? Call(correlation, frame, timeout, cancellationToken, commandOf: group)
             : Failed(RpcOutcome.TooLarge, problem);
     }
+
+    /// <inheritdoc/>
+    public void AbandonCommands() => AbandonCommands(_group);
+
+    /// <summary>Ends the commands of a group, like the other overload.</summary>
+    public void AbandonCommands(GroupId group) => _calls.ExpireCommands(group);
 
     /// <summary>Sends an administrator's request, like a command.</summary>
     public Task<RpcResult> CallAsync(
@@ -133,10 +139,10 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
 
     private Task<RpcResult> Call(
         ulong correlation, ReadOnlySpan<byte> frame, TimeSpan timeout, CancellationToken cancellationToken,
-        bool isBytes = false)
+        bool isBytes = false, GroupId? commandOf = null)
     {
         // Add the call before sending. The dial may fail during Send, and that must end the call.
-        var call = _calls.Add(correlation, isBytes);
+        var call = _calls.Add(correlation, isBytes, commandOf);
         if (!_dialer.Send(frame))
             _calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
         _calls.Limit(correlation, timeout, cancellationToken);

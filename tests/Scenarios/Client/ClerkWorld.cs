@@ -190,6 +190,12 @@ internal sealed class ClerkWorld : IDisposable
             return await end.Task;
         }
 
+        public void AbandonCommands()
+        {
+            foreach (var end in _waiting.ToArray())
+                end.TrySetResult(Failed(RpcOutcome.TimedOut));
+        }
+
         public void Dispose()
         {
             Assert.True(_world.Open.Remove(_address));

@@ -1,5 +1,8 @@
 using RaftKv.Consensus;
+using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Services;
+using RaftKv.KeyValue;
 using RaftKv.Sim;
 using RaftKv.Sim.World;
 using Xunit;
@@ -25,5 +28,36 @@ public sealed class FailoverTests
         Assert.True(world.RunUntil(
             () => cluster.ServerOn(follower)!.Replica.Raft.Leader == NodeId.None, settings.ElectionTimeout / 4));
         Assert.True(states[follower].HasLeader);
+    }
+
+    [Fact]
+    public void A_write_at_a_follower_goes_straight_to_the_leader_and_leaves_it_when_it_hangs_and_is_replaced()
+    {
+        var (world, settings) = (new SimWorld(seed: 1), Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var (cluster, stores) = (new SimCluster(world, settings), new Store[settings.Nodes]);
+        cluster.ServerStarted += (host, server, options, platform) =>
+            stores[host] = new(server, options, platform, new EtcdLimits(), new(server, settings.ElectionTimeout));
+        foreach (var host in cluster.Hosts)
+            host.Start();
+        world.RunFor(settings.ElectionTimeout * 10);
+        var leader = cluster.ServerOn(0)!.Replica.Raft.Leader;
+        var follower = leader.Value % settings.Nodes;
+        var (raft, store, written) = (cluster.ServerOn(follower)!.Replica.Raft, stores[follower], 0);
+        Put();
+        Assert.True(world.RunUntil(() => written == 1, settings.ElectionTimeout));
+        Assert.Equal(0, store.Clerk.Retries);
+
+        cluster.Hosts[leader.Value - 1].Pause();
+        Put();
+
+        Assert.True(world.RunUntil(
+            () => raft.Leader != leader && raft.Leader != NodeId.None, settings.ElectionTimeout * 10));
+        Assert.True(world.RunUntil(() => written == 2, settings.ElectionTimeout / 4));
+
+        void Put() => cluster.Hosts[follower].Post(async () =>
+        {
+            await store.ExecuteAsync(KvRequest.Put("k", new byte[1]), CancellationToken.None);
+            written++;
+        });
     }
 }

@@ -15,6 +15,9 @@ internal sealed class ReplicaNotices(
     private (Role Role, Term Term, NodeId Leader) _loggedRole;
     private Configuration? _loggedConfiguration;
 
+    /// <summary>Raised at the end of a turn in which this server has found a leader, or has become one.</summary>
+    public event Action? LeaderFound;
+
     /// <summary>Why no message reaches a peer, or <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; set; } = _ => null;
 
@@ -74,6 +77,8 @@ internal sealed class ReplicaNotices(
         if (role.Role is Role.Candidate or Role.Leader)
             Moments.Reach(role.Role == Role.Leader ? Moment.Elected : Moment.ElectionBegins);
         ReplicaLog.RoleChanged(logger, name, role.Role, role.Term, role.Leader);
+        if (role.Leader != NodeId.None)
+            LeaderFound?.Invoke();
     }
 
     private void LogRemoval()
