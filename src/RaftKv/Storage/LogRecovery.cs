@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
@@ -62,48 +61,29 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
 
     private async Task<SegmentWriter> ReplayAsync(IReadOnlyList<long> sequences)
     {
-        byte[] buffer = [];
-        try
+        using var segments = new SegmentBuffer();
+        foreach (var sequence in sequences)
         {
-            foreach (var sequence in sequences)
+            var name = SegmentHeader.FileName(sequence);
+            var file = await disk.OpenAsync(name);
+            var bytes = await segments.ReadAsync(name, file);
+            if (sequence == sequences[0] && FirstReleaseLog.IsSegment(bytes.Span))
             {
-                var name = SegmentHeader.FileName(sequence);
-                var file = await disk.OpenAsync(name);
-                if (file.Length > Array.MaxLength)
-                    throw new CorruptStorageException(name, 0, $"{file.Length} bytes are too many for a segment");
-                // Most segments have the same size, so they can share one array.
-                if (file.Length > buffer.Length)
-                {
-                    // Rent the new array first. If that fails, the finally block must return the old one only once.
-                    var larger = ArrayPool<byte>.Shared.Rent((int)file.Length);
-                    ArrayPool<byte>.Shared.Return(buffer);
-                    buffer = larger;
-                }
-
-                var bytes = buffer.AsMemory(0, (int)file.Length);
-                if (await file.ReadAsync(0, bytes) != bytes.Length)
-                    throw new CorruptStorageException(name, 0, "the file ended early");
-                if (sequence == sequences[0] && FirstReleaseLog.IsSegment(bytes.Span))
-                {
-                    file.Dispose();
-                    throw new FirstReleaseLogException(name);
-                }
-
-                ReplayBatches(name, bytes, Begin(name, sequence, bytes.Span));
-                if (sequence == sequences[^1])
-                    return await EndAsync(name, file, bytes, SegmentHeader.FileName(sequences[0]));
                 file.Dispose();
+                throw new FirstReleaseLogException(name);
             }
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
+
+            ReplayBatches(name, bytes, Begin(name, sequence, bytes.Span));
+            if (sequence == sequences[^1])
+                return await EndAsync(name, file, bytes, segments.Used, SegmentHeader.FileName(sequences[0]));
+            file.Dispose();
         }
 
         throw new ArgumentException("A log has at least one segment.", nameof(sequences));
     }
 
-    private async Task<SegmentWriter> EndAsync(string name, IDiskFile file, Memory<byte> bytes, string firstName)
+    private async Task<SegmentWriter> EndAsync(
+        string name, IDiskFile file, Memory<byte> bytes, int end, string firstName)
     {
         if (_isClosed && !_isNewestUnused)
             throw CorruptStorageException.Missing(
@@ -114,7 +94,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
                 ? new CorruptStorageException(name, _offset, reason)
                 : new CorruptStorageException(firstName, 0, gap);
         Moments.Reach(Moment.TailCut);
-        await CutTailAsync(name, file, bytes);
+        await CutTailAsync(name, file, bytes, end);
         return new SegmentWriter(file, bytes.Length, _segmentChecksum, _offset);
     }
 
@@ -194,9 +174,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
     /// This rewrites the last batch. After a failed flush, the operating system may have kept the batch only in its
     /// cache and marked it clean. Then a flush alone would not write it.
     /// </remarks>
-    private async Task CutTailAsync(string name, IDiskFile file, Memory<byte> bytes)
+    private async Task CutTailAsync(string name, IDiskFile file, Memory<byte> bytes, int end)
     {
-        var end = bytes.Span.LastIndexOfAnyExcept((byte)0) + 1;
         if (end > _offset)
         {
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
