@@ -14,7 +14,7 @@ internal abstract class HttpCall : IDisposable
 
     private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
-    private readonly CancellationTokenSource _ending;
+    private readonly CancellationTokenSource? _ending;
     private readonly CancellationToken _aborted;
 
     /// <param name="features">The request and the response.</param>
@@ -25,10 +25,9 @@ internal abstract class HttpCall : IDisposable
         _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
         _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         _aborted = aborted;
-        _ending = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         if (timeout is { } deadline)
-            _ending.CancelAfter(deadline);
-        Cancellation = _ending.Token;
+            (_ending = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(deadline);
+        Cancellation = _ending?.Token ?? aborted;
     }
 
     /// <summary>Ends when the client has left or its deadline has passed.</summary>
@@ -100,10 +99,10 @@ internal abstract class HttpCall : IDisposable
     public abstract ValueTask EndAsync(EtcdException? failure);
 
     /// <summary>Releases the timer of the deadline.</summary>
-    public void Dispose() => _ending.Dispose();
+    public void Dispose() => _ending?.Dispose();
 
     /// <summary>The failure that a client sees when its call was cancelled.</summary>
-    public EtcdException Cancelled() => _ending.IsCancellationRequested && !_aborted.IsCancellationRequested
+    public EtcdException Cancelled() => Cancellation.IsCancellationRequested && !_aborted.IsCancellationRequested
         ? new EtcdException(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
         : EtcdException.Cancelled();
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
 
 namespace RaftKv.KeyValue;
@@ -16,6 +17,7 @@ internal ref struct SpanReader(ReadOnlySpan<byte> source, string subject)
 
     public readonly int Remaining => _source.Length - Offset;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte Byte(string field)
     {
         if (Remaining == 0)

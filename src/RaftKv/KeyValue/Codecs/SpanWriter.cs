@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace RaftKv.KeyValue;
 
@@ -22,6 +23,7 @@ internal ref struct SpanWriter
 
     public int Written { get; private set; }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Byte(byte value)
     {
         if (!_measures)

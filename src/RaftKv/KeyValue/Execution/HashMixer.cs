@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
@@ -8,6 +10,7 @@ namespace RaftKv.KeyValue;
 internal static class HashMixer
 {
     /// <summary>Combines two numbers in order; the finalizer of SplitMix64 (Steele et al. 2014).</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Mix(ulong left, ulong right)
     {
         var z = (left * 0x9E3779B97F4A7C15) + right + 0x9E3779B97F4A7C15;

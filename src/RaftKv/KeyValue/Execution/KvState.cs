@@ -155,7 +155,10 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         if (!HasHistory)
             return;
         Leases.Move(entry.Key, entry.Lease, 0);
-        Deleted.Add(new KvEntry(entry.Key) { LastRecord = record });
+        // With a new entry for each key, a large deletion would spend a third of its time on getting memory.
+        entry.Clear();
+        entry.LastRecord = record;
+        Deleted.Add(entry);
     }
 
     /// <summary>Takes back the latest changes.</summary>

@@ -53,14 +53,14 @@ internal sealed class HashMapStore : IKvStore
     /// <inheritdoc/>
     public KvEntry? Remove(KvKey key)
     {
-        if (Find(key) is not { } entry)
+        // With the number, the other entries of the bucket need not be read. Each would be a cache miss.
+        if (_sorted.Remove(key) is not (var number and not 0))
             return null;
+        var entry = _entries[number];
         ref var link = ref Bucket(IndexOf(entry.BucketHash));
-        while (_entries[link] != entry)
+        while (link != number)
             link = ref _entries.Next(link);
-        var number = link;
         link = _entries.Next(number);
-        _sorted.Remove(key);
         _entries.Remove(number);
         Count--;
         return entry;

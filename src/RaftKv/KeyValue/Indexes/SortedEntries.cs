@@ -43,21 +43,28 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
         return slot < _runs[index].Count && entries[_runs[index][slot]].Key == key ? _runs[index][slot] : 0;
     }
 
-    /// <summary>Removes the entry of an existing key.</summary>
-    public void Remove(KvKey key)
+    /// <summary>Removes the entry of a key.</summary>
+    /// <returns>Its number; 0 if there is none.</returns>
+    public int Remove(KvKey key)
     {
-        _changes++;
+        if (_runs.Count == 0)
+            return 0;
         var (index, slot) = PositionOf(key);
         var run = _runs[index];
+        if (slot == run.Count || entries[run[slot]].Key != key)
+            return 0;
+        _changes++;
+        var number = run[slot];
         run.RemoveAt(slot);
         if (run.Count == 0)
         {
             _runs.RemoveAt(index);
-            return;
+            return number;
         }
 
         MergeIfSmall(index);
         MergeIfSmall(index - 1);
+        return number;
     }
 
     /// <summary>The number of entries with a smaller key.</summary>

@@ -35,10 +35,9 @@ internal sealed class SortedStore : IKvStore
     /// <inheritdoc/>
     public KvEntry? Remove(KvKey key)
     {
-        if (_sorted.Find(key) is not (var number and not 0))
+        if (_sorted.Remove(key) is not (var number and not 0))
             return null;
         var entry = _entries[number];
-        _sorted.Remove(key);
         _entries.Remove(number);
         Count--;
         return entry;

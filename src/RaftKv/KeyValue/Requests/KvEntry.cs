@@ -176,6 +176,14 @@ internal sealed class KvEntry
         _movable = null;
     }
 
+    /// <summary>Forgets the value and the metadata of a deleted key.</summary>
+    public void Clear()
+    {
+        (_buffer, _length, _fullBlocksHash) = ([], 0, 0);
+        SetMetadata(default);
+        Rehash(from: 0);
+    }
+
     /// <summary>Whether the buffer may be overwritten with a value, and is not much too large for it.</summary>
     private bool Fits(int length) => _buffer.Length <= SmallBytes && length <= _buffer.Length
         && RoundedUp(length) >= _buffer.Length - (_buffer.Length / 4);
