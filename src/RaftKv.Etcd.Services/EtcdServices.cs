@@ -15,6 +15,7 @@ internal sealed class EtcdServices : IDisposable
 {
     private readonly MemberState _member;
     private readonly Store _store;
+    private readonly CommitNotice _commits;
     private readonly OtherMembers _others;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
@@ -32,6 +33,7 @@ internal sealed class EtcdServices : IDisposable
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
+        _commits = new CommitNotice(server);
         _others = new OtherMembers(_store, node.ClusterId, url);
         var users = new UserDirectory(ClerkAccess.Apply(server, platform), _store, _others);
         var leases = new LeaseService(_store);
@@ -104,6 +106,7 @@ internal sealed class EtcdServices : IDisposable
     public void Dispose()
     {
         Stop();
+        _commits.Dispose();
         _others.Dispose();
         _store.Clerk.Dispose();
     }

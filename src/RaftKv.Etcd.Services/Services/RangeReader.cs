@@ -20,6 +20,8 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <inheritdoc cref="Store.ExecuteAsync"/>
     public async ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
     {
+        if (isSerializable)
+            await store.CatchUpAsync();
         KvResult result;
         try
         {

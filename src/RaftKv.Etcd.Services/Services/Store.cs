@@ -17,10 +17,15 @@ internal sealed class Store
     private readonly ReadOptions _stale;
     private readonly MemberState _member;
     private readonly List<Signal> _waitingForState = [];
+    private readonly TimeSpan _heartbeatInterval;
+
+    // The latest revision in a header. The leader answers a follower's write before the follower has applied it.
+    private long _answered;
 
     public Store(KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member)
     {
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
+        _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
         Identity = new ClusterIdentity(node.ClusterId, server);
         Memory = new RangeMemory(limits.MaxRangeMemoryBytes);
         _stale = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [node.Address] };
@@ -68,14 +73,37 @@ internal sealed class Store
     public ResponseHeader Header() => Header(Revision);
 
     /// <summary>Creates the header of a response.</summary>
-    public ResponseHeader Header(long revision) => new()
+    public ResponseHeader Header(long revision)
     {
-        ClusterId = Identity.Cluster,
-        MemberId = Identity.Self,
-        // An empty store has revision 1, even before its history has begun.
-        Revision = Math.Max(revision, 1),
-        RaftTerm = (ulong)Server.Replica.Raft.Term.Value,
-    };
+        _answered = Math.Max(_answered, revision);
+        return new()
+        {
+            ClusterId = Identity.Cluster,
+            MemberId = Identity.Self,
+            // An empty store has revision 1, even before its history has begun.
+            Revision = Math.Max(revision, 1),
+            RaftTerm = (ulong)Server.Replica.Raft.Term.Value,
+        };
+    }
+
+    /// <summary>
+    /// Waits until this member has applied the writes that it has answered, as a member of etcd always has. A member
+    /// that is cut off gives up after a heartbeat interval.
+    /// </summary>
+    public async ValueTask CatchUpAsync()
+    {
+        if (Revision >= _answered)
+            return;
+        using var patience = new CancellationTokenSource(_heartbeatInterval, Platform.Time);
+        try
+        {
+            await ReachAsync(_answered, patience.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            _answered = 0;
+        }
+    }
 
     /// <summary>Waits until this member has applied a revision.</summary>
     public ValueTask ReachAsync(long revision, CancellationToken cancellationToken) =>

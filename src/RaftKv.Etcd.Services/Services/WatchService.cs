@@ -19,12 +19,14 @@ internal sealed class WatchService(Store store)
     ];
 
     /// <summary>Reads the requests. Their end does not end the watches.</summary>
-    private static async Task ReceiveAsync(Call call, WatchSet watches)
+    private async Task ReceiveAsync(Call call, WatchSet watches)
     {
         while (await call.ReadAsync(WatchRequest.Parser) is { } request)
         {
             if (request.CreateRequest is { Key.IsEmpty: true } all)
                 all.Key = _zero;
+            if (request.CreateRequest is { StartRevision: 0 })
+                await store.CatchUpAsync();
             var denial = request.CreateRequest is { } create ? Denial(call, create) : null;
             await watches.AskAsync(request, denial, call.Cancellation);
         }
