@@ -82,6 +82,8 @@ internal sealed class Evidence
             ClaimedLeases.Add(named.ID);
         if (call.Response is LeaseTimeToLiveResponse { GrantedTTL: > 0 } lease)
             GrantedTtls[lease.ID] = lease.GrantedTTL;
+        if (SnapshotUsersFact.Of(call) is { } snapshot)
+            Facts.Add(snapshot);
         if (MethodPaths.IsStream(call.Path))
         {
             AddStream(call);

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Oracle;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Etcd;
 
 /// <summary>
 /// Compares a snapshot with the model at its revision: the rows as etcd reads them, and the store that RaftKv makes of
-/// them.
+/// them. <see cref="SnapshotUsersFact"/> compares its users.
 /// </summary>
 /// <param name="call">A call of <c>Snapshot</c> that has succeeded.</param>
 /// <param name="last">The end of the order that explains all calls.</param>
@@ -33,6 +33,10 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
             call.EndedTicks, EtcdProperties.Snapshots,
             $"{call} gets a snapshot of revision {call.Response!.Header.Revision}, but {problem}");
 
+    /// <summary>The file that a call has received.</summary>
+    public static byte[] BytesOf(Exchange call) =>
+        [.. call.Responses.SelectMany(response => ((SnapshotResponse)response.Message).Blob)];
+
     private static string? Differ<T>(string what, IEnumerable<T> actual, IEnumerable<T> expected)
     {
         List<T> left = [.. actual], right = [.. expected];
@@ -42,8 +46,6 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         string Text(List<T> items) => same == items.Count ? "nothing more"
             : items[same] is IMessage message ? CallText.Of(message) : $"{items[same]}";
     }
-
-    private static string Text(Permission permission) => CallText.Of(permission);
 
     /// <summary>A row as an event of a watch shows it. The row of a deletion has only the key.</summary>
     private static Pair PairOf(BoltElement row)
@@ -57,9 +59,8 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
 
     private string? Problem()
     {
-        var parts = call.Responses.Select(response => (SnapshotResponse)response.Message).ToList();
-        byte[] bytes = [.. parts.SelectMany(part => part.Blob)];
-        if (parts[0].RemainingBytes != (ulong)(bytes.Length - 32 - parts[0].Blob.Length))
+        var (bytes, first) = (BytesOf(call), (SnapshotResponse)call.Response!);
+        if (first.RemainingBytes != (ulong)(bytes.Length - SHA256.HashSizeInBytes - first.Blob.Length))
             return $"it has {bytes.Length} bytes, unlike its first response says";
         var seen = calls.SelectMany(other => other.Responses).Where(response => response.Ticks < call.CalledTicks)
             .Select(response => response.Message.Header.Revision).DefaultIfEmpty().Max();
@@ -70,7 +71,7 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
             using var image = new SnapshotImage(bytes);
             var store = image.Restore();
             return RowsProblem(image.ReadRows(), store.OldestRevision) ?? KeysProblem(store) ?? LeasesProblem(store)
-                ?? UsersProblem(store) ?? DamageProblem(bytes);
+                ?? DamageProblem(bytes);
         }
         catch (InvalidDataException refusal)
         {
@@ -154,21 +155,6 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         }
 
         return null;
-    }
-
-    private string? UsersProblem(KvStateMachine store)
-    {
-        var users = StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!;
-        var accounts = last.Since(_revision).Last().Accounts;
-        return users.Enabled != accounts.IsEnabled ? $"authentication is {(users.Enabled ? "on" : "off")} in it"
-            : Differ(
-                "its users", users.Users.Select(user => (user.Name, user.Password is not null, Join(user.Roles))),
-                accounts.Users.Select(user => (user.Key, user.Value.TakesPassword, Join(user.Value.Roles))))
-            ?? Differ(
-                "its roles", users.Roles.Select(role => (role.Name, Join(role.Permissions.Select(Text)))),
-                accounts.Roles.Select(role => (role.Key, Join(role.Value.Select(Text)))));
-
-        static string Join(IEnumerable<string> items) => string.Join(' ', items.Order(StringComparer.Ordinal));
     }
 
     /// <summary>Changes a byte, or cuts the file off. The moment of the call chooses the place.</summary>

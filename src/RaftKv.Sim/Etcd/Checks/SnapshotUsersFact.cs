@@ -1,0 +1,57 @@
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using RaftKv.Sim.Oracle;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// A snapshot has the users and roles of its revision. No watch reports their changes, so the snapshot may be the only
+/// sign of which call with an unknown outcome has made one.
+/// </summary>
+internal sealed class SnapshotUsersFact(Exchange call, string users) : Fact(call, call.CalledTicks, call.EndedTicks)
+{
+    private readonly long _revision = call.Response!.Header.Revision;
+
+    public override string Property => EtcdProperties.Snapshots;
+
+    /// <returns>Null if the call has no snapshot, or one that <see cref="SnapshotCheck"/> refuses.</returns>
+    public static SnapshotUsersFact? Of(Exchange call)
+    {
+        if (call.Response is not SnapshotResponse)
+            return null;
+        try
+        {
+            using var image = new SnapshotImage(SnapshotCheck.BytesOf(call));
+            var users = StoredUsers.Parse(image.Restore().Read(UserRules.Key).GetValueOrDefault().Span)!;
+            return new SnapshotUsersFact(call, Describe(
+                users.Enabled, users.Users.Select(user => (user.Name, user.Password is not null, Join(user.Roles))),
+                users.Roles.Select(role => (role.Name, Join(role.Permissions.Select(CallText.Of))))));
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    public override EtcdState? Apply(Instant instant) =>
+        _revision <= instant.Revision && Expected(instant) == users ? instant.State : null;
+
+    public override string Contradiction(Instant instant) =>
+        $"gets a snapshot of revision {_revision} with {users}, but etcd has {Expected(instant)}";
+
+    private static string Join<T>(IEnumerable<T> items) =>
+        $"[{string.Join(' ', items.Select(item => $"{item}").Order(StringComparer.Ordinal))}]";
+
+    private static string Describe(
+        bool isEnabled, IEnumerable<(string, bool, string)> users, IEnumerable<(string, string)> roles) =>
+        $"authentication {(isEnabled ? "on" : "off")}, the users {Join(users)} and the roles {Join(roles)}";
+
+    private string Expected(Instant instant)
+    {
+        var accounts = instant.Since(Math.Min(_revision, instant.Revision)).Last().Accounts;
+        return Describe(
+            accounts.IsEnabled,
+            accounts.Users.Select(user => (user.Key, user.Value.TakesPassword, Join(user.Value.Roles))),
+            accounts.Roles.Select(role => (role.Key, Join(role.Value.Select(CallText.Of)))));
+    }
+}
