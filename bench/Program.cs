@@ -12,8 +12,8 @@ const string Usage = """
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
            traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
-                                     WORD chooses systems: clerk, api, etcd, redis
-                                     and parts: put, get (both also with follower, single), failover, kubernetes
+                                     WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
+                                     and parts (leader, single, follower, failover, kubernetes)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
                                      CASE: renewals, watchers, ranges or delete
     """;

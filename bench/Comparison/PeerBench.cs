@@ -10,14 +10,15 @@ namespace RaftKv.Bench.Comparison;
 internal static class PeerBench
 {
     private static readonly string[] _systems = ["clerk", "api", "etcd", "redis"];
-    private static readonly string[] _parts = ["put", "get", "follower", "single", "failover", "kubernetes"];
+    private static readonly string[] _parts = ["leader", "single", "follower", "failover", "kubernetes"];
+    private static readonly string[] _operations = ["put", "get"];
 
-    /// <summary>Whether a word names a system or a part of the measurement.</summary>
-    public static bool IsChoice(string word) => _systems.Contains(word) || _parts.Contains(word);
+    /// <summary>Whether a word names a system, a part of the measurement or an operation.</summary>
+    public static bool IsChoice(string word) => _systems.Concat(_parts).Concat(_operations).Contains(word);
 
     /// <param name="program">The published program of a node. Its build decides how fast it is.</param>
     /// <param name="rounds">How often to measure each system.</param>
-    /// <param name="choices">The systems and parts to measure. If it names none of a kind, all are measured.</param>
+    /// <param name="choices">What to measure. If it names nothing of a kind, all of that kind are measured.</param>
     public static async Task RunAsync(string program, int rounds, string[] choices)
     {
         Peer[] peers = [Peer.RaftKv(program), Peer.RaftKvAsEtcd(program), Peer.Etcd(), Peer.Redis()];
@@ -30,7 +31,7 @@ internal static class PeerBench
             foreach (var peer in peers)
             {
                 await using var run = new PeerRun(peer);
-                await foreach (var row in run.MeasureAsync(Chosen(_parts)))
+                await foreach (var row in run.MeasureAsync(Chosen(_parts), Chosen(_operations)))
                 {
                     results.Add((peer.Name, row));
                     Console.Error.WriteLine($"{peer.Name}\t{row.What}\t{string.Join('\t', row.Numbers.Select(Text))}");

@@ -16,7 +16,8 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
     private IPeerClient Client => _client!;
 
     /// <param name="parts">What to measure after the start.</param>
-    public async IAsyncEnumerable<Row> MeasureAsync(string[] parts)
+    /// <param name="operations">The operations of the callers: put, get or both.</param>
+    public async IAsyncEnumerable<Row> MeasureAsync(string[] parts, string[] operations)
     {
         await peer.PrepareAsync(_servers, _ports);
         var started = Stopwatch.GetTimestamp();
@@ -28,18 +29,18 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         // A Clerk finds the leader by itself. A client of etcd stays with its member, whose role decides the figures.
         var etcd = Client as EtcdCallers;
         var leader = peer.Replicates ? await FindLeaderAsync() : 0;
-        foreach (var isFollower in parts.Contains("follower") && etcd is not null ? [false, true] : (bool[])[false])
+        etcd?.Server = leader;
+        foreach (var what in operations)
         {
-            etcd?.Server = (leader + (isFollower ? 1 : 0)) % 3;
-            foreach (var what in ((string[])["put", "get"]).Intersect(parts))
-            {
-                yield return isFollower
-                    ? new($"{what}, {Callers} callers at a follower", await LoadAsync(what, Callers, _duration / 2))
-                    : new($"{what}, {Callers} callers", await LoadAsync(what, Callers, _duration));
-                if (parts.Contains("single") && !isFollower)
-                    yield return new($"{what}, 1 caller", await LoadAsync(what, 1, _duration / 3));
-            }
+            if (parts.Contains("leader"))
+                yield return new($"{what}, {Callers} callers", await LoadAsync(what, Callers, _duration));
+            if (parts.Contains("single"))
+                yield return new($"{what}, 1 caller", await LoadAsync(what, 1, _duration / 3));
         }
+
+        etcd?.Server = (leader + 1) % 3;
+        foreach (var what in parts.Contains("follower") && etcd is not null ? operations : [])
+            yield return new($"{what}, {Callers} callers at a follower", await LoadAsync(what, Callers, _duration / 2));
 
         if (parts.Contains("failover") && peer.Replicates)
         {

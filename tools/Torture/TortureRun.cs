@@ -16,14 +16,15 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
     /// <summary>How many rounds were checked.</summary>
     public int Rounds { get; private set; }
 
-    /// <summary>Runs until the time is up or something fails.</summary>
+    /// <summary>Runs until the time is up, and a cluster is upgraded if one should be, or something fails.</summary>
     public async Task RunAsync(TimeSpan time)
     {
         var start = Stopwatch.GetTimestamp();
         try
         {
             await cluster.FoundAsync();
-            while (log.Failure is null && (Rounds == 0 || Stopwatch.GetElapsedTime(start) < time))
+            var isComplete = false;
+            while (log.Failure is null && (!isComplete || Stopwatch.GetElapsedTime(start) < time))
             {
                 if (cluster.IsUpgraded)
                 {
@@ -34,6 +35,7 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
 
                 await RunRoundAsync(Rounds + 1);
                 Rounds++;
+                isComplete |= !cluster.Nodes.Any(node => node.IsOld);
             }
 
             if (log.Failure is null)
@@ -62,10 +64,11 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
                 faults.Add(new DiskFaults(cluster, log));
             // Some rounds leave the cluster time to recover, others do not.
             var longestPauseMs = _random.Next(1_000, 15_000);
+            var upgrade = UpgradeOneAsync();
             var loops = faults.ConvertAll(
                 fault => RepeatAsync(fault, round, new Random(_random.Next()), longestPauseMs, end.Token));
             etcd = cluster.ServesEtcd ? new EtcdLoad(cluster, _random.Next()).RunAsync(end.Token) : null;
-            await Task.WhenAll(loops);
+            await Task.WhenAll([upgrade, .. loops]);
         }
 
         await cluster.HealAsync();
@@ -82,6 +85,19 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
             log.Fail("round", $"{number} is not linearizable: {file}");
         foreach (var node in cluster.Nodes.Where(node => node.MemoryBytes > MostMemoryBytes))
             log.Fail($"n{node.Id}", $"uses {node.MemoryBytes >> 20} MiB of memory");
+    }
+
+    /// <summary>Upgrades a node under load. The faults upgrade only the nodes that they happen to stop.</summary>
+    private async Task UpgradeOneAsync()
+    {
+        if (cluster.Nodes.FirstOrDefault(node => node.IsOld) is not { } old || cluster.Take(_random, old) != old)
+            return;
+        await Task.Delay(_roundTime / 4);
+        log.Say($"n{old.Id}", "is stopped, and runs today's build from now on");
+        await old.StopAsync();
+        old.Upgrade();
+        old.Start();
+        old.IsTaken = false;
     }
 
     private static async Task RepeatAsync(
