@@ -72,7 +72,12 @@ internal sealed record OperatorSettings
             },
         };
         return shards == 0 && choose.Choose("etcd's flags", 4) == 3
-            ? drawn with { Operator = drawn.Operator with { UsesEtcdFlags = true, Acts = 4 } }
+            ? drawn with
+            {
+                Operator = drawn.Operator with { UsesEtcdFlags = true, Acts = 4 },
+                // kubeadm begins with one member.
+                Nodes = Pick(choose, "founders", 3, 3, 1),
+            }
             : drawn;
     }
 

@@ -111,9 +111,10 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
     {
         if (Nodes.Count < 3)
             return false;
-        var node = site.Pick(Nodes);
         // A lone founder has nobody to ask, so the others must be able to reach it.
-        if (_flags[node].Initial.Count == 1)
+        var lone = Nodes.Find(each => _flags[each].Initial.Count == 1);
+        var node = lone ?? site.Pick(Nodes);
+        if (lone is not null)
             site.Calm();
         site.Insist("the wait for durable terms", () => Nodes.TrueForAll(
             each => each.Server?.Replica.Raft.DurableHardState.Term > Term.Zero));
@@ -121,6 +122,8 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         site.Say($"finds the directory of {node.Address} empty, and starts it with its first flags");
         node.Stop();
         node.Directory = site.NewDirectory();
+        if (lone is null && site.Often("the others are down"))
+            StartAlone(node);
         var refusal = TryStart(node, _flags[node]);
         Promise.LostData.Require(
             refusal is MissingStorageException && !NewStorage.HasData(node.Files.Names),
@@ -134,6 +137,18 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };
 
     private static MemberProfile ProfileOf(Machine node) => new($"member-{node.Address}", UsesTls: true);
+
+    private void StartAlone(Machine node)
+    {
+        site.Say($"stops the others for a while, so that nobody answers {node.Address}");
+        Nodes.ForEach(each => each.Stop());
+        Start(node, _flags[node]);
+        site.World.Sleep(site.ElectionTimeout * 4);
+        Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
+        node.Stop();
+        foreach (var other in Nodes.Where(each => each != node))
+            Start(other, _flags[other]);
+    }
 
     private void Add(Machine machine)
     {
