@@ -11,7 +11,8 @@ namespace RaftKv.Etcd.Snapshots;
 /// <summary>The call <c>Maintenance.Snapshot</c>: sends this member's store as a snapshot of etcd.</summary>
 internal sealed partial class SnapshotService(Store store, ILogger log)
 {
-    private const int PagesPerResponse = 64;
+    /// <summary>A larger response would be a large object, which only a full garbage collection frees.</summary>
+    private const int PagesPerResponse = 16;
 
     /// <summary>A client that reads nothing for so many time-outs loses its call, so the history can shrink.</summary>
     private const int TimeoutsOfSilence = 12;

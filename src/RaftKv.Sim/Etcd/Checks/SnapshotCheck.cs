@@ -157,20 +157,36 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         return null;
     }
 
-    /// <summary>Changes a byte, or cuts the file off. The moment of the call chooses the place.</summary>
+    /// <summary>
+    /// Changes a byte that is in use, and cuts the file off there. The moment of the call chooses the place. Without
+    /// the check of the hash, the damage may go unnoticed, but a refusal is the only failure that it may cause.
+    /// </summary>
     private string? DamageProblem(byte[] bytes)
     {
-        var at = (int)(call.EndedTicks % bytes.Length);
-        bytes[at] ^= 1;
-        using var damaged = new SnapshotImage(at % 2 == 0 ? bytes : bytes[..at]);
-        try
+        var used = Enumerable.Range(0, bytes.Length).Where(place => bytes[place] != 0).ToList();
+        var at = used[(int)(call.EndedTicks % used.Count)];
+        bytes[at] ^= 0x10;
+        foreach (var file in (byte[][])[bytes, bytes[..at]])
         {
-            damaged.Restore();
-            return $"it is restored although it is damaged at byte {at}";
+            if (IsRestored(file, skipHashCheck: false))
+                return $"it is restored although it is damaged at byte {at}";
+            IsRestored(file, skipHashCheck: true);
         }
-        catch (InvalidDataException)
+
+        return null;
+
+        static bool IsRestored(byte[] file, bool skipHashCheck)
         {
-            return null;
+            using var image = new SnapshotImage(file);
+            try
+            {
+                image.Import(KvLimits.Default, skipHashCheck);
+                return true;
+            }
+            catch (InvalidDataException)
+            {
+                return false;
+            }
         }
     }
 }
