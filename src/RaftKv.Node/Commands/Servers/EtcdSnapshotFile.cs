@@ -45,7 +45,7 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
         try
         {
             var hash = await SnapshotImport.ReadAsync(file, store, options.Limits, skipHashCheck);
-            output.WriteLine(Describe(store));
+            await output.WriteLineAsync(Describe(store));
             await use(store, hash);
         }
         catch (InvalidDataException problem)

@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Etcd.Moves;
 
 /// <summary>Stores move between a real etcd and RaftKv, with the commands that an operator uses.</summary>
 [Collection(nameof(RealProcesses))]
-public sealed class MoveTests : IAsyncLifetime
+public sealed class MoveTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly int _port = LoopbackPorts.First(2);
@@ -34,11 +34,9 @@ public sealed class MoveTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await StopAsync();
-        _directory.Dispose();
-    }
+    public Task DisposeAsync() => StopAsync();
+
+    public void Dispose() => _directory.Dispose();
 
     [EtcdFact]
     public async Task A_store_of_etcd_moves_in_and_out_with_its_history_leases_and_users()
