@@ -60,7 +60,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         Greeting(hello => (hello.NodeId, hello.Address) = (99, "n\n99")),
         Framed(FrameKind.Hello, default, [0xFF]));
 
-    /// <summary>A message that no server sends in any state. It may arrive late, so it must not depend on one.</summary>
+    /// <summary>A message that is wrong in every state of its receiver, because it may arrive late.</summary>
     private static Protocol.PeerMessage Impossible(IDecisions choose)
     {
         var members = ConfigurationCodec.Encode(new Configuration([new(new NodeId(1), "n1", MemberRole.Voter)]));
