@@ -16,6 +16,7 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly Notes _notes;
     private readonly Witness _witness;
     private readonly List<SimNode> _hosts = [];
+    private bool _isVisited;
 
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
@@ -36,9 +37,11 @@ internal sealed class EtcdWorkload : IWorkload
         _hosts.Add(AddClient("witness", client => _witness.Follow(client, () => IsDone)));
         _hosts.Add(AddClient("closer", async client =>
         {
-            await new Closing(client, run).RunAsync();
+            var closing = new Closing(client, run);
+            await closing.RunAsync();
             await _witness.CatchUpAsync(client);
             IsDone = true;
+            await closing.EndLateLeasesAsync(() => _isVisited);
         }));
     }
 
@@ -55,6 +58,7 @@ internal sealed class EtcdWorkload : IWorkload
     public Func<bool> Visit(string name)
     {
         var isDone = false;
+        _isVisited = true;
         AddClient(name, async client =>
         {
             await client.InsistAsync(KeyRequests.Put("fresh", name));

@@ -32,6 +32,20 @@ internal sealed class Closing(EtcdClient client, ScenarioRun run)
         await space.AwaitCompactionAsync(run);
     }
 
+    /// <summary>
+    /// Ends the leases that are granted after the others have ended, until a condition holds. A member's request may
+    /// reach the leader after its call was given up, and the lease of a lock lives for a minute.
+    /// </summary>
+    public async Task EndLateLeasesAsync(Func<bool> isOver)
+    {
+        await client.WaitAsync(client.ElectionTimeout * 8);
+        while (!isOver())
+        {
+            await EndLeasesAsync();
+            await client.WaitAsync(client.ElectionTimeout * 8);
+        }
+    }
+
     /// <summary>Removes the first key of a line, but only after its caller has got its answer.</summary>
     private async Task AdvanceAsync(Line line)
     {
