@@ -46,7 +46,7 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
         await DisarmAsync(AlarmType.None);
     }
 
-    /// <summary>Fills the store after the faults, with history or with keys, until the alarm is raised.</summary>
+    /// <summary>Fills the store after the faults, with history or with keys, and makes room again.</summary>
     public async Task FillAsync(ScenarioRun run)
     {
         if (_notes.Settings.Space is not { QuotaBytes: > 0 and var quota, UnlikeServers: 0 } space || space.Compacts())
@@ -74,6 +74,8 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
             await client.WaitAsync(client.ElectionTimeout);
             await call(Ballast(0));
         }
+
+        await client.InsistAsync(Ballast(0));
     }
 
     /// <summary>Waits after the faults until the leader has compacted as much as the settings allow.</summary>
