@@ -42,11 +42,9 @@ internal static class EtcdTls
 
     private static TlsOptions Restrict(EtcdArguments flags, TlsOptions options)
     {
-        var versions = SslProtocols.Tls12 | SslProtocols.Tls13;
-        if (Version(flags, "tls-min-version") == SslProtocols.Tls13)
-            versions &= ~SslProtocols.Tls12;
-        if (Version(flags, "tls-max-version") == SslProtocols.Tls12)
-            versions &= ~SslProtocols.Tls13;
+        var (least, most) = (Version(flags, "tls-min-version"), Version(flags, "tls-max-version"));
+        var versions = (least == SslProtocols.Tls13 ? SslProtocols.None : SslProtocols.Tls12)
+            | (most == SslProtocols.Tls12 ? SslProtocols.None : SslProtocols.Tls13);
         return versions == SslProtocols.None
             ? throw flags.Invalid("tls-max-version", "must not be below --tls-min-version")
             : options with { Versions = (int)versions, CipherSuites = CipherSuites(flags) };

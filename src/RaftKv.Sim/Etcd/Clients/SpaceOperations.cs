@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Sim.World;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
 namespace RaftKv.Sim.Etcd;

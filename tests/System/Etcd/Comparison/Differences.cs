@@ -64,8 +64,11 @@ internal static class Differences
             "[the same](#move-in-and-out), but without passwords that were set here. "
             + "[`raftkv snapshot save`](operations.md#back-up-and-restore) keeps them"),
         new("`member add`", "adds a voter or a learner",
-            "adds a learner: start it with `serve --join`, then call `member promote`. "
+            "the same with [`raftkv etcd`](#etcds-command-line), for any number of learners. With `serve`, it "
+            + "adds a learner: start it with `serve --join`, then call `member promote`. "
             + "`member list` names it `nodeN`, and shows it as started before it runs"),
+        new("ids of members", "differ between clusters",
+            "repeat in clusters of the same `ClusterId`, which all of `raftkv etcd` have"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
             "limits the memory. A refused write changes nothing. `serve` raises no alarm"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
