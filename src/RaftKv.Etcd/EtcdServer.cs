@@ -121,6 +121,7 @@ public sealed class EtcdServer : IDisposable
         {
             kestrel.AddServerHeader = false;
             kestrel.AllowAlternateSchemes = true;
+            kestrel.RequestHeaderEncodingSelector = IgnoredAuthority.Select;
             var limits = kestrel.Limits;
             // A client keeps one connection, and each watch is a stream of it, which may be idle for ever.
             limits.Http2.MaxStreamsPerConnection = 100_000;

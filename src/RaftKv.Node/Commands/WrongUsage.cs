@@ -29,9 +29,13 @@ internal static class WrongUsage
     }
 
     /// <summary>Says how to get help about the command that was used.</summary>
-    public static string HowToGetHelp(ParseResult parsed) => Path(parsed.CommandResult.Command) is { Length: > 0 } path
-        ? $"Use `{path} --help` to see its options."
-        : "Use --help to see the commands and their options.";
+    public static string HowToGetHelp(ParseResult parsed) => Path(parsed.CommandResult.Command) switch
+    {
+        "" => "Use --help to see the commands and their options.",
+        // `etcd --help` would run the real etcd.
+        "etcd" => "Use `raftkv etcd --help` to see its options.",
+        var path => $"Use `{path} --help` to see its options.",
+    };
 
     private static bool IsOption(string word) => word.StartsWith("--", StringComparison.Ordinal) && word.Length > 2;
 

@@ -145,6 +145,15 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
+    public void The_folder_member_of_etcd_is_not_taken_for_an_empty_directory()
+    {
+        Directory.CreateDirectory(_directory.File("snap"));
+        File.WriteAllText(_directory.File("snap/db"), "");
+        var refusal = Assert.Throws<UsageException>(() => Translate($"--data-dir={_directory.Path}"));
+        Assert.Contains("has the data of etcd", refusal.Message);
+    }
+
+    [Fact]
     public async Task The_directory_of_etcd_is_refused_and_stays_as_it_is()
     {
         Directory.CreateDirectory(_directory.File("member/wal"));
@@ -154,6 +163,7 @@ public sealed class EtcdFlagTests : IDisposable
 
         Assert.Equal(ExitCode.Usage, code);
         Assert.Contains("raftkv snapshot restore", $"{error}");
+        Assert.Contains("`raftkv etcd --help`", $"{error}");
         Assert.Equal([_directory.File("member")], Directory.GetFileSystemEntries(_directory.Path));
     }
 

@@ -94,6 +94,9 @@ public sealed class EtcdCommandTests : IDisposable
         Assert.Equal("READY=1", Encoding.ASCII.GetString(message, 0, length));
         Assert.Equal("OK\n", await Etcdctl.RunAsync(Url(0), "", "--cacert", own.CaFile, "put", "key", "value"));
         Assert.Equal("key\nvalue\n", await Etcdctl.RunAsync(Url(2, "http"), "", "get", "key"));
+        // For these commands, etcdctl 3.4 sends the whole URL as the authority.
+        Assert.Contains(", 3.5.24, ", await Etcdctl.RunAsync(Url(2, "http"), "", "endpoint", "status"));
+        Assert.Contains("Finished defragmenting", await Etcdctl.RunAsync(Url(2, "http"), "", "defrag"));
         using var http = new HttpClient();
         Assert.Contains("[+]ports ok", await http.GetStringAsync(new Uri($"{Url(4, "http")}/readyz")));
         Assert.Equal(ExitCode.Good, await node.EndAsync());

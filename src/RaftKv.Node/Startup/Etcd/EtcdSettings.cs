@@ -84,7 +84,8 @@ internal sealed class EtcdSettings
     private static bool HasData(string directory)
     {
         if (Directory.Exists(Path.Combine(directory, "member", "wal"))
-            || Directory.Exists(Path.Combine(directory, "member", "snap")))
+            || Directory.Exists(Path.Combine(directory, "member", "snap"))
+            || File.Exists(Path.Combine(directory, "snap", "db")))
             throw new UsageException(
             [
                 $"{directory} has the data of etcd, which RaftKv cannot open. Nothing was changed. To move it:",
