@@ -156,6 +156,10 @@ internal sealed class NodeHost : IDisposable
         try
         {
             _handles = new FileHandleWatch(_machine.Platform.Time, reason => NodeLog.StoppedBy(log, reason));
+            // The health check knows of no peers before the leader has reached a new member.
+            if (_settings?.Plan is { LacksAddress: false, Initial.Members.Count: > 1 }
+                && _certificates?.Fault(hasPeers: true) is { } unfit)
+                NodeLog.Remark(log, unfit);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             var store = new StoreNodeOptions(options, _options.DataDirectory, fault => _ended.TrySetResult(fault))
             {

@@ -102,6 +102,16 @@ public sealed class EtcdCommandTests : IDisposable
         Assert.Equal(ExitCode.Good, await node.EndAsync());
     }
 
+    [Fact]
+    public async Task A_new_member_says_why_the_others_will_refuse_its_certificate()
+    {
+        var own = _certificates.Files("ca", "client.crt");
+        using var node = Start(
+            "new", 0, $"--initial-cluster=new={Url(1)},old={Url(3)}", "--initial-cluster-state=existing",
+            $"--peer-cert-file={own.CertFile}", $"--peer-key-file={own.KeyFile}");
+        await node.PrintsAsync("lacks the extended key usage serverAuth");
+    }
+
     private string Url(int port, string scheme = "https") => $"{scheme}://127.0.0.1:{_port + port}";
 
     private ProgramProcess Start(string name, int port, params string[] more) =>
