@@ -49,6 +49,32 @@ public sealed class InterruptTests
     }
 
     [Fact]
+    public async Task A_worker_that_waits_for_a_debugger_ends_with_its_parent()
+    {
+        using var directory = new TemporaryDirectory();
+        var options = new ProgramOptions { Program = SampleRunTests.ProgramOf("samples/WebService/Orders"), Nodes = 1 };
+        ScheduleFile.Of(options.ScheduleOf(1), SeedResult.Broken(1, "any"), []).Write(directory.File("run.json"));
+        using var parent = Process.Start(new ProcessStartInfo(
+            "dotnet", [Repository.ProgramOf("RaftKv.Sim"), "debug", directory.File("run.json")])
+        {
+            RedirectStandardOutput = true,
+        })!;
+        var words = (await parent.StandardOutput.ReadLineAsync())!.Split(' ', '.');
+        using var worker = Process.GetProcessById(int.Parse(words[Array.IndexOf(words, "process") + 1]));
+        try
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1)); // a worker that has no request yet ends anyway
+            Assert.False(worker.HasExited);
+            parent.Kill();
+            await Eventually.HoldsAsync("the worker ends", () => worker.HasExited);
+        }
+        finally
+        {
+            worker.Kill();
+        }
+    }
+
+    [Fact]
     public async Task Ctrl_C_does_not_fail_the_seed_that_a_worker_runs()
     {
         // The sweep gets its own process group, and does not inherit that a background job ignores SIGINT.

@@ -77,8 +77,8 @@ internal static class ProgramWorker
             // The terminal sends Ctrl+C to this process, too. Its parent decides whether the seed may finish, and then
             // closes the input. But a seed in a debugger may never finish.
             _ = Signal(Interrupt, request.BreakAt is null ? Ignore : DefaultAction);
-            while (request.BreakAt is not null && !Debugger.IsAttached)
-                Thread.Sleep(100);
+            if (request.BreakAt is not null)
+                WaitForDebugger();
             framework.Restore();
             RunValues.AreRecorded = request.RecordsValues;
             var result = Run(scenario, request);
@@ -103,6 +103,18 @@ internal static class ProgramWorker
         return Unsupported.WithNotes(witness.Complete(run.Result()));
     }
 
+    /// <summary>Ends this process if its parent ends first, which closes the input.</summary>
+    private static void WaitForDebugger()
+    {
+        // A pollfd of zeros names the standard input, and asks for no event but its end.
+        var input = 0L;
+        while (!Debugger.IsAttached)
+        {
+            if (Poll(ref input, 1, milliseconds: 100) > 0)
+                End(0);
+        }
+    }
+
     private static void Warn(string text)
     {
         using var error = new StreamWriter(Console.OpenStandardError());
@@ -112,6 +124,9 @@ internal static class ProgramWorker
     /// <summary>Not <see cref="PosixSignalRegistration"/>, whose calls the hooks take for those of a program.</summary>
     [DllImport("libc", EntryPoint = "signal")]
     private static extern nint Signal(int signal, nint action);
+
+    [DllImport("libc", EntryPoint = "poll")]
+    private static extern int Poll(ref long descriptors, nuint count, int milliseconds);
 
     /// <summary>The runtime's own exit would wait for the paused finalizers and for threads of programs.</summary>
     [DllImport("libc", EntryPoint = "_exit")]
