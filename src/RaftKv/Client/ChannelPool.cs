@@ -7,12 +7,25 @@ namespace RaftKv.Client;
 /// </summary>
 internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel> open) : IDisposable
 {
+    private const int MostChosen = 64;
+
     private readonly List<(string Address, IKvChannel Channel)> _channels = [];
+    private readonly Queue<string> _chosen = [];
 
     /// <summary>
     /// The channel to an address. Opens it if necessary, and then closes channels to servers that are no longer known.
     /// </summary>
     public IKvChannel To(string address) => Find(address) ?? Open(address);
+
+    /// <summary>The channel to a server that a caller has named. It stays open even if it is no known server.</summary>
+    public IKvChannel ToChosen(string address)
+    {
+        if (!_chosen.Contains(address))
+            _chosen.Enqueue(address);
+        if (_chosen.Count > MostChosen)
+            _chosen.Dequeue();
+        return To(address);
+    }
 
     /// <summary>The channel to an address; <see langword="null"/> if there is none.</summary>
     public IKvChannel? Find(string address)
@@ -32,7 +45,8 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
     private IKvChannel Open(string address)
     {
         var channel = open(address);
-        var useless = _channels.FindAll(known => !servers.Addresses.Contains(known.Address));
+        var useless = _channels.FindAll(
+            known => !servers.Addresses.Contains(known.Address) && !_chosen.Contains(known.Address));
         _channels.RemoveAll(useless.Contains);
         _channels.Add((address, channel));
         // Close the old channels last: their calls fail at once and retry, perhaps through the new channel.

@@ -32,7 +32,7 @@ internal sealed class RetryLoop : IDisposable
     public long Retries { get; private set; }
 
     /// <summary>The channel to one server, for a request that no other server can answer.</summary>
-    public IKvChannel ChannelTo(string address) => _channels.To(address);
+    public IKvChannel ChannelTo(string address) => _channels.ToChosen(address);
 
     /// <summary>Lets the next request begin with the next server in turn.</summary>
     public void MoveOn() => _leader.MoveOn(_leader.Current, null);
@@ -80,7 +80,7 @@ internal sealed class RetryLoop : IDisposable
         {
             var left = budget.TimeLeft;
             var address = budget.Servers?.Current ?? _leader.Current;
-            var channel = _channels.To(address);
+            var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
             // A server that has not welcomed us yet may hang. Move on soon, while this connection continues to open.
             var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.Wait;
             var timeout = left < patience ? left : patience;

@@ -34,8 +34,9 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
     public async Task<SegmentWriter> RunAsync(IReadOnlyList<long> sequences)
     {
         // If a crash interrupted the change to the newest segment, that one is empty and the previous one is still the
-        // last.
-        _isNewestUnused = sequences.Count > 1 && await IsUnusedAsync(sequences[^1]);
+        // last. If that one is missing, the replay of all segments reports it.
+        _isNewestUnused = sequences is [.., var previous, var newest] && previous == newest - 1
+            && await IsUnusedAsync(newest);
         if (!_isNewestUnused)
             return await ReplayAsync(sequences);
         var last = await ReplayAsync([.. sequences.SkipLast(1)]);

@@ -43,6 +43,20 @@ public sealed class ReadTests : IDisposable
     }
 
     [Fact]
+    public void Connections_to_chosen_servers_stay_open_although_they_are_no_endpoints()
+    {
+        var clerk = _world.Clerk();
+        _world.Answer = _ => Value(null);
+        var reads = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = ["x", "y"] };
+
+        _world.Within(0, clerk.ReadAsync(KvRequest.Get("k"), reads));
+        _world.Within(0, clerk.ReadAsync(KvRequest.Get("k"), reads));
+        _world.Within(0, clerk.GetAsync("k"));
+
+        Assert.Equal(["a", "x", "y"], _world.Open.Order());
+    }
+
+    [Fact]
     public void A_read_ends_when_all_its_servers_refuse()
     {
         var clerk = _world.Clerk();

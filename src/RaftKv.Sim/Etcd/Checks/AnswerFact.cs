@@ -24,6 +24,9 @@ internal sealed class AnswerFact(StoreRules rules, Exchange call, Timed request,
         _ => false,
     };
 
+    /// <summary>Whether a renewal of the lease overlaps the call. The answer may be from before it.</summary>
+    public bool OverlapsRenewal { get; init; }
+
     public override long Revision => _isLocal ? 0 : _header;
 
     public override bool NeedsCompaction => answer.Error == EtcdError.Compacted;
@@ -83,5 +86,6 @@ internal sealed class AnswerFact(StoreRules rules, Exchange call, Timed request,
 
     /// <summary>Whether the answer says that a lease ends before its time. Seconds are rounded down.</summary>
     private bool EndsEarly(Instant instant) => answer.Response is LeaseTimeToLiveResponse { TTL: >= 0 } lease
+        && !OverlapsRenewal
         && UntilTicks + rules.ShortestTicks(lease.TTL + 2) - rules.ShortestTicks(1) < instant.LeaseEnds[lease.ID];
 }

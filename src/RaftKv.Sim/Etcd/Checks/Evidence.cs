@@ -16,6 +16,9 @@ internal sealed class Evidence
     /// <summary>The revisions that each member has shown from its own state.</summary>
     private readonly ILookup<int, (long Ticks, long Revision)> _shown;
 
+    /// <summary>When each answered renewal of a lease was sent and answered.</summary>
+    private readonly ILookup<long, (long From, long Until)> _renewals;
+
     /// <summary>The passwords that a member has accepted or refused.</summary>
     private readonly HashSet<string> _triedPasswords;
 
@@ -25,6 +28,9 @@ internal sealed class Evidence
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
             .SelectMany(call => call.Responses.Select(response => (call.Member, response)))
             .ToLookup(each => each.Member, each => (each.response.Ticks, each.response.Message.Header.Revision));
+        _renewals = calls.Where(call => call.Request is LeaseKeepAliveRequest)
+            .SelectMany(call => call.Requests.Zip(call.Responses)).ToLookup(
+                pair => ((LeaseKeepAliveRequest)pair.First.Message).ID, pair => (pair.First.Ticks, pair.Second.Ticks));
         _triedPasswords = [.. calls.Where(call => !call.IsUnknown).Select(call => call.Request)
             .OfType<AuthenticateRequest>().Select(login => login.Password)];
         foreach (var call in calls.Where(call => !call.WasRefused))
@@ -118,7 +124,11 @@ internal sealed class Evidence
             asked = asked with { Message = new LeaseGrantRequest { ID = id, TTL = grant.TTL } };
         }
 
-        Facts.Add(new AnswerFact(_rules, call, asked, new Answer(call.Response, call.Error), call.EndedTicks));
+        Facts.Add(new AnswerFact(_rules, call, asked, new Answer(call.Response, call.Error), call.EndedTicks)
+        {
+            OverlapsRenewal = call.Request is LeaseTimeToLiveRequest { ID: var asksFor } && _renewals[asksFor]
+                .Any(renewal => renewal.From <= call.EndedTicks && renewal.Until >= call.CalledTicks),
+        });
     }
 
     /// <summary>Attempts to add a user differ only in their passwords. Those that nobody tried are all alike.</summary>
