@@ -80,15 +80,19 @@ internal sealed class ProgramRewriter : IDisposable
     {
         foreach (var call in NativeCall.In(module))
         {
+            if (SqliteCalls.Contains(call))
+            {
+                SqliteCalls.Hook(call, hooks);
+                continue;
+            }
+
             var library = call.PInvokeInfo.Module.Name;
             var function = call.PInvokeInfo.EntryPoint;
             var name = $"libc_{function}";
             var plain = library is "libc" or "c" or "libc.so.6" && SystemCalls.OfLibC.Contains(name)
                 ? NativeCall.WithPlainTypes(call, core)
                 : null;
-            if (SqliteCalls.Contains(call))
-                SqliteCalls.Hook(call, hooks);
-            else if (plain is not null && NativeCall.IsPlain(plain))
+            if (plain is not null && NativeCall.IsPlain(plain))
                 hooks.Replace(NativeCall.Wrap(plain), $"Sys_{name}");
             else
                 hooks.Forbid(NativeCall.Wrap(plain ?? call), $"{function} of {library}");

@@ -126,6 +126,23 @@ public sealed class AssemblyTests
         }
     }
 
+    [Fact]
+    public void A_program_passes_a_string_to_a_simulated_function_of_the_C_library()
+    {
+        using var program = Compile("""
+            using System.Runtime.InteropServices;
+
+            File.WriteAllText("/present", "");
+            return open("/present", 0) >= 0 && open("/absent", 0) < 0 ? 0 : 1;
+
+            [DllImport("libc")]
+            static extern int open(string path, int flags);
+            """);
+        var options = new ProgramOptions { Program = program.Assembly, Nodes = 1, Faults = FaultKinds.None };
+
+        Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
+    }
+
     private static string Beside(PageProgram program, string name) =>
         Path.Combine(Path.GetDirectoryName(program.Assembly)!, $"{name}.dll");
 
