@@ -221,7 +221,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     private KvResult SetAlarm(KvRequest request) =>
         (HasHistory ? Alarms.Apply(request) : KvResult.Refused(KvStatus.Rejected, KvReason.NoHistory))
-            with { Revision = _state.Revision };
+            with
+        { Revision = _state.Revision };
 
     /// <summary>Remembers the result of a write after its last slice.</summary>
     private KvResult End(KvCommand command, in KvResult result)
