@@ -59,24 +59,27 @@ internal sealed class RetryLoop : IDisposable
         _channels.Dispose();
     }
 
-    public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(KvCommand command, OperationBudget budget) =>
+    public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
+        KvCommand command, OperationBudget budget, Func<bool>? isNeeded = null) =>
         SettleAsync(
             (channel, timeout) => channel.CallAsync(command, timeout, budget.Stop), budget,
-            isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero);
+            isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
     /// <param name="attempt">Sends the request once, with a time-out.</param>
     /// <param name="budget">The budget of the operation.</param>
     /// <param name="isProbed">Whether the request is a command that the leader should answer at once.</param>
+    /// <param name="isNeeded">Asked before each attempt. If it says no, the request ends without a response.</param>
     /// <returns>
     /// The response, with status Ok, Rejected or Expired; <see langword="null"/> if the budget is used up. InDoubt: an
     /// attempt without a response may have been applied, or may still be.
     /// </returns>
     public async Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
-        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget, bool isProbed = false)
+        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget, bool isProbed = false,
+        Func<bool>? isNeeded = null)
     {
         var inDoubt = false;
-        while (!budget.IsOver)
+        while (!budget.IsOver && isNeeded?.Invoke() != false)
         {
             var left = budget.TimeLeft;
             var address = budget.Servers?.Current ?? _leader.Current;

@@ -45,7 +45,8 @@ internal sealed class SessionKeeper(
             // A retry may open two sessions. The cluster drops the unused one when it expires.
             var nonce = new ClientId(platform.Entropy.NextUInt64());
             var command = new KvCommand(KvRequest.OpenSession, nonce, new RequestId(1), new RequestId(1));
-            var (reply, _) = await retries.SettleAsync(command, budget);
+            // A full session may get room long before the cluster has room for another one.
+            var (reply, _) = await retries.SettleAsync(command, budget, isNeeded: () => _sessions.Current is null);
             if (reply?.Result.Session is { } session)
                 opened = new ClerkSession(session, options.MaxPendingPerSession);
             else if (reply is { } refused)

@@ -105,10 +105,12 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         var connection = _connection;
         while (_reader.TryRead(ref bytes, out var frame))
         {
-            if (IsReady)
-                _owner.Received(frame);
-            else
+            if (!IsReady)
                 HandleHelloReply(frame);
+            else if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out var again, out _, out _))
+                _self.Trust?.Learn(_address, again.Founding);
+            else
+                _owner.Received(frame);
             if (_connection != connection)
                 return;
         }

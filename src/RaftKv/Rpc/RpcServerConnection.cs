@@ -26,6 +26,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private long _checkedActivity;
     private int _idleChecks;
     private bool _refused;
+    private bool _lacksFounding;
     private bool _closed;
 
     public RpcServerConnection(RpcServer server, IConnection connection)
@@ -181,6 +182,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     internal void Answer(ReadOnlySpan<byte> frame)
     {
         _unanswered--;
+        if (_lacksFounding && _server.Founding() != 0)
+            Welcome(new FrameWriter(), _peer!);
         Send(frame);
     }
 
@@ -217,12 +220,22 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // Close without a refusal: a refused dialler would never come back.
         if (_server.Accepted.Admit(this) is { } full)
             return full;
-        Send(Hello.WriteWelcome(
-            _server.Frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value,
-            hello is { From.Value: 0, Founding: 0 } ? _server.Founding() : 0));
+        Welcome(_server.Frames, hello);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
         return null;
+    }
+
+    /// <summary>
+    /// Tells a client the cluster's fingerprint. A starting server does not know it yet, so it repeats the welcome
+    /// before its first answer that may name other members.
+    /// </summary>
+    private void Welcome(FrameWriter frames, Hello hello)
+    {
+        var asks = hello is { From.Value: 0, Founding: 0 };
+        var founding = asks ? _server.Founding() : 0;
+        _lacksFounding = asks && founding == 0;
+        Send(Hello.WriteWelcome(frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value, founding));
     }
 
     private void Refuse(ReadOnlySpan<byte> frame, string logged)

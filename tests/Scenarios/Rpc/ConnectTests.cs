@@ -82,6 +82,24 @@ public sealed class ConnectTests : IDisposable
             "n1 belongs to another cluster 'c', founded with other members", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public void A_client_that_a_starting_server_has_welcomed_learns_the_cluster_with_its_first_answer()
+    {
+        using var world = new RpcWorld();
+        var trust = new EndpointTrust(["one"]);
+        using var channel = new RpcChannel(
+            world.Platform, new RpcIdentity("c", NodeId.None) { Trust = trust }, "one", NodeId.None, world.Options);
+        var call = channel.CallAsync(RpcWorld.Put(1), RpcWorld.Second, CancellationToken.None);
+        world.Network.Deliver();
+
+        world.Founding = 7;
+        Assert.Single(world.Commands).Reply.Send(RpcWorld.Ok("first"));
+        world.Network.Deliver();
+
+        Assert.Equal("first", call.Now().Reply?.Result.Detail);
+        Assert.Equal(7UL, trust.ExpectedAt("two"));
+    }
+
     [Theory]
     [InlineData(1, 1, 1, 1, 1)]
     [InlineData(1, 3, 2, 5, 3)]

@@ -1,0 +1,31 @@
+using RaftKv.KeyValue;
+using Xunit;
+using static RaftKv.Scenarios.Client.ClerkWorld;
+
+namespace RaftKv.Scenarios.Client;
+
+public sealed class ScarceSessionTests
+{
+    [Fact]
+    public void A_write_that_gets_no_second_session_uses_the_first_when_that_has_room()
+    {
+        using var world = new ClerkWorld
+        {
+            GrantsSessions = false,
+            Options = new() { Endpoints = ["a"], ClusterId = "test", MaxPendingPerSession = 1 },
+        };
+        world.Answer = attempt => attempt.Command.Operation switch
+        {
+            KvOperation.OpenSession => attempt.Number == 0 ? Opened(1, TimeSpan.FromHours(1)) : Reply(KvStatus.Busy),
+            _ => attempt.AtMs < 50 ? Reply(KvStatus.Busy) : Reply(KvStatus.Ok),
+        };
+        var clerk = world.Clerk();
+
+        var (first, second) = (clerk.PutAsync("a", "1"), clerk.PutAsync("b", "2"));
+        world.Within(500, first);
+        world.Within(500, second);
+
+        Assert.True(world.Attempts.Count(attempt => attempt.Command.Operation == KvOperation.OpenSession) > 1);
+        Assert.Equal("b", world.Attempts[^1].Command.Key.ToString());
+    }
+}
