@@ -48,6 +48,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Disturb(leader, followers, refuses: true);
                 foreach (var follower in followers)
                     World.Network.Link(leader.Index, follower.Index).Refuses = true;
+                DemandWaiting(server.Replica.Raft.Id);
                 break;
             case 3:
                 // The followers forget that they have answered the leader, which still holds its lease.
@@ -56,6 +57,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Later(_timeout * 2, () => cluster.Reconnect(leader));
                 break;
             default:
+                DemandWaiting(server.Replica.Raft.Id);
                 Kill(leader);
                 break;
         }
@@ -91,6 +93,20 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
         {
             if (cluster.Checks.LedTerms != terms)
                 Fail("a leader that a majority hears stays", $"another leader was elected after {fault}");
+        });
+    }
+
+    /// <summary>A leader that takes leases, or is too old to say that it takes none, must be waited for.</summary>
+    private void DemandWaiting(NodeId leader)
+    {
+        var (raft, terms) = (configuration.Raft, cluster.Checks.LedTerms);
+        var takesLeases = raft.LeaseReads && (raft.WithoutLeases >> leader.Value & 1) == 0;
+        if (!takesLeases && (raft.OlderServers >> leader.Value & 1) == 0)
+            return;
+        Later((_timeout - raft.HeartbeatInterval) / 2, () =>
+        {
+            if (cluster.Checks.LedTerms > terms)
+                Fail("a lease is waited for", $"{leader} may hold a lease, but was replaced without a time-out");
         });
     }
 
