@@ -21,9 +21,8 @@ public sealed class ScarceSessionTests
         };
         var clerk = world.Clerk();
 
-        var (first, second) = (clerk.PutAsync("a", "1"), clerk.PutAsync("b", "2"));
-        world.Within(500, first);
-        world.Within(500, second);
+        var both = Task.WhenAll(clerk.PutAsync("a", "1").AsTask(), clerk.PutAsync("b", "2").AsTask());
+        world.Within(500, new ValueTask(both));
 
         Assert.True(world.Attempts.Count(attempt => attempt.Command.Operation == KvOperation.OpenSession) > 1);
         Assert.Equal("b", world.Attempts[^1].Command.Key.ToString());
