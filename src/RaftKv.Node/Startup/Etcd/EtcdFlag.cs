@@ -9,7 +9,7 @@ internal enum GoType
     Duration,
 }
 
-/// <summary>What <c>raftkv etcd</c> does with a flag.</summary>
+/// <summary>The way in which <c>raftkv etcd</c> treats a flag.</summary>
 internal enum FlagUse
 {
     /// <summary>It has etcd's meaning.</summary>

@@ -42,7 +42,7 @@ internal static partial class GoValues
         return text[0] == '-' ? -seconds : seconds;
     }
 
-    /// <summary>What a value of a type looks like, if this text is none; otherwise <see langword="null"/>.</summary>
+    /// <summary>Describes the valid values of a type; <see langword="null"/> if the text is valid.</summary>
     public static string? Expected(GoType type, string text) => type switch
     {
         GoType.Bool when Bool(text) is null => "true or false",

@@ -5,7 +5,7 @@ using RaftKv.Consensus;
 namespace RaftKv.Maintenance;
 
 /// <summary>
-/// What etcd's flags say about a member of a cluster. They name no id: a founder derives it from the first members, a
+/// A member as etcd's flags describe it. They name no id: a founder derives it from the first members, a
 /// new member asks the cluster, and after that the directory has it.
 /// </summary>
 /// <param name="Profile">The member's name and URLs.</param>

@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 namespace RaftKv.Maintenance;
 
 /// <summary>
-/// What etcd knows about a member beyond its address. It is the member's <see cref="Member.Note"/>, so it changes in
+/// The name and the URLs of a member in etcd's API. It is the member's <see cref="Member.Note"/>, so it changes in
 /// one step with the member's role, and takes no revision of the store.
 /// </summary>
 /// <param name="Name">The name; empty until an added member has started. It has no line break.</param>
