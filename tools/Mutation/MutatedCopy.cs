@@ -42,6 +42,9 @@ internal sealed partial class MutatedCopy(string directory)
         copy.Mutate();
         while (copy.LeaveOutErrors(copy.Compile("src/RaftKv")))
             copy.Mutate();
+        // The reference puts this program beside the tests, where it loads them and the mutated store.
+        var (tests, tool) = (Path.Combine(directory, "tests/Scenarios"), Path.Combine(directory, "tools/Mutation"));
+        _ = Run("dotnet", ["add", tests, "reference", tool]);
         copy.LeaveOutErrors(copy.Compile("tests/Scenarios"));
         return copy;
     }
