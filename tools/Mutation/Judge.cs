@@ -12,7 +12,7 @@ namespace RaftKv.Mutation;
 /// </summary>
 internal static class Judge
 {
-    /// <summary>The exit code after a mutant that did not end. The other mutants need a new process.</summary>
+    /// <summary>The exit code after a mutant that hangs or does lasting damage. The rest get a new process.</summary>
     public const int Hangs = 75;
 
     /// <summary>
@@ -78,6 +78,10 @@ internal static class Judge
             }
 
             Console.WriteLine(failed == 0 ? "" : $"seed {failed}: {violation}");
+            // A mutant may leave damage in static fields, for which the next ones would get the blame.
+            Active = 0;
+            if (failed > 0 && Violation((ulong)failed, escapes) is not null)
+                return Hangs;
         }
 
         return 0;
@@ -92,7 +96,7 @@ internal static class Judge
         }
         catch (Exception failure)
         {
-            return failure.GetType().Name;
+            return $"{failure.GetType().Name}: {failure.Message.ReplaceLineEndings(" ").Replace('\t', ' ')}";
         }
     }
 

@@ -20,10 +20,11 @@ internal sealed partial class MutatedCopy(string directory)
     public Process Start(params string[] arguments)
     {
         var folder = Path.Combine(directory, "tests/Scenarios/bin/Release/net10.0");
+        // Both files must be the tests' own: their dependencies leave out what their frameworks have.
         return Process.Start(new ProcessStartInfo("dotnet",
         [
             "exec", "--depsfile", Path.Combine(folder, "RaftKv.Scenarios.deps.json"),
-            "--runtimeconfig", Path.Combine(folder, "Mutation.runtimeconfig.json"),
+            "--runtimeconfig", Path.Combine(folder, "RaftKv.Scenarios.runtimeconfig.json"),
             Path.Combine(folder, "Mutation.dll"), .. arguments,
         ])
         {
@@ -37,8 +38,9 @@ internal sealed partial class MutatedCopy(string directory)
     public static MutatedCopy Build(string repository, string directory)
     {
         var copy = new MutatedCopy(directory);
-        if (Run("git", ["clone", "--quiet", "--shared", repository, directory]) is { Length: > 0 } problem)
-            throw new InvalidOperationException(problem);
+        _ = Run("git", ["clone", "--quiet", "--shared", repository, directory]);
+        if (!Directory.Exists(Path.Combine(directory, "src/RaftKv")))
+            throw new InvalidOperationException($"{repository} is not the root of a clone of RaftKv.");
         copy.Mutate();
         while (copy.LeaveOutErrors(copy.Compile("src/RaftKv")))
             copy.Mutate();

@@ -66,6 +66,11 @@ internal static class MutationCommand
                 + $"{afterSweep.Length - survivors.Length} more, and {survivors.Length} survive. See {output}."));
             return 0;
         }
+        catch (InvalidOperationException failure)
+        {
+            Console.Error.WriteLine(failure.Message);
+            return 1;
+        }
         finally
         {
             Directory.Delete(directory, recursive: true);

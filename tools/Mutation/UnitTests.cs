@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -38,15 +37,15 @@ internal sealed class UnitTests
     public IReadOnlyList<ITestCase> Cases { get; }
 
     /// <summary>Runs a test.</summary>
-    /// <returns>Whether it passed, and how long it took.</returns>
+    /// <returns>Whether it passed, and its CPU time, which does not depend on the load of the machine.</returns>
     public (bool Passed, TimeSpan Time) Run(ITestCase test)
     {
         var passed = true;
-        var began = Stopwatch.GetTimestamp();
+        var began = Environment.CpuUsage.TotalTime;
         using var sink = new Sink(message => passed &= message is not (ITestFailed or IErrorMessage));
         _executor.RunTests([test], sink, new Options());
         sink.WaitForEnd();
-        return (passed, Stopwatch.GetElapsedTime(began));
+        return (passed, Environment.CpuUsage.TotalTime - began);
     }
 
     /// <summary>Receives what happens in a run.</summary>
