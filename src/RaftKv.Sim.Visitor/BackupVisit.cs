@@ -1,5 +1,4 @@
 using RaftKv.Client;
-using RaftKv.Maintenance;
 
 namespace RaftKv.Sim.Visitor;
 
@@ -9,6 +8,7 @@ internal static class BackupVisit
     private const string Folder = "/data/backups";
     private const string Address = "127.0.0.1:7100";
     private const string Node = $"--id 1 --member 1={Address} --data-directory /data/restored --segment-bytes 16384";
+    private const long RevisionBump = 1_000_000_000_000;
 
     /// <summary>With two shards, each has some of these.</summary>
     private static readonly string[] _keys = ["saved/a", "saved/b", "saved/c", "saved/d", "saved/e"];
@@ -26,9 +26,9 @@ internal static class BackupVisit
         Promise.Require(files.Length == 1, $"`snapshot save --keep 1` leaves {string.Join(", ", files)}");
         await CommandLine.RunAsync($"snapshot verify {files[0]}");
         await CommandLine.RunAsync($"snapshot restore {files[0]} {Node}");
-        await RequireKeysAsync(StoreBackup.DefaultRevisionBump);
+        await RequireKeysAsync(RevisionBump);
         await CommandLine.RunAsync($"recover --accept-data-loss {Node}");
-        await RequireKeysAsync(2 * StoreBackup.DefaultRevisionBump);
+        await RequireKeysAsync(2 * RevisionBump);
     }
 
     private static async Task RequireKeysAsync(long leastRevision)

@@ -29,8 +29,7 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
     /// <inheritdoc/>
     public bool? PermitsAdministration(string? client) => Permits(client, access => access.Administrate());
 
-    /// <inheritdoc/>
-    public bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
+    bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
         key == UserRules.Key && StoredUsers.IsValid(value);
 
     KvRequest IClientAccess.Restrict(string? client, KvRequest request) =>

@@ -18,7 +18,7 @@ public sealed record ClerkOptions
     /// For a Clerk inside a node: returns the node's <see cref="Configuration.Founding"/>, so that other clusters of
     /// the same name refuse the Clerk, too. It is called on the loop. Default: the name alone counts.
     /// </summary>
-    public Func<ulong>? Founding { get; init; }
+    internal Func<ulong>? Founding { get; init; }
 
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }

@@ -40,7 +40,7 @@ internal sealed record MembershipRequest(IReadOnlyList<MemberChange> Changes, bo
         MemberChangeKind.Promote => $"Promoting {change.Id.Name}",
         MemberChangeKind.Demote => $"Demoting {change.Id.Name}",
         MemberChangeKind.Remove => $"Removing {change.Id.Name}",
-        MemberChangeKind.Annotate => $"Describing {change.Id.Name}",
+        MemberChange.Annotate => $"Describing {change.Id.Name}",
         _ => $"Moving {change.Id.Name} to {change.Address}",
     };
 }

@@ -65,7 +65,7 @@ public sealed class Configuration : IEquatable<Configuration>
     /// Whether the cluster was made from another cluster's data, by a restore or a recovery. <see cref="Founding"/>
     /// has a mark then, which releases before 0.2.0 did not set.
     /// </summary>
-    public bool IsRestored => Founding >> MarkShift == RestoredMark;
+    internal bool IsRestored => Founding >> MarkShift == RestoredMark;
 
     /// <summary>Whether a quorum needs two majorities.</summary>
     public bool IsJoint { get; }

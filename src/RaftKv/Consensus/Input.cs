@@ -44,9 +44,6 @@ public enum InputKind : byte
     /// The batch of inputs is complete. Step this once after each batch, to send what the batch has appended.
     /// </summary>
     BatchEnd,
-
-    /// <summary>The connection to a server has closed, and its host refuses a new one.</summary>
-    Gone,
 }
 
 /// <summary>
@@ -55,6 +52,9 @@ public enum InputKind : byte
 /// </summary>
 public readonly record struct Input
 {
+    /// <summary>The kind of <see cref="Gone"/>. It follows the public kinds.</summary>
+    internal const InputKind GoneKind = (InputKind)13;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -150,7 +150,7 @@ public readonly record struct Input
         new(InputKind.Transfer, proposalNumber) { Target = target };
 
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
-    internal static Input Gone(NodeId server) => new(InputKind.Gone) { Target = server };
+    internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };
 
     /// <summary>A linearizable read.</summary>
     public static Input Read(long readNumber, bool byLease) => new(InputKind.Read, readNumber, byLease);

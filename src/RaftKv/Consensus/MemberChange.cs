@@ -17,9 +17,6 @@ public enum MemberChangeKind : byte
 
     /// <summary>Changes the address of a member.</summary>
     Move,
-
-    /// <summary>Changes only the name and the URLs that a node with etcd's flags has published.</summary>
-    Annotate,
 }
 
 /// <summary>The change of one member.</summary>
@@ -30,6 +27,9 @@ public enum MemberChangeKind : byte
 /// </param>
 public readonly record struct MemberChange(MemberChangeKind Kind, NodeId Id, string Address = "")
 {
+    /// <summary>The kind that changes only the <see cref="Note"/>. It follows the public kinds.</summary>
+    internal const MemberChangeKind Annotate = (MemberChangeKind)6;
+
     /// <summary>The member's new <see cref="Member.Note"/>; <see langword="null"/>: it stays.</summary>
     internal string? Note { get; init; }
 }

@@ -189,7 +189,7 @@ public sealed partial class Raft
             case InputKind.SnapshotStored:
                 OnSnapshotStored(input.Message, input.NextOffset, input.Complete);
                 break;
-            case InputKind.Gone:
+            case Input.GoneKind:
                 OnGone(input.Target);
                 break;
             case InputKind.BatchEnd:

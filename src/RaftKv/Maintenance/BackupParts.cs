@@ -7,7 +7,7 @@ namespace RaftKv.Maintenance;
 /// <param name="Snapshot">The last entry that the backup contains.</param>
 /// <param name="Bytes">The length of the content.</param>
 /// <param name="Server">The address of the server that has sent it.</param>
-public sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, string Server);
+internal sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, string Server);
 
 /// <summary>The content of a group in a backup.</summary>
 /// <param name="Shard">The shard; 0 if the backup has a single group.</param>
@@ -17,5 +17,5 @@ public sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, strin
 /// <param name="Keys">The number of keys.</param>
 /// <param name="Revision">The revision.</param>
 /// <param name="Hash">See <see cref="KeyValue.KvStateMachine.StateHash"/>.</param>
-public sealed record VerifiedPart(
+internal sealed record VerifiedPart(
     int Shard, SnapshotId Snapshot, long Bytes, Configuration Members, int Keys, long Revision, ulong Hash);

@@ -11,7 +11,7 @@ namespace RaftKv.Maintenance;
 /// Backups of a key-value store, with or without shards, in one file. A backup contains every write that was
 /// acknowledged before it began. The shards are read one after the other, so each shows a moment of its own.
 /// </summary>
-public static class StoreBackup
+internal static class StoreBackup
 {
     /// <summary>
     /// How far a restore or a recovery moves the revision ahead by default. A store needs more than 100 days for so

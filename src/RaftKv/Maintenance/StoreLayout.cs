@@ -11,7 +11,7 @@ namespace RaftKv.Maintenance;
 /// Decides whether a data directory belongs to a store with shards. A node that read it in the wrong way would say that
 /// existing keys are absent. So the directory stores the number of shards, and an option counts for a blank node only.
 /// </summary>
-public static class StoreLayout
+internal static class StoreLayout
 {
     /// <summary>
     /// Finds the number of shards with which a node must start; 0: none. If the directory does not say it yet, this

@@ -10,7 +10,7 @@ namespace RaftKv.Maintenance;
 /// <param name="Shard">The shard; 0 in a store without shards.</param>
 /// <param name="Node">The node that has the copy.</param>
 /// <param name="Log">The end of its log, and its members.</param>
-public sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
+internal sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
 
 /// <summary>
 /// Makes a key-value store of one node from the data of stopped nodes, after a majority is lost for good. It takes
@@ -20,7 +20,7 @@ public sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
 /// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. But opening a directory of
 /// the first release converts it. For other state machines, use <see cref="ClusterRecovery"/>.
 /// </remarks>
-public sealed class StoreRecovery : IDisposable
+internal sealed class StoreRecovery : IDisposable
 {
     private readonly KvServerOptions _options;
     private readonly IDisk _disk;

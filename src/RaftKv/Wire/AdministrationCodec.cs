@@ -100,7 +100,7 @@ internal static class AdministrationCodec
         foreach (var change in membership.Changes)
         {
             if (change.Id <= 0 || (MemberChangeKind)change.Kind is < MemberChangeKind.AddLearner
-                or > MemberChangeKind.Annotate)
+                or > MemberChange.Annotate)
                 return (null, $"the change of member {change.Id} has the unknown kind {(int)change.Kind}");
             if (AddressText.Problem(change.Address) is { } problem)
                 return (null, $"member {change.Id} {problem}");

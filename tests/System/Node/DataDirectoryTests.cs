@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Maintenance;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Etcd;
@@ -13,6 +12,7 @@ namespace RaftKv.Scenarios.Node;
 public sealed class DataDirectoryTests : IDisposable
 {
     private const int Keys = 12;
+    private const long RevisionBump = 1_000_000_000_000;
 
     private readonly TemporaryDirectory _directory = new();
     private readonly int _port = LoopbackPorts.First(2);
@@ -59,7 +59,7 @@ public sealed class DataDirectoryTests : IDisposable
             await ServeAsync(data, async clerk =>
             {
                 Assert.Equal(Keys, (await clerk.ScanAsync("key")).Items.Count);
-                Assert.True(await clerk.PutAsync("key0", "") > StoreBackup.DefaultRevisionBump);
+                Assert.True(await clerk.PutAsync("key0", "") > RevisionBump);
             });
         }
     }
@@ -80,7 +80,7 @@ public sealed class DataDirectoryTests : IDisposable
 
         Assert.Distinct((ulong[])[founded.ClusterId, restored.ClusterId, recovered.ClusterId]);
         Assert.Equal(founded.Revision + 1, restored.Revision);
-        Assert.Equal(founded.Revision + 1 + StoreBackup.DefaultRevisionBump, recovered.Revision);
+        Assert.Equal(founded.Revision + 1 + RevisionBump, recovered.Revision);
     }
 
     [Fact]

@@ -47,7 +47,10 @@ internal static class WireTargets
             new SnapshotRequest(new SnapshotId(new(7), new(2)), 9),
             new MembershipRequest([], true),
             new MembershipRequest(
-                [.. Enum.GetValues<MemberChangeKind>().Select(kind => new MemberChange(kind, _two, "host:7002"))],
+                [
+                    .. Enum.GetValues<MemberChangeKind>().Append(MemberChange.Annotate)
+                        .Select(kind => new MemberChange(kind, _two, "host:7002")),
+                ],
                 false),
         ],
         AdministrationCodec.TryRead,

@@ -28,7 +28,7 @@ public interface IClientAccess
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
+    internal bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
 
     /// <summary>Adds <see cref="KvRequest.Forbidden"/> to a request that was just permitted.</summary>
     internal KvRequest Restrict(string? client, KvRequest request) => request;

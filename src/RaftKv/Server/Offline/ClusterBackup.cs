@@ -100,7 +100,7 @@ public static class ClusterBackup
     /// Founds a new cluster with the state of a backup. Call this once on each of the first members, like
     /// <see cref="RaftNode.FoundAsync"/>, with the same backup and the same members. Members of the old cluster and of
     /// the new one refuse each other. If the call fails, the disk has nothing with which a node would start. The state
-    /// does not change; for a key-value store, use <see cref="Maintenance.StoreBackup"/>, which moves the revision.
+    /// does not change; for a key-value store, use <c>raftkv snapshot restore</c>, which moves the revision.
     /// </summary>
     /// <param name="source">The directory of the backup.</param>
     /// <param name="name">The backup's file name.</param>
