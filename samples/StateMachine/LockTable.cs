@@ -5,7 +5,7 @@ using RaftKv.Consensus;
 namespace Samples;
 
 /// <summary>The result of a command of a <see cref="LockTable"/>.</summary>
-/// <param name="Done">Whether the command succeeded. It fails if somebody else has the lock.</param>
+/// <param name="Done">Whether the command succeeded. It fails if it is malformed, or another has the lock.</param>
 /// <param name="Owner">The owner of the lock after the command; null if there is none.</param>
 /// <param name="Counter">The counter.</param>
 public readonly record struct LockResult(bool Done, string? Owner, long Counter);
@@ -26,10 +26,10 @@ public sealed class LockTable : IStateMachine<LockResult>
 
     public LockResult Apply(LogIndex index, ReadOnlyMemory<byte> command)
     {
-        switch (Encoding.UTF8.GetString(command.Span).Split(' '))
+        switch (Encoding.UTF8.GetString(command.Span).Split())
         {
-            case ["add", var amount]:
-                _counter += long.Parse(amount, CultureInfo.InvariantCulture);
+            case ["add", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var amount):
+                _counter += amount;
                 return new LockResult(true, null, _counter);
             case ["take", var name, var owner]:
                 var taken = _owners.TryAdd(name, owner) || _owners[name] == owner;
@@ -37,8 +37,9 @@ public sealed class LockTable : IStateMachine<LockResult>
             case ["give", var name, var owner]:
                 var given = _owners.GetValueOrDefault(name) == owner && _owners.Remove(name);
                 return new LockResult(given, _owners.GetValueOrDefault(name), _counter);
-            case var words:
-                throw new InvalidDataException($"'{string.Join(' ', words)}' is not a command.");
+            default:
+                // The command is in the log already, so an exception would stop every server.
+                return new LockResult(false, null, _counter);
         }
     }
 

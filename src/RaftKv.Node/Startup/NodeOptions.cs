@@ -137,7 +137,7 @@ internal sealed class NodeOptions : IValidatableObject
     [EnumDataType(typeof(KvStoreKind))]
     public KvStoreKind Store { get; set; } = KvStoreKind.HashMap;
 
-    [Description("Longest key in bytes of UTF-8. The leader's setting applies. The default does not limit etcd's "
+    [Description("Longest key in bytes. The leader's setting applies. The default does not limit etcd's "
         + "clients.")]
     [Range(1, 64 * 1024)]
     public int MaxKeyBytes { get; set; } = 1024;

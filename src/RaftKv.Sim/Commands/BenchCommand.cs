@@ -30,7 +30,7 @@ internal static class BenchCommand
         };
         var harsh = new Option<bool>("--harsh")
         {
-            Description = "Include all faults and operations that a sweep may draw.",
+            Description = "Add slow links, hanging disks, transfers, changes of members and more operations.",
         };
         var command = new Command("bench", "Measure how many schedules of 5 nodes, 4 clients and 20 s one core runs.")
         {

@@ -69,7 +69,7 @@ internal static class RunCommand
         };
         var date = new Option<DateTimeOffset?>("--date")
         {
-            Description = "The date and time at which each seed starts, such as 2030-01-31T23:59:50Z.",
+            Description = "The date and time at which each seed starts. Default: 2026-12-31T12:00:00Z.",
             HelpName = "DATE",
             CustomParser = ParseDate,
         };

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftKv.Client;
+using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using static RaftKv.Scenarios.Reference.Markdown;
 
@@ -55,6 +57,8 @@ internal static class CommandTables
         { Required: true } => "required",
         { HasDefaultValue: false } => "",
         { Name: "--jobs" } => "one for each core",
+        { Name: "--cluster-id" } => RaftKvClient.DefaultClusterId,
+        { Name: "--endpoints" } => $"127.0.0.1:{ClientOptions.FirstPort} and the next two ports",
         _ when option.Description?.Contains("Overrides RAFTKV_", StringComparison.Ordinal) == true => "",
         _ => option.GetDefaultValue() switch
         {

@@ -41,7 +41,7 @@ internal static class LimitTables
             ["length of `ClusterId`", Bytes(StorageIdentity.MaxClusterIdBytes)],
             ["keys that a Clerk deletes or compares as a range", Number(Sizes.Default.DeletedKeys)],
             ["depth of nested transactions", Number(KvTransaction.MaxDepth)],
-            ["what a transaction of the etcd API reads", Bytes(KvLimits.HighestEtcdBytes)],
+            ["highest `EtcdMaxRequestBytes`", Bytes(KvLimits.HighestEtcdBytes)],
             ["fewest file handles with which a node starts", Number(FileHandles.Fewest)],
         ]);
 

@@ -31,13 +31,13 @@ internal static partial class ReferencePage
         ["/status"] = "The data of that page, as JSON.",
         ["/livez"] = "200 while the node's loop answers. Use it to restart a process that hangs.",
         ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](operations.md#monitoring).",
-        ["/health"] = "The same as `/readyz`, in etcd's format.",
+        ["/health"] = "The checks of `/readyz`, in etcd's format. Every alarm fails it, too.",
         ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
         ["Good"] = "Success.",
         ["Failed"] = "An operation failed, a key is absent, or a node stopped because of a fault.",
         ["Usage"] = "Wrong usage, options or input. A retry does not help.",
-        ["Violation"] = "A property is violated.",
-        ["WrongUsage"] = "Wrong usage.",
+        ["Violation"] = "A property is violated, or the simulator failed.",
+        ["WrongUsage"] = "Wrong usage, or a file that cannot be used.",
         ["Undecided"] = "No verdict within the limits.",
         ["Linearizable"] = "The history is linearizable, or the command succeeded.",
         ["Illegal"] = "The history is not linearizable.",
@@ -90,8 +90,8 @@ internal static partial class ReferencePage
 
             {EtcdRoutes(etcdRoutes)}## Metrics
 
-            Names that begin with `etcd_` have etcd's meanings. Counters begin at 0 when the process starts, and indexes
-            at the newest snapshot.
+            Names that begin with `etcd_` are those of etcd, so its alerts work. Counters begin at 0 when the process
+            starts, and indexes at the newest snapshot.
 
             {Metrics(metrics).TrimEnd()}
 

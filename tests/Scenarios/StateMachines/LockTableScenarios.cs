@@ -9,6 +9,17 @@ namespace RaftKv.Scenarios.StateMachines;
 /// <summary>A custom state machine under crashes, power losses and partitions.</summary>
 public sealed class LockTableScenarios
 {
+    [Theory]
+    [InlineData("add five")]
+    [InlineData("open door")]
+    [InlineData("take front\ndoor alice")]
+    public void A_malformed_command_fails_and_stops_no_server(string command) =>
+        LockTableLab.Run(3, lab =>
+        {
+            Assert.False(lab.Do(command, out _).Done);
+            Assert.True(lab.Do("take door alice", out _).Done);
+        });
+
     [Fact]
     public void Locks_and_counters_stay_correct_under_leader_faults() =>
         LockTableLab.Run(3, lab =>

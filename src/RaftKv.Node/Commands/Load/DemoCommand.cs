@@ -17,7 +17,7 @@ internal static class DemoCommand
         var clients = NumberOption.Create("--clients", "Concurrent clients, all on one key.", 1, 1, 100);
         var history = new Option<string?>("--history")
         {
-            Description = "At the end, write all calls and responses to this file, for `HistoryChecker check FILE`.",
+            Description = "At the end, write all calls and responses to this file, for `historychecker check FILE`.",
             HelpName = "FILE",
         };
         var append = new Option<bool>("--append")

@@ -11,7 +11,10 @@ internal static class CertsCommand
 
     public static Command Create()
     {
-        var directory = new Argument<string>("DIR") { Description = "Directory for the files. It may have a set." };
+        var directory = new Argument<string>("DIR")
+        {
+            Description = "Directory for the files. If it has authorities already, they stay.",
+        };
         var host = new Option<string[]>("--host")
         {
             Description = "Host name or IP address of a node. Repeat it for each. This machine is always included.",

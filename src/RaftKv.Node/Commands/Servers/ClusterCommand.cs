@@ -14,8 +14,7 @@ internal static class ClusterCommand
             "--nodes", "Number of nodes. Default: 3, or the existing cluster's size.", 1, ClusterDirectory.MaxNodes);
         var data = new Option<string>("--data")
         {
-            Description = "Directory of the nodes' files. A cluster that is already there starts again. "
-                + "Edit DIR/nodeN/node.json for further options.",
+            Description = "Directory of the cluster's data, and of each node's further options: DIR/nodeN/node.json.",
             HelpName = "DIR",
             DefaultValueFactory = _ => "data",
         };
@@ -38,7 +37,7 @@ internal static class ClusterCommand
             "--etcd-port", "Port of the first node's etcd v3 API; the others follow.", 1, IPEndPoint.MaxPort);
         var shards = NumberOption.CreateOptional(
             "--shards", "Number of shards of a new store. Default: the store has no shards.", 1, ShardMap.MaxShards);
-        var command = new Command("cluster", "Start a cluster on this machine; Ctrl+C stops it.")
+        var command = new Command("cluster", "Start a new or existing cluster on this machine; Ctrl+C stops it.")
         {
             nodes, data, port, httpPort, etcdPort, shards, tls, options.Cluster,
             CreateControl("kill", "Kill a node of a running cluster, as 'kill -9' does.", data),

@@ -12,7 +12,7 @@ internal static class EtcdCommand
 
     public static Command Create()
     {
-        var flags = new Argument<string[]>("flags") { Description = "etcd's flags. `etcd --help` lists them." };
+        var flags = new Argument<string[]>("flags") { Description = "Flags; see `raftkv etcd --help`." };
         var command = new Command(Name, "Run one node with the flags and variables of etcd.") { flags };
         command.SetAction(async (parsed, cancellationToken) =>
         {

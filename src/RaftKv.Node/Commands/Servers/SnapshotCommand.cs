@@ -29,7 +29,8 @@ internal static class SnapshotCommand
 
     private static AdministrationCommand CreateSave(ClientOptions options)
     {
-        var target = ClientOptions.Text("FILE", "The new file, or a directory. There, its name is the time.");
+        var target = ClientOptions.Text(
+            "FILE", "The new file, or a directory in which the file is named after the cluster and the time.");
         var keep = NumberOption.CreateOptional(
             "--keep", "In a directory: keep this many backups of the cluster, and delete older ones.", 1, int.MaxValue);
         var command = new AdministrationCommand("save", "Back up all keys and values, of all shards, in one file.")

@@ -12,7 +12,7 @@ public sealed record KvLimits
     /// <summary>The default limits.</summary>
     public static KvLimits Default { get; } = new();
 
-    /// <summary>The longest key, in bytes of UTF-8. Default 1 KiB.</summary>
+    /// <summary>The longest key, in bytes. Default 1 KiB.</summary>
     public int MaxKeyBytes { get; init; } = 1024;
 
     /// <summary>The longest value in bytes. It also limits the result of an Append. Default 1 MiB.</summary>

@@ -117,7 +117,7 @@ public sealed class KvServerMeter : IDisposable
         Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.Snapshots.NewestBytes, "By");
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
-            "The time of the last backup from this node, in seconds since 1970; 0: never.",
+            "The time of the last backup from this node, in seconds since 1970; 0: none since it started.",
             () => _server.Node.LastBackupSeconds, "s");
     }
 
