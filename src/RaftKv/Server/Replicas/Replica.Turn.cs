@@ -7,11 +7,11 @@ namespace RaftKv.Server;
 // One turn of the loop: inputs go into the core, and its effects are carried out.
 public sealed partial class Replica<TResult>
 {
-    void IReplicaLoop.Enqueue(in Input input) => Enqueue(input);
+    void IReplicaLoop.Enqueue(in Input input) => _inbox.Add(input);
 
-    void IReplica.Gone(NodeId server) => Enqueue(Input.Gone(server));
+    void IReplica.Gone(NodeId server) => _inbox.Add(Input.Gone(server));
 
-    void IReplicaLoop.ScheduleTurn() => ScheduleTurn();
+    void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();
 
     void IReplicaLoop.Fail(Exception fault) => Fail(fault);
 
@@ -22,36 +22,11 @@ public sealed partial class Replica<TResult>
         Notices.SnapshotRestored(snapshot);
         _pending.Skipped(snapshot.Index);
         _pendingReads.Applied(_applied);
-        ScheduleTurn();
-    }
-
-    private void Enqueue(in Input input)
-    {
-        if (_stopped)
-            return;
-        (_inbox ??= _memory.Take()).Add(input);
-        ScheduleTurn();
-    }
-
-    private void ScheduleTurn()
-    {
-        if (_turnScheduled)
-            return;
-        _turnScheduled = true;
-        _platform.Loop.Post(static replica => ((Replica<TResult>)replica!).RunTurn(), this);
-    }
-
-    private void OnTimer()
-    {
-        _armedFor = long.MaxValue;
-        Enqueue(Input.TimePassed);
+        _inbox.ScheduleTurn();
     }
 
     private void RunTurn()
     {
-        _turnScheduled = false;
-        if (_stopped)
-            return;
         try
         {
             var now = Now();
@@ -70,7 +45,7 @@ public sealed partial class Replica<TResult>
                 Storage.MoveLog();
             if (!_stopped)
             {
-                ArmTimer();
+                _inbox.WakeAt(_raft.NextDeadline);
                 Notices.TurnEnded();
             }
 
@@ -86,9 +61,8 @@ public sealed partial class Replica<TResult>
 
     private void TakeInputs(long now)
     {
-        if (_inbox is not { } inputs)
+        if (_inbox.Take() is not { } inputs)
             return;
-        _inbox = null;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(inputs))
         {
             if (input.Kind == InputKind.Persisted)
@@ -148,7 +122,7 @@ public sealed partial class Replica<TResult>
             var wasBegun = Snapshots.Slices is { IsApplying: true };
             if (!TryApply(entry, out var result))
             {
-                ScheduleTurn();
+                _inbox.ScheduleTurn();
                 break;
             }
 
@@ -165,7 +139,7 @@ public sealed partial class Replica<TResult>
             // Reads that have waited for a long command come before the next one.
             if ((_watch.IsLong || wasBegun) && _applied < _raft.CommitIndex)
             {
-                ScheduleTurn();
+                _inbox.ScheduleTurn();
                 break;
             }
         }
@@ -192,17 +166,5 @@ public sealed partial class Replica<TResult>
     {
         _observer?.ReadDecided(result);
         _pendingReads.Decide(result, _raft.Leader);
-    }
-
-    private void ArmTimer()
-    {
-        var deadline = _raft.NextDeadline;
-        if (deadline == _armedFor)
-            return;
-        _armedFor = deadline;
-        var due = deadline == long.MaxValue
-            ? Timeout.InfiniteTimeSpan
-            : TimeSpan.FromTicks(Math.Max(0, deadline - Now()));
-        _timer.Change(due, Timeout.InfiniteTimeSpan);
     }
 }

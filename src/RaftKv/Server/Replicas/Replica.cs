@@ -36,12 +36,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly PendingTransfers _transfers = new();
     private readonly StateHashes _hashes;
     private readonly TurnWatch _watch;
-    private readonly ITimer _timer;
+    private readonly ReplicaInbox _inbox;
     private EntryTraces? _traces;
-    private List<Input>? _inbox;
     private LogIndex _applied;
-    private long _armedFor = long.MaxValue;
-    private bool _turnScheduled;
     private bool _stopped;
 
     internal Replica(
@@ -58,10 +55,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(send, observer);
-        _timer = platform.Time.CreateTimer(static replica => ((Replica<TResult>)replica!).OnTimer(), this,
-            Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _inbox = new(platform, memory, Now, RunTurn);
         _persister.MoveWanted = Storage.PlanMove;
-        ArmTimer();
+        _inbox.WakeAt(_raft.NextDeadline);
     }
 
     /// <summary>Called once if the replica stops because of a fault: a violated invariant or a failed disk.</summary>
@@ -133,7 +129,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             }
         }
 
-        Enqueue(Input.Received(message));
+        _inbox.Add(Input.Received(message));
     }
 
     /// <summary>
@@ -164,7 +160,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         var number = _pending.Register(out var outcome);
         if (trace is not null)
             (_traces ??= new()).Propose(number, trace);
-        Enqueue(Input.Propose(number, command));
+        _inbox.Add(Input.Propose(number, command));
         return outcome;
     }
 
@@ -185,7 +181,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (HasStopped())
             return Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, NodeId.None));
         var number = _pendingReads.Register(out var outcome);
-        Enqueue(Input.Read(number, byLease));
+        _inbox.Add(Input.Read(number, byLease));
         return outcome;
     }
 
@@ -205,7 +201,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (HasStopped())
             return Task.FromResult(TransferStatus.NotLeader);
         Moments.Reach(Moment.TransferBegins);
-        Enqueue(Input.Transfer(_transfers.Register(out var outcome), target));
+        _inbox.Add(Input.Transfer(_transfers.Register(out var outcome), target));
         return outcome;
     }
 
@@ -223,7 +219,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return new ProposalOutcome<Configuration>(ProposalStatus.NotLeader, default, NodeId.None);
         var number = _pending.Register(out var pending);
         Moments.Reach(Moment.MembersChange);
-        Enqueue(Input.ChangeMembership(number, changes, force));
+        _inbox.Add(Input.ChangeMembership(number, changes, force));
         var outcome = await pending;
         var configuration = outcome.Status == ProposalStatus.Applied ? _raft.Configuration : null;
         return new ProposalOutcome<Configuration>(outcome.Status, configuration, outcome.Leader, outcome.Reason);
@@ -238,7 +234,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (_stopped)
             return;
         _stopped = true;
-        _timer.Dispose();
+        _inbox.Dispose();
         _persister.Dispose();
         _pending.Stop();
         _pendingReads.Stop();
