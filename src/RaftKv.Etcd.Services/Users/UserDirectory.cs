@@ -21,7 +21,7 @@ internal sealed class UserDirectory
     /// <exception cref="EtcdException">This member does not know them yet.</exception>
     public UserStore Current => _rules.Current
         // After "no leader", etcd's clients end their watches. After this error, they try again.
-        ?? throw EtcdException.Of(GrpcStatus.Unavailable, "request timed out");
+        ?? throw Failures.TimedOut();
 
     /// <summary>Finds out what a caller may do.</summary>
     /// <returns><see langword="null"/>: everything, because authentication is off.</returns>
@@ -56,8 +56,7 @@ internal sealed class UserDirectory
             var read = await _store.ExecuteAsync(KvRequest.Get(UserRules.Key), cancellationToken);
             var before = read.Value;
             // The leader replaces an unreadable value within a second.
-            var users = StoredUsers.Parse(before.GetValueOrDefault().Span)
-                ?? throw EtcdException.Of(GrpcStatus.Unavailable, "request timed out");
+            var users = StoredUsers.Parse(before.GetValueOrDefault().Span) ?? throw Failures.TimedOut();
             var result = read;
             if (change(users))
             {

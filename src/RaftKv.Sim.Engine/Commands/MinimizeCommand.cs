@@ -8,23 +8,9 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>minimize</c>: finds the smallest schedule that still violates the same property.</summary>
 internal static class MinimizeCommand
 {
-    public static Command Create(Scenario scenario)
-    {
-        var run = ScheduleArgument.Create(scenario);
-        var until = ScheduleArgument.CreateUntil();
-        var output = new Option<string?>("--output", "-o")
-        {
-            Description = "The file for the schedule. Default: seed-SEED.json.",
-            HelpName = "FILE",
-        };
-        var command = new Command("minimize", "Remove everything from a schedule that its failure does not need.")
-        {
-            run, until, output,
-        };
-        command.SetAction(parsed => Minimize(
-            ScheduleArgument.Of(parsed, run, until), parsed.GetValue(output), parsed.InvocationConfiguration.Output));
-        return command;
-    }
+    public static Command Create(Scenario scenario) => ScheduleArgument.WithOutput(
+        new Command("minimize", "Remove everything from a schedule that its failure does not need."), scenario,
+        "The file for the schedule. Default: seed-SEED.json.", Minimize);
 
     private static int Minimize(Schedule schedule, string? path, TextWriter output)
     {

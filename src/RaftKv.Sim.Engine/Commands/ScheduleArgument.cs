@@ -28,6 +28,24 @@ internal static class ScheduleArgument
         return schedule with { Until = parsed.GetValue(until) ?? schedule.Until };
     }
 
+    /// <summary>Completes a command that makes a file from a schedule.</summary>
+    /// <param name="command">The command, without arguments and options.</param>
+    /// <param name="scenario">The scenario of the schedule.</param>
+    /// <param name="file">Describes the file.</param>
+    /// <param name="write">Gets the schedule, the file if the user has named one, and the console.</param>
+    public static Command WithOutput(
+        Command command, Scenario scenario, string file, Func<Schedule, string?, TextWriter, int> write)
+    {
+        var (run, until) = (Create(scenario), CreateUntil());
+        var output = new Option<string?>("--output", "-o") { Description = file, HelpName = "FILE" };
+        command.Add(run);
+        command.Add(until);
+        command.Add(output);
+        command.SetAction(parsed =>
+            write(Of(parsed, run, until), parsed.GetValue(output), parsed.InvocationConfiguration.Output));
+        return command;
+    }
+
     private static Schedule? Parse(ArgumentResult result, Scenario scenario)
     {
         var text = result.Tokens[0].Value;

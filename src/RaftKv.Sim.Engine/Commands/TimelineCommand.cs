@@ -8,23 +8,9 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>timeline</c>: draws a picture of one run.</summary>
 internal static class TimelineCommand
 {
-    public static Command Create(Scenario scenario)
-    {
-        var run = ScheduleArgument.Create(scenario);
-        var until = ScheduleArgument.CreateUntil();
-        var output = new Option<string?>("--output", "-o")
-        {
-            Description = "The file to write. Default: seed-SEED.html. A name ending in .mmd gives a Mermaid diagram.",
-            HelpName = "FILE",
-        };
-        var command = new Command("timeline", "Draw a run as an HTML page that opens at the failure.")
-        {
-            run, until, output,
-        };
-        command.SetAction(parsed => Draw(
-            ScheduleArgument.Of(parsed, run, until), parsed.GetValue(output), parsed.InvocationConfiguration.Output));
-        return command;
-    }
+    public static Command Create(Scenario scenario) => ScheduleArgument.WithOutput(
+        new Command("timeline", "Draw a run as an HTML page that opens at the failure."), scenario,
+        "The file to write. Default: seed-SEED.html. A name ending in .mmd gives a Mermaid diagram.", Draw);
 
     private static int Draw(Schedule schedule, string? path, TextWriter output)
     {

@@ -21,7 +21,7 @@ internal sealed class KvAlarms
     public static long CostOf(KvRequest request) => request.Operation switch
     {
         KvOperation.Put or KvOperation.Append or KvOperation.CompareAndSwap =>
-            request.Key.Span.StartsWith("\0raftkv/"u8) ? 0 : OverheadBytes + request.Key.Length + request.Value.Length,
+            request.Key.IsInternal ? 0 : OverheadBytes + request.Key.Length + request.Value.Length,
         KvOperation.GrantLease => OverheadBytes,
         KvOperation.Transaction => Math.Max(CostOf(request.Transaction!.Then), CostOf(request.Transaction.Else)),
         _ => 0,
@@ -40,7 +40,7 @@ internal sealed class KvAlarms
     public KvRefusal? RefusalOf(KvRequest request) =>
         _raised.Length == 0 ? null
         : Has(KvAlarmKind.Corrupt) && request.Operation is not (KvOperation.Alarm or KvOperation.KeepLease)
-            && !request.Key.Span.StartsWith("\0raftkv/"u8) ? new KvRefusal(KvReason.Corrupt)
+            && !request.Key.IsInternal ? new KvRefusal(KvReason.Corrupt)
         : CostOf(request) > 0 ? new KvRefusal(KvReason.NoSpace)
         : null;
 

@@ -34,7 +34,13 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     /// <summary>The key that follows this one directly: the same bytes and a 0.</summary>
     public KvKey Next => new([.. _bytes, 0]);
 
+    /// <summary>The beginning of the keys that belong to the cluster itself.</summary>
+    internal static ReadOnlySpan<byte> InternalPrefix => "\0raftkv/"u8;
+
     internal ReadOnlySpan<byte> Span => _bytes;
+
+    /// <summary>Whether the key belongs to the cluster itself.</summary>
+    internal bool IsInternal => Span.StartsWith(InternalPrefix);
 
     /// <summary>The first key after all that begin with this one; <see langword="null"/> if there is none.</summary>
     internal KvKey? After

@@ -14,7 +14,7 @@ internal static class InternalKeys
 {
     private const string Reserved = @"keys that begin with '\0raftkv/' belong to the cluster itself";
 
-    private static readonly KvScan _all = new() { Prefix = new("\0raftkv/"u8) };
+    private static readonly KvScan _all = new() { Prefix = new(KvKey.InternalPrefix) };
 
     /// <summary>Why a request must be rejected; <see langword="null"/> if it may run.</summary>
     /// <param name="request">A request within the limits.</param>
@@ -28,7 +28,7 @@ internal static class InternalKeys
             return DeletesValidValue(request.Range!, store, owner)
                 ? $@"{Reserved}, and the range contains one; begin the range at the key '\x01'"
                 : null;
-        if (request.IsReadOnly || !request.Key.StartsWith(_all.Prefix))
+        if (request.IsReadOnly || !request.Key.IsInternal)
             return null;
         var isAllowed = request.Operation switch
         {

@@ -127,14 +127,7 @@ internal sealed partial class AdministrationService(
         var (read, all) = node.StartProgress;
         return new KvReply(KvStatus.Ok)
         {
-            Server = new ServerStatus(
-                self.Node, Role.Follower, Term.Zero, NodeId.None, LogIndex.Zero, LogIndex.Zero, Configuration.Empty,
-                LogIndex.Zero)
-            {
-                IsStarting = true,
-                StartBytesRead = read,
-                StartBytes = all,
-            },
+            Server = ServerStatus.Blank(self.Node) with { IsStarting = true, StartBytesRead = read, StartBytes = all },
         };
     }
 

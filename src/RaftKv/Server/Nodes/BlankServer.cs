@@ -43,15 +43,7 @@ internal sealed class BlankServer : IRpcService, IDisposable
     /// <inheritdoc/>
     public void OnRequest(in Frame request, RpcReply reply) => reply.Send(
         AdministrationCodec.TryRead(request.Body, out var asked, out _) && asked is StatusRequest
-            ? new KvReply(KvStatus.Ok)
-            {
-                Server = new ServerStatus(
-                    _id, Role.Follower, Term.Zero, NodeId.None, LogIndex.Zero, LogIndex.Zero, Configuration.Empty,
-                    LogIndex.Zero)
-                {
-                    IsStarting = HasSeenCluster,
-                },
-            }
+            ? new KvReply(KvStatus.Ok) { Server = ServerStatus.Blank(_id) with { IsStarting = HasSeenCluster } }
             : new KvReply(KvStatus.NotLeader));
 
     /// <inheritdoc/>
