@@ -185,7 +185,7 @@ internal sealed class NodeHost : IDisposable
             if (_options.Etcd() is { } etcd)
                 _etcd = await EtcdServer.StartAsync(server, options, platform, Complete(etcd));
             NodeLog.Serving(log, options.Replica.Raft.Id, options.ClusterId, options.Address);
-            if (_settings is not null && ServiceManager.SayReady() is { } problem)
+            if (ServiceManager.SayReady() is { } problem)
                 NodeLog.Remark(log, problem);
         }
         catch (Exception fault)

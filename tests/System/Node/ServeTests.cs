@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using RaftKv.Node.Commands;
+using RaftKv.Scenarios.Documents;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -26,6 +28,23 @@ public sealed class ServeTests : IDisposable
         var log = string.Concat(Directory.GetFiles(_directory.File("logs")).Order().Select(File.ReadAllText));
         Assert.Contains($"n1 of cluster raftkv serves at {_address}", log, StringComparison.Ordinal);
         Assert.Contains("stopped as asked", log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_sends_the_message_that_its_systemd_unit_waits_for()
+    {
+        Assert.Contains("\nType=notify\n", Repository.Read("deploy/systemd/raftkv.service"), StringComparison.Ordinal);
+        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        systemd.Bind(new UnixDomainSocketEndPoint(_directory.File("notify")));
+        using var variables = new EnvironmentVariables(("NOTIFY_SOCKET", _directory.File("notify")));
+        Assert.Equal(0, await InitAsync());
+        using var node = Serve(1);
+        await node.PrintsAsync("serves at");
+        Assert.Equal(0, await node.EndAsync());
+
+        var message = new byte[64];
+        systemd.Blocking = false;
+        Assert.Equal("READY=1", Encoding.ASCII.GetString(message, 0, systemd.Receive(message)));
     }
 
     [Theory]
