@@ -3,7 +3,7 @@ using RaftKv.Rpc;
 
 namespace Samples;
 
-/// <summary>Connects with certificates.</summary>
+/// <summary>Writes a key and reads it, with the certificates in the current directory.</summary>
 internal static class Tls
 {
     public static async Task RunAsync(string[] args)
@@ -13,5 +13,9 @@ internal static class Tls
             OperationTimeout = TimeSpan.FromSeconds(5),
             Tls = new TlsOptions { CaFile = "ca.crt", CertFile = "alice.crt", KeyFile = "alice.key" },
         });
+
+        // The first operation connects, so only that shows whether the certificates fit.
+        await clerk.PutAsync("greeting", "hello");
+        Console.WriteLine(await clerk.GetStringAsync("greeting"));
     }
 }
