@@ -60,6 +60,29 @@ public sealed class FoundingScenarios
         Assert.NotEqual(first, node.Server.Node.Founding);
     });
 
+    [Fact]
+    public void An_interrupted_restore_is_not_replaced_by_an_empty_cluster() => Run(lab =>
+    {
+        var nodes = Found(lab, 1);
+        lab.PutAll(nodes, "saved");
+        lab.Save(nodes);
+        lab.Restore(nodes);
+        nodes[0].Stop();
+        nodes[0].Files.Write(NewStorage.Marker, []);
+
+        Assert.Contains("`snapshot restore` was interrupted", nodes[0].TryServe()?.Message);
+    });
+
+    [Fact]
+    public void An_interrupted_founding_begins_again() => Run(lab =>
+    {
+        var nodes = Found(lab, 1);
+        nodes[0].Stop();
+        nodes[0].Files.Write(NewStorage.Marker, []);
+
+        Assert.Null(nodes[0].TryServe());
+    });
+
     private static Machine[] Found(OperatorLab lab, int count)
     {
         Machine[] nodes = [.. Enumerable.Range(1, count).Select(lab.NewMachine)];

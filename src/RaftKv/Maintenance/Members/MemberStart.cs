@@ -16,7 +16,11 @@ internal static class MemberStart
         StoreNodeOptions options, NodePlatform platform, ILogger log)
     {
         var (plan, server) = (options.Plan!, options.Server);
-        if (NewStorage.HasData(await platform.Disk.ListAsync()))
+        var names = await platform.Disk.ListAsync();
+        // An interrupted founding begins again. Only a restore writes a snapshot, and no empty store may replace it.
+        if (names.Any(name => name.StartsWith(SnapshotHeader.Prefix, StringComparison.Ordinal)))
+            NewStorage.RequireFinished(names);
+        if (NewStorage.HasData(names))
         {
             var owner = await ReadOwnerAsync(platform.Disk);
             options = As(options, server with { ClusterId = owner.ClusterId }, owner.Node);
