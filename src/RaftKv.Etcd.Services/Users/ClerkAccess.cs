@@ -98,9 +98,12 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
                 }
 
                 break;
+            case KvOperation.Compact:
+                access.Administrate();
+                break;
             // These name no key, so every user may use them.
-            case KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.Compact
-                or KvOperation.GrantLease or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases:
+            case KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.GrantLease
+                or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases:
                 break;
             default:
                 throw Access.Denied();

@@ -30,7 +30,7 @@ internal sealed class HealthService(HealthProbe probe, Raft raft)
     {
         if (request.Service.Length > 0)
             throw new EtcdException(GrpcStatus.NotFound, "unknown service");
-        var report = await probe.ReadyAsync();
+        var report = await probe.ReadyPageAsync(query: "");
         return new HealthCheckResponse { Status = report.IsHealthy ? ServingStatus.Serving : ServingStatus.NotServing };
     }
 }

@@ -23,6 +23,13 @@ public sealed class UnknownOperationTests
     }
 
     [Fact]
+    public void Only_root_compacts_as_through_the_etcd_API()
+    {
+        ClerkAccess.Check(new Access(new UserStore(), new User { Roles = { "root" } }), KvRequest.Compact(2), _ => []);
+        Assert.Throws<EtcdException>(() => ClerkAccess.Check(_withoutRoles, KvRequest.Compact(2), _ => []));
+    }
+
+    [Fact]
     public void A_Put_on_a_lease_needs_the_permission_for_its_other_keys()
     {
         var own = new Permission { PermType = Permission.Types.Type.Write, Key = EtcdNode.Bytes("own") };

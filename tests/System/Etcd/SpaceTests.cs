@@ -4,6 +4,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Node.Startup;
 using Xunit;
+using ServingStatus = RaftKv.Etcd.Protocol.HealthCheckResponse.Types.ServingStatus;
 
 namespace RaftKv.Scenarios.Etcd;
 
@@ -47,6 +48,7 @@ public sealed class SpaceTests
         _ => { },
         async node =>
         {
+            Assert.Equal(ServingStatus.Serving, await CheckAsync(node));
             var (_, raised) = await node.PostAsync(
                 "v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"7","alarm":"CORRUPT"}""");
 
@@ -58,6 +60,7 @@ public sealed class SpaceTests
             Assert.Contains("[-]data_corruption failed", text, StringComparison.Ordinal);
             Assert.Equal(200, (await GetAsync(node, "/readyz?exclude=data_corruption")).Status);
             Assert.Equal(200, (await GetAsync(node, "/livez")).Status);
+            Assert.Equal(ServingStatus.NotServing, await CheckAsync(node));
             Assert.Equal(400, (await node.PostAsync("v3/maintenance/alarm", """{"action":1,"alarm":9}""")).Status);
         });
 
@@ -94,6 +97,9 @@ public sealed class SpaceTests
 
     private static Task<string> RunAsync(EtcdNode node, params string[] arguments) =>
         Etcdctl.RunAsync(node.Endpoint, "", arguments);
+
+    private static async Task<ServingStatus> CheckAsync(EtcdNode node) => (await node.Client.CallAsync(
+        "/grpc.health.v1.Health/Check", new HealthCheckRequest(), HealthCheckResponse.Parser)).Status;
 
     private static Task AwaitCompactionAsync(EtcdNode node, long revision) => Eventually.HoldsAsync(
         $"revision {revision} is compacted",
