@@ -14,14 +14,19 @@ internal sealed class EtcdRestoreFlags
     private readonly Option<string?> _url = Flag("--initial-advertise-peer-urls", "URL", "its peer URL");
     private readonly Option<string?> _members = Flag("--initial-cluster", "NAME=URL,...", "all members");
     private readonly Option<string?> _token = Flag("--initial-cluster-token", "TOKEN", "the cluster's token");
+    private readonly Option<string?> _logDirectory = new("--wal-dir") { Hidden = true };
 
-    public Option<string?>[] All => [_name, _directory, _url, _members, _token];
+    public Option<string?>[] All => [.. Naming, _logDirectory];
+
+    private Option<string?>[] Naming => [_name, _directory, _url, _members, _token];
 
     /// <summary>Reads the node and its founders from these flags, or else from the node's options.</summary>
     /// <exception cref="UsageException">A flag is invalid, or both kinds of flags name the node.</exception>
     public (NodeOptions Options, Configuration Founders) Load(ParseResult parsed, NodeFlags flags)
     {
-        if (Array.Find(All, flag => parsed.GetValue(flag) is not null) is not { } given)
+        if (parsed.GetValue(_logDirectory) is { Length: > 0 })
+            throw new UsageException($"--wal-dir cannot be honoured. {EtcdFlags.Find("wal-dir")!.Text}");
+        if (Array.Find(Naming, flag => parsed.GetValue(flag) is not null) is not { } given)
         {
             var options = flags.Load(parsed);
             return (options, options.Founders());

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
@@ -98,13 +99,13 @@ internal static class SnapshotCommand
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
             if (isOfEtcd)
             {
-                RequireFit(options, shards: 0);
+                RequireFit(options, founders, shards: 0);
                 await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
                     .RestoreAsync(options, founders, by);
             }
             else
             {
-                RequireFit(options, (await DescribeAsync(backup, output))[^1].Shard);
+                RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
                 await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
                     PlainFiles.Of(backup, out var name), name,
                     options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by));
@@ -129,7 +130,7 @@ internal static class SnapshotCommand
     private static string Existing(string path) =>
         File.Exists(path) ? path : throw new UsageException($"There is no file {path}.");
 
-    private static void RequireFit(NodeOptions options, int shards)
+    private static void RequireFit(NodeOptions options, Configuration founders, int shards)
     {
         if (options.Shards > 0 && options.Shards != shards)
             throw new UsageException(
@@ -137,7 +138,10 @@ internal static class SnapshotCommand
                 + "Leave out Shards.");
         if (shards > 0 && options.EtcdPort > 0)
             throw new UsageException("The backup has shards, and etcd's API needs one group. Leave out EtcdPort.");
-        if (shards > 0 && options.Founders().HighestId.Value > ShardMap.MaxShards)
+        if (shards > 0 && founders.HasNotes)
+            throw new UsageException(
+                "The backup has shards, and `raftkv etcd` needs one group. Restore it for `serve`.");
+        if (shards > 0 && founders.HighestId.Value > ShardMap.MaxShards)
             throw new UsageException($"The backup has shards, so ids in Members must be at most {ShardMap.MaxShards}.");
     }
 
