@@ -46,7 +46,7 @@ internal static partial class ReferencePage
 
     public static async Task<string> WriteAsync()
     {
-        var (pages, metrics) = await Surface.ReadHttpPortAsync();
+        var (pages, metrics) = ((await Surface.ReadHttpPortAsync()).Pages, await SampledMetrics.ReadAsync());
         var etcdRoutes = await Surface.ReadEtcdRoutesAsync();
         var programs = Surface.Programs.Select(program =>
             $"## {program.Name}\n\n{ExitCodes(program.ExitCodes)}{CommandTables.Below(program.Name, program.Root)}");

@@ -1,0 +1,30 @@
+using RaftKv.Scenarios.Etcd;
+using Xunit;
+
+namespace RaftKv.Scenarios.Reference;
+
+/// <summary>The metrics of a node that has answered a call and has a peer. Only a sample shows the labels.</summary>
+internal static class SampledMetrics
+{
+    public static async Task<string> ReadAsync()
+    {
+        var node = new EtcdNode { HttpPort = LoopbackPorts.First(1) };
+        await node.InitializeAsync();
+        try
+        {
+            // The node itself answers the probes for this learner.
+            var peer = $"http://localhost:{node.Address.Split(':')[1]}";
+            var (status, _) = await node.PostAsync("v3/cluster/member/add", $$"""{"peerURLs":["{{peer}}"]}""");
+            Assert.Equal(200, status);
+            using var http = new HttpClient();
+            var (page, text) = (new Uri($"http://127.0.0.1:{node.HttpPort}/metrics"), "");
+            await Eventually.HoldsAsync("the peer is probed", async () => (text = await http.GetStringAsync(page))
+                .Contains("etcd_network_peer_round_trip_time_seconds_count{To=", StringComparison.Ordinal));
+            return text;
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+    }
+}
