@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
@@ -17,6 +18,7 @@ internal sealed class EtcdServices : IDisposable
     private readonly Store _store;
     private readonly CommitNotice _commits;
     private readonly OtherMembers _others;
+    private readonly ILogger _audit;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
 
@@ -26,19 +28,21 @@ internal sealed class EtcdServices : IDisposable
     /// <param name="limits">The limits of the API.</param>
     /// <param name="hasher">Hashes passwords off the loop.</param>
     /// <param name="url">Where clients reach this member.</param>
+    /// <param name="peers">The form of the members' URLs; <see langword="null"/>: any address, without TLS.</param>
     public EtcdServices(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, IPasswordHasher hasher,
-        string url = "")
+        string url = "", PeerUrls? peers = null)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
+        _audit = platform.Logging.CreateLogger("RaftKv.Audit");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
         _commits = new CommitNotice(server);
-        _others = new OtherMembers(_store, node.ClusterId, url);
+        _others = new OtherMembers(_store, url);
         var users = new UserDirectory(ClerkAccess.Apply(server, platform), _store, _others);
         var leases = new LeaseService(_store);
         var line = new WaitingLine(_store, leases);
-        var cluster = new ClusterService(_store, _others, log);
+        var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls());
         Methods =
         [
             .. new KeyService(_store, leases).Methods,
@@ -49,7 +53,7 @@ internal sealed class EtcdServices : IDisposable
             .. cluster.Methods,
             .. new MaintenanceService(_store, cluster).Methods,
             new SnapshotService(_store, log).Method,
-            .. new AuthService(_store, users, hasher, log).Methods,
+            .. new AuthService(_store, users, hasher).Methods,
         ];
         (_byPath, _logIn) = (Methods.ToDictionary(method => method.Path), users.Find);
     }
@@ -81,19 +85,28 @@ internal sealed class EtcdServices : IDisposable
         using var onLoss = method.IsStream && call.RequiresLeader
             ? call.FailOn(EtcdException.NoLeader, _member.LeaderLost)
             : default;
+        var peer = (call.Action = method.Action) is null ? null : call.Peer;
+        EtcdException? failure = null;
         try
         {
             await method.RunAsync(call);
-            return null;
         }
         catch (EtcdException expected)
         {
-            return expected;
+            failure = expected;
         }
         catch (OperationCanceledException)
         {
-            return call.Cancelled;
+            failure = call.Cancelled;
         }
+
+        if (peer is not null && call.Action is { } action)
+        {
+            var client = call.User is { } user ? $"{peer} as {user}" : peer;
+            EtcdLog.Administered(_audit, client, action, failure?.Status ?? GrpcStatus.Ok, failure?.Message ?? "");
+        }
+
+        return failure;
     }
 
     /// <summary>Refuses new calls and ends those that wait, so that their clients go to another member.</summary>

@@ -62,6 +62,9 @@ public sealed record EtcdOptions
         init;
     }
 
+    /// <summary>The form of the members' URLs.</summary>
+    internal Services.PeerUrls? Peers { get; init; }
+
     /// <summary>The address for clients.</summary>
     internal string Url
     {

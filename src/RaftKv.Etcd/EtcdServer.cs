@@ -45,7 +45,8 @@ public sealed class EtcdServer : IDisposable
     {
         options.Validate();
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
-        var services = new EtcdServices(server, node, platform, options.Limits, new PasswordHasher(), options.Url);
+        var services = new EtcdServices(
+            server, node, platform, options.Limits, new PasswordHasher(), options.Url, options.Peers);
         var health = new HealthService(
             new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health }, server.Replica.Raft);
         var limit = new ConnectionLimit(options, log);

@@ -26,7 +26,24 @@ internal abstract class Call
 
     /// <summary>The permissions of the caller; <see langword="null"/>: all.</summary>
     /// <exception cref="EtcdException">The caller must log in.</exception>
-    public Access? Access => LogIn!(this);
+    public Access? Access
+    {
+        get
+        {
+            var access = LogIn!(this);
+            User ??= access?.Name;
+            return access;
+        }
+    }
+
+    /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
+    public string? User { get; private set; }
+
+    /// <summary>What the call does, for the audit log; <see langword="null"/>: it is not logged.</summary>
+    public string? Action { get; set; }
+
+    /// <summary>The name in the client's certificate and its address, for the audit log.</summary>
+    public virtual string Peer => "a client";
 
     /// <summary>The token that the client got from <c>Authenticate</c>; <see langword="null"/>: none.</summary>
     public abstract string? Token { get; }

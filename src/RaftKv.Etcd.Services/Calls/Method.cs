@@ -15,6 +15,9 @@ internal sealed record Method(
     /// <summary>Whether a call may wait for changes without a time limit.</summary>
     public bool Waits { get; init; } = IsStream;
 
+    /// <summary>The first <see cref="Call.Action"/>. The service adds details when it has read the request.</summary>
+    public string? Action { get; init; }
+
     /// <summary>Creates a method with one request and one response.</summary>
     /// <param name="path">The path of a gRPC call.</param>
     /// <param name="jsonPaths">The paths of a JSON call, separated by spaces.</param>

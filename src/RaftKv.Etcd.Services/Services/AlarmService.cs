@@ -12,14 +12,11 @@ internal sealed class AlarmService
 
     public AlarmService(Store store) => (_store, store.Server.AlarmIdOf) = (store, store.Identity.Of);
 
-    public Method Method => Method.Unary(
-        "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser,
-        (access, request) =>
+    public Method Method =>
+        Method.Open("/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, AnswerAsync) with
         {
-            if (request.Action != AlarmAction.Get)
-                access.Administrate();
-        },
-        AnswerAsync);
+            Action = "Changing an alarm",
+        };
 
     /// <summary>The alarms that this member knows, in the words of etcd's status.</summary>
     public static IEnumerable<string> Describe(KvStateMachine machine) => machine.Alarms.Raised.Select(
@@ -30,6 +27,10 @@ internal sealed class AlarmService
 
     private async ValueTask<AlarmResponse> AnswerAsync(AlarmRequest request, Call call)
     {
+        var (lists, raises) = (request.Action == AlarmAction.Get, request.Action == AlarmAction.Activate);
+        call.Action = lists ? null : $"{(raises ? "Raising" : "Disarming")} the alarm {request.Alarm}";
+        if (call.Access is { } access && !lists)
+            access.Administrate();
         if (!Enum.IsDefined(request.Action) || !Enum.IsDefined(request.Alarm))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "unknown alarm or action");
         // Any linearizable read brings this member up to date. It works with a leader that knows no alarms, too.
@@ -37,8 +38,7 @@ internal sealed class AlarmService
         var raised = await _store.ReadStateAsync(() => _store.Server.StateMachine.Alarms.Raised, call.Cancellation);
         var response = new AlarmResponse { Header = _store.Header(read.Revision) };
         var asked = new KvAlarm((KvAlarmKind)request.Alarm, request.MemberID);
-        var raises = request.Action == AlarmAction.Activate;
-        if (request.Action == AlarmAction.Get)
+        if (lists)
         {
             response.Alarms.Add(
                 raised.Where(alarm => request.Alarm == AlarmType.None || alarm.Kind == asked.Kind).Select(ToMember));

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
@@ -10,11 +9,8 @@ using RaftKv.Maintenance;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Cluster</c>: the members and their changes.</summary>
-internal sealed class ClusterService(Store store, OtherMembers others, ILogger log)
+internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls peers)
 {
-    private const string Scheme = "http://";
-    private const string SchemeWithTls = "https://";
-
     public IEnumerable<Method> Methods =>
     [
         // Clients need the addresses before they log in.
@@ -23,17 +19,8 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             async (request, call) => await AnswerAsync<MemberListResponse>(
                 request.Linearizable ? await CurrentAsync(call) : Configuration,
                 (response, header) => response.Header = header, response => response.Members)),
-        // Every member begins as a learner. A client promotes it when it has caught up, or its profile tells it to ask.
         Change(
-            "Add", MemberAddRequest.Parser,
-            request => new MemberChange(
-                MemberChangeKind.AddLearner, new NodeId(Configuration.HighestId.Value + 1),
-                AddressOf(request.PeerURLs))
-            {
-                Note = Configuration.HasNotes
-                    ? new MemberProfile("", UsesTls(request.PeerURLs[0])) { AwaitsVote = !request.IsLearner }.ToNote()
-                    : null,
-            },
+            "Add", MemberAddRequest.Parser, ToAddition,
             (MemberAddResponse response, ResponseHeader header) => response.Header = header,
             response => response.Members,
             (response, added) => response.Member = response.Members.FirstOrDefault(member => member.ID == added)),
@@ -44,8 +31,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             response => response.Members),
         Change(
             "Update", MemberUpdateRequest.Parser,
-            request => new MemberChange(
-                MemberChangeKind.Move, Find(request.ID), AddressOf(request.PeerURLs)),
+            request => new MemberChange(MemberChangeKind.Move, Find(request.ID), peers.Parse(request.PeerURLs).Address),
             (MemberUpdateResponse response, ResponseHeader header) => response.Header = header,
             response => response.Members),
         Change(
@@ -67,18 +53,9 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
         throw Failures.MemberNotFound();
     }
 
-    private static bool UsesTls(string url) => url.StartsWith(SchemeWithTls, StringComparison.Ordinal);
-
     /// <summary>A member that was added as a voter passes through the role of a learner unseen.</summary>
     private static bool IsLearner(Consensus.Member member) =>
         member.Role == MemberRole.Learner && MemberProfile.Of(member) is not { AwaitsVote: true };
-
-    private static string AddressOf(IReadOnlyList<string> urls) =>
-        urls is [var url] && url.Split("://") is ["http" or "https", var address]
-        && !address.AsSpan().ContainsAny("/?#")
-            ? address
-            : throw EtcdException.Of(
-                GrpcStatus.InvalidArgument, "a member needs one peer URL, http://HOST:PORT or https://HOST:PORT");
 
     /// <summary>Refuses the changes for which etcd has a text. The leader checks everything again.</summary>
     private static void Check(MemberChange change, Configuration members)
@@ -87,6 +64,23 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
         if (change.Kind == MemberChangeKind.Promote && members.Find(change.Id) is { } found && !IsLearner(found))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
+    }
+
+    /// <summary>A member begins as a learner. A client promotes it later, or its profile tells it to ask.</summary>
+    private MemberChange ToAddition(MemberAddRequest request)
+    {
+        var (usesTls, address) = peers.Parse(request.PeerURLs);
+        // `raftkv etcd` would refuse to start with the variables that etcdctl prints.
+        if (MemberProfile.Of(Configuration.Find(store.Server.Replica.Raft.Id)) is { } own && own.UsesTls != usesTls)
+            throw EtcdException.Of(
+                GrpcStatus.InvalidArgument,
+                $"the peer URL must begin with {(own.UsesTls ? "https" : "http")}://, like those of the other members");
+        return new MemberChange(MemberChangeKind.AddLearner, new NodeId(Configuration.HighestId.Value + 1), address)
+        {
+            Note = Configuration.HasNotes
+                ? new MemberProfile("", usesTls) { AwaitsVote = !request.IsLearner }.ToNote()
+                : null,
+        };
     }
 
     /// <summary>Creates a method that changes a member, for administrators only.</summary>
@@ -102,13 +96,14 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
             {
                 var before = await CurrentAsync(call);
                 var change = toChange(request);
+                call.Action = $"{new MembershipRequest([change], WhenSettled: false)}"
+                    + (change.Kind == MemberChangeKind.AddLearner ? $" at {change.Address}" : "");
                 Check(change, before);
                 var after = await store.AskAsync(ProposeAsync(change, call.Cancellation), call.Cancellation);
-                EtcdLog.Administered(log, call.Access?.Name ?? "anybody", $"{change}");
                 var response = await AnswerAsync(after, setHeader, members);
                 complete?.Invoke(response, store.Identity.Of(change.Id));
                 return response;
-            });
+            }) with { Action = "Changing the members" };
 
     private async ValueTask<Configuration> ProposeAsync(MemberChange change, CancellationToken cancellationToken)
     {
@@ -152,14 +147,13 @@ internal sealed class ClusterService(Store store, OtherMembers others, ILogger l
 
     private Protocol.Member Describe(Consensus.Member member, string urls)
     {
-        var profile = MemberProfile.Of(member);
         var described = new Protocol.Member
         {
             ID = store.Identity.Of(member.Id),
-            Name = profile?.Name ?? $"node{member.Id.Value}",
+            Name = MemberProfile.Of(member)?.Name ?? $"node{member.Id.Value}",
             IsLearner = IsLearner(member),
         };
-        described.PeerURLs.Add((profile is { UsesTls: true } ? SchemeWithTls : Scheme) + member.Address);
+        described.PeerURLs.Add(peers.Of(member));
         described.ClientURLs.Add(urls.Split(',', StringSplitOptions.RemoveEmptyEntries));
         return described;
     }

@@ -38,8 +38,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
             _ => new DefragmentResponse { Header = store.Header() }),
         Method.Unary(
             "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", MoveLeaderRequest.Parser,
-            Method.ForAdministrators,
-            MoveLeaderAsync),
+            Method.ForAdministrators, MoveLeaderAsync) with { Action = $"{new TransferRequest(NodeId.None)}" },
     ];
 
     private StatusResponse Describe(Server.KvServer server)
@@ -110,6 +109,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
             try
             {
                 var successor = cluster.Find(request.TargetID);
+                call.Action = $"{new TransferRequest(successor)}";
                 await store.Clerk.TransferLeadershipAsync(successor.Value, call.Cancellation);
                 return true;
             }

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
-using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Rpc;
 using RaftKv.Wire;
 
 namespace RaftKv.Etcd.Services;
@@ -15,17 +15,15 @@ internal sealed class OtherMembers : IDisposable
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
 
     private readonly Store _store;
-    private readonly string _clusterId;
     private readonly ReadOnlyMemory<byte> _own;
-    private readonly Dictionary<string, ServiceClient> _clients = [];
+    private readonly Dictionary<string, RpcChannel> _channels = [];
     private readonly Dictionary<string, string> _urls = [];
 
     /// <param name="store">This member's store.</param>
-    /// <param name="clusterId">The cluster's name.</param>
     /// <param name="own">The URL of this member's etcd API.</param>
-    public OtherMembers(Store store, string clusterId, string own)
+    public OtherMembers(Store store, string own)
     {
-        (_store, _clusterId, _own) = (store, clusterId, Encoding.UTF8.GetBytes(own));
+        (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
         store.Server.Node.Serve(_service, (_, request) => AnswerAsync(request));
     }
 
@@ -52,8 +50,8 @@ internal sealed class OtherMembers : IDisposable
 
     public void Dispose()
     {
-        foreach (var client in _clients.Values)
-            client.Dispose();
+        foreach (var channel in _channels.Values)
+            channel.Dispose();
     }
 
     private async Task<string> AskUrlAsync(Member member) =>
@@ -63,17 +61,16 @@ internal sealed class OtherMembers : IDisposable
 
     private async Task<ReadOnlyMemory<byte>?> AskAsync(Member member, ReadOnlyMemory<byte> request)
     {
-        if (!_clients.TryGetValue(member.Address, out var client))
-            _clients[member.Address] = client = new ServiceClient(_store.Platform, _clusterId, member.Address);
-        try
+        if (!_channels.TryGetValue(member.Address, out var channel))
         {
-            return await client.CallAsync(_service, GroupId.First, request, _timeout);
+            _channels[member.Address] = channel = new RpcChannel(
+                _store.Platform, _store.Server.Node.AsClient, member.Address, NodeId.None, new RpcOptions());
         }
-        catch (ClerkException)
-        {
-            // The member does not respond, or does not serve the etcd API.
-            return null;
-        }
+
+        var route = new Route(_service, GroupId.First);
+        var result = await channel.CallAsync(route, request, _timeout, CancellationToken.None);
+        // Otherwise the member does not respond, does not serve the etcd API, or belongs to another cluster.
+        return result.Outcome == RpcOutcome.Replied ? result.Body : (ReadOnlyMemory<byte>?)null;
     }
 
     /// <summary>Answers with the URL, after this member has applied the revision that the request may name.</summary>

@@ -38,6 +38,9 @@ internal sealed class SnapshotExport : IDisposable
     /// <summary>Whether the file is complete, but for its <see cref="Hash"/>.</summary>
     public bool IsComplete { get; private set; }
 
+    /// <summary>Whether the file lacks keys of Clerks, because the etcd API cannot name them.</summary>
+    public bool LacksKeys { get; private set; }
+
     /// <summary>The end of the file.</summary>
     public byte[] Hash => _hash.GetCurrentHash();
 
@@ -128,6 +131,7 @@ internal sealed class SnapshotExport : IDisposable
         {
             if (item.Key.Span is [0, ..])
             {
+                LacksKeys |= !item.Key.IsInternal;
                 yield return (default, []);
                 continue;
             }

@@ -21,7 +21,10 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
     private const int LongestNameBytes = 32 * 1024;
 
     public Method Method => Method.Stream(
-        "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser, SendAsync);
+        "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser, SendAsync) with
+    {
+        Action = "Reading a snapshot",
+    };
 
     private async Task SendAsync(Call call)
     {
@@ -29,7 +32,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         call.Access?.Administrate();
         // After a linearizable read, this member has all acknowledged writes. A member without a leader sends what it
         // has, as in etcd: that is how the data of a cluster without a majority is saved.
-        if (call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader)
+        var isCurrent = call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader;
+        if (isCurrent)
             await store.ExecuteAsync(KvRequest.Get("k"), call.Cancellation);
         var (keys, users) = await store.ReadStateAsync(Open, call.Cancellation);
         using var export = new SnapshotExport(keys, users, store.Limits);
@@ -43,6 +47,10 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
             store.Memory.Change(keys.MemoryBytes, 0);
         }
 
+        if (isCurrent)
+            store.Server.Node.NoteBackup();
+        if (export.LacksKeys)
+            LogLostKeys(log);
         if (users.Users.Count(UserRows.LosesPassword) is > 0 and var count)
             LogLostPasswords(log, count);
     }
@@ -104,4 +112,9 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         "the etcd snapshot lacks the passwords of {Count} users, because etcd cannot check their hashes. Set them "
         + "again after a restore, or back up with 'raftkv snapshot save'")]
     private static partial void LogLostPasswords(ILogger logger, int count);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the etcd snapshot lacks the keys that begin with a zero byte. 'raftkv snapshot save' backs them up, too")]
+    private static partial void LogLostKeys(ILogger logger);
 }

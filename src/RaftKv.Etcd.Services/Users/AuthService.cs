@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
@@ -8,7 +7,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Users;
 
 /// <summary>The service <c>Auth</c>: users, roles and permissions.</summary>
-internal sealed class AuthService(Store store, UserDirectory directory, IPasswordHasher hasher, ILogger log)
+internal sealed class AuthService(Store store, UserDirectory directory, IPasswordHasher hasher)
 {
     public IEnumerable<Method> Methods =>
     [
@@ -30,7 +29,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             header => new AuthDisableResponse { Header = header }, isDone: (users, _) => !users.Enabled),
         Method.Unary(
             "/etcdserverpb.Auth/UserAdd", "auth/user/add", AuthUserAddRequest.Parser,
-            Method.ForAdministrators, AddUserAsync),
+            Method.ForAdministrators, AddUserAsync) with { Action = "UserAdd" },
         Method.Immediate(
             "/etcdserverpb.Auth/UserGet", "auth/user/get", AuthUserGetRequest.Parser,
             (access, request) => AdministrateUnless(request.Name == access.Name, access),
@@ -58,7 +57,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             header => new AuthUserDeleteResponse { Header = header }),
         Method.Unary(
             "/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", AuthUserChangePasswordRequest.Parser,
-            Method.ForAdministrators, ChangePasswordAsync),
+            Method.ForAdministrators, ChangePasswordAsync) with { Action = "UserChangePassword" },
         Change("UserGrantRole", "user/grant", AuthUserGrantRoleRequest.Parser, (users, request) =>
             {
                 var user = FindUser(users, request.User);
@@ -265,14 +264,13 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                     return false;
                 change(users, request);
                 return true;
-            })));
+            }))) with { Action = name };
 
     private async Task<ResponseHeader> ChangeAsync(string what, Call call, Func<UserStore, bool> change)
     {
-        // Ask before the change, which may require a login.
-        var user = call.Access?.Name ?? "anybody";
-        var revision = await directory.ChangeAsync(change, call.Cancellation);
-        EtcdLog.Administered(log, user, what);
-        return store.Header(revision);
+        // The login may have ended while a password was hashed.
+        call.Access?.Administrate();
+        call.Action = what;
+        return store.Header(await directory.ChangeAsync(change, call.Cancellation));
     }
 }

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
@@ -25,7 +24,6 @@ internal sealed class GrpcCall : HttpCall
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
     private readonly PipeWriter _writer;
-    private readonly ITlsConnectionFeature? _tls;
 
     public GrpcCall(IFeatureCollection features, CancellationToken aborted)
         : base(features, Timeout(features.GetRequiredFeature<IHttpRequestFeature>().Headers["grpc-timeout"]), aborted)
@@ -33,14 +31,12 @@ internal sealed class GrpcCall : HttpCall
         _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
         _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         features.GetRequiredFeature<IHttpResponseFeature>().Headers.ContentType = "application/grpc";
-        _tls = features.Get<ITlsConnectionFeature>();
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
     }
 
     public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
 
-    public override string? CertificateName =>
-        _tls?.ClientCertificate?.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+    public override string? CertificateName => CertifiedName;
 
     public override bool RequiresLeader => _headers["hasleader"] == "true";
 

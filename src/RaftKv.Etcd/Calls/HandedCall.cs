@@ -19,6 +19,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
 
     public override string? CertificateName => http.CertificateName;
 
+    public override string Peer => http.Peer;
+
     public override bool RequiresLeader { get; } = http.RequiresLeader;
 
     /// <summary>Runs the call. It begins and ends on the thread pool.</summary>

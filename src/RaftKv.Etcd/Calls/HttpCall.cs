@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -12,6 +14,7 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The bytes of a long response that are sent at a time.</summary>
     private const int ChunkBytes = 64 * 1024;
 
+    private readonly IFeatureCollection _features;
     private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
     private readonly CancellationTokenSource? _ending;
@@ -24,7 +27,7 @@ internal abstract class HttpCall : IDisposable
     {
         _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
         _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
-        _aborted = aborted;
+        (_features, _aborted) = (features, aborted);
         if (timeout is { } deadline)
             (_ending = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(deadline);
         Cancellation = _ending?.Token ?? aborted;
@@ -42,8 +45,24 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The name in the client's certificate. As in etcd, only gRPC has one.</summary>
     public virtual string? CertificateName => null;
 
+    /// <summary>See <see cref="Call.Peer"/>.</summary>
+    public string Peer
+    {
+        get
+        {
+            var address = _features.Get<IHttpConnectionFeature>() is { RemoteIpAddress: { } ip, RemotePort: var port }
+                ? $"{new IPEndPoint(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip, port)}"
+                : "an unknown address";
+            return CertifiedName is { } name ? $"{name} at {address}" : address;
+        }
+    }
+
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }
+
+    /// <summary>The name in the connection's certificate, whatever the protocol.</summary>
+    protected string? CertifiedName => _features.Get<ITlsConnectionFeature>()?.ClientCertificate
+        ?.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
     /// <summary>Waits for a request, and reads those that have arrived with it, too.</summary>
     /// <param name="parser">The parser of the requests.</param>

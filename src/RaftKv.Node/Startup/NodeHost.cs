@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd;
+using RaftKv.Etcd.Services;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
@@ -194,15 +195,17 @@ internal sealed class NodeHost : IDisposable
         }
     }
 
-    private EtcdOptions Complete(EtcdOptions etcd) => _settings is null
-        ? etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write }
-        : etcd with
+    private EtcdOptions Complete(EtcdOptions etcd)
+    {
+        var peers = new PeerUrls(_machine.Credentials is not null, address => HostPort.ParseRemote(address));
+        etcd = etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write, Peers = peers };
+        return _settings is null ? etcd : etcd with
         {
             Tls = _forClients is null ? null : () => _forClients.CreateHandshake().ServerOptions(),
-            Metrics = _metrics.Write,
             Listeners = _settings.ClientListeners,
             CertificatesLogIn = _settings.CertificatesLogIn,
         };
+    }
 
     /// <summary>Tells the health check what only this process knows.</summary>
     private void Inform(NodeHealth health)

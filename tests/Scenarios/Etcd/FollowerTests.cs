@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
-using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim;
 using RaftKv.Sim.World;
@@ -84,24 +83,5 @@ public sealed class FollowerTests
         _cluster.Hosts[host].Post(() => _ = _services[host].RunAsync($"/etcdserverpb.{method}", call));
         Assert.True(_world.RunUntil(() => call.Response is not null, _settings.ElectionTimeout / 2));
         return Assert.IsType<T>(call.Response);
-    }
-
-    private sealed class OneRequest(IMessage? request) : Call
-    {
-        public IMessage? Response { get; private set; }
-
-        public override string? Token => null;
-
-        public override bool RequiresLeader => false;
-
-        public override void Write(IMessage response) => Response ??= response;
-
-        public override ValueTask FlushAsync() => default;
-
-        protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
-        {
-            (var first, request) = (request, null);
-            return new(first);
-        }
     }
 }

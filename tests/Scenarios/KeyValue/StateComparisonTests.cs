@@ -32,6 +32,21 @@ public sealed class StateComparisonTests
         Assert.Null(world.Failure);
     }
 
+    [Fact]
+    public void Of_two_members_that_differ_neither_is_named()
+    {
+        var world = new SimWorld(seed: 1);
+        var servers = Start(world, new KvOptions { CompareStatesEvery = _interval });
+        world.RunFor(_interval * 3);
+        var leader = servers.Find(server => server.Replica.Raft.Role == Role.Leader)!;
+        world.Nodes[leader.Replica.Raft.Id.Value % 3].Crash(isPowerLoss: false);
+
+        leader.StateMachine.BumpRevision(1);
+        world.RunFor(_interval * 3);
+
+        Assert.Equal([new KvAlarm(KvAlarmKind.Corrupt, 0)], leader.StateMachine.Alarms.Raised);
+    }
+
     private static List<KvServer> Start(SimWorld world, KvOptions options)
     {
         var servers = new List<KvServer>();

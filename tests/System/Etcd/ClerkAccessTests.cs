@@ -93,6 +93,8 @@ public sealed class ClerkAccessTests : IDisposable
             return !anonymous.ToString().Contains("request timed out", StringComparison.Ordinal);
         });
         Assert.Contains("user name is empty", anonymous.ToString());
+        var members = (await PostAsync(http, "cluster/member/list", new { })).GetProperty("members");
+        Assert.Equal($"https://127.0.0.1:{_port}", members[0].GetProperty("peerURLs")[0].GetString());
         await LogInAsync(http, "eve", "apple");
         Assert.Contains("permission denied", (await PostAsync(http, "kv/range", other)).ToString());
         Assert.Contains("header", (await PostAsync(http, "kv/range", new { key = Base64("mine/a") })).ToString());

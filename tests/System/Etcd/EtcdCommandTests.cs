@@ -39,10 +39,13 @@ public sealed class EtcdCommandTests : IDisposable
     {
         using var first = Start("first", 0);
         await first.PrintsAsync(Serves);
+        var plain = await EtcdctlAsync(0, "member", "add", "second", $"--peer-urls={Url(3, "http")}");
+        Assert.Contains("the peer URL must begin with https://", plain);
         var printed = await EtcdctlAsync(0, "member", "add", "second", $"--peer-urls={Url(3)}");
         using var second = StartWith(printed);
         await second.PrintsAsync(Serves);
         await first.PrintsAsync("Promoting node 2: Ok");
+        Assert.Matches(@"INF \S+ at 127\.0\.0\.1:\d+: Adding node 2 at 127\.0\.0\.1:\d+: Ok", first.Output);
         var list = await EtcdctlAsync(2, "member", "list");
         Assert.Contains($"started, first, {Url(1)}, {Url(0)}, false", list);
         Assert.Contains($"started, second, {Url(3)}, {Url(2)}, false", list);

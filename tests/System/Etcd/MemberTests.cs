@@ -89,6 +89,31 @@ public sealed class MemberTests
             cluster[1].CallAsync($"/etcdserverpb.Cluster/Member{method}", change, parser);
     }
 
+    [Fact]
+    public async Task A_peer_URL_that_nobody_can_dial_is_refused()
+    {
+        var node = new EtcdNode();
+        await node.InitializeAsync();
+        try
+        {
+            var self = (await node.RangeAsync(new RangeRequest { Key = Bytes("key") })).Header.MemberId;
+            foreach (var url in (string[])["http://localhost", "http://localhost:99999", "http://me@localhost:1"])
+            {
+                foreach (var change in (string[])["add", "update"])
+                {
+                    var (status, answer) = await node.PostAsync(
+                        $"v3/cluster/member/{change}", $$"""{"ID":"{{self}}","peerURLs":["{{url}}"]}""");
+                    Assert.Equal(400, status);
+                    Assert.Contains("http://HOST:PORT", answer, StringComparison.Ordinal);
+                }
+            }
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+    }
+
     private static Task<LockResponse> LockAsync(GrpcClient client) =>
         client.CallAsync("/v3lockpb.Lock/Lock", new LockRequest { Name = Bytes("lock") }, LockResponse.Parser);
 

@@ -71,8 +71,7 @@ internal sealed class ReplicaHealth
         var (raft, options) = (Replica.Raft, _node.Options);
         if (raft.Role == Role.Leader || _node.Links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
             return null;
-        using var leader = new RpcChannel(
-            _node.Platform, new RpcIdentity(options.ClusterId, NodeId.None), address, NodeId.None, options.Rpc, _group);
+        using var leader = new RpcChannel(_node.Platform, _node.AsClient, address, NodeId.None, options.Rpc, _group);
         var answer = await leader.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
         var followers = answer.Reply?.Server?.Followers ?? [];
         return followers.Any(follower => follower.Id == raft.Id && follower.HasLostData)

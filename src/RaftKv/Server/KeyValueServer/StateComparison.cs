@@ -30,8 +30,10 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
         }
 
         var odd = compared.Where(member => member.Differs).Select(member => member.Member).ToList();
-        // If several members differ from the leader, and none agrees with it, the leader is the suspect.
-        foreach (var member in odd.Count > 1 && odd.Count == compared.Count ? [raft.Id] : odd)
+        // A leader with which nobody agrees is the suspect. Of only two members, either may be the damaged one.
+        if (odd.Count > 0 && odd.Count == compared.Count)
+            odd = [odd.Count > 1 ? raft.Id : NodeId.None];
+        foreach (var member in odd)
         {
             if (!server.Replica.IsStopped && raft.Role == Role.Leader && server.AllHaveEtcdRules())
                 await server.RaiseAsync(KvAlarmKind.Corrupt, member);
@@ -45,8 +47,8 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
     {
         var options = server.Node.Options;
         using var channel = new RpcChannel(
-            server.Node.Platform, new RpcIdentity(options.ClusterId, NodeId.None), member.Address,
-            options.NodeOf(member.Id), options.Rpc, server.Group);
+            server.Node.Platform, server.Node.AsClient, member.Address, options.NodeOf(member.Id), options.Rpc,
+            server.Group);
         var answer = await channel.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
         if (server.Replica.IsStopped)
             return null;

@@ -108,7 +108,7 @@ internal sealed partial class AdministrationService(
             if (await replica.ReadSnapshotAsync(request) is not { } next)
                 return new KvReply(KvStatus.Busy, "the snapshot is not ready yet");
             if (request.IsBackup && next.Offset + next.Data.Length == next.TotalBytes)
-                node.LastBackupSeconds = node.Time.GetUtcNow().ToUnixTimeSeconds();
+                node.NoteBackup();
             return Answer(next);
         }
 

@@ -87,6 +87,9 @@ public sealed class RaftNode : IDisposable
 
     internal PeerLinks Links { get; }
 
+    /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
+    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding };
+
     /// <summary>Receives the time of each flush of a snapshot.</summary>
     internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
         _disk.SnapshotFlushes = seconds is null ? null : (seconds, Time);
@@ -97,7 +100,10 @@ public sealed class RaftNode : IDisposable
     internal RefusedServers RefusedServers { get; }
 
     /// <summary>The time of the last backup of any group, in seconds since 1970; 0: never.</summary>
-    internal long LastBackupSeconds { get; set; }
+    internal long LastBackupSeconds { get; private set; }
+
+    /// <summary>Records that a client has read a backup to its end.</summary>
+    internal void NoteBackup() => LastBackupSeconds = Time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>How many bytes the node has written to its log and to snapshots.</summary>
     internal (long Log, long Snapshots) BytesWritten => (_disk.LogBytesWritten, _disk.SnapshotBytesWritten);

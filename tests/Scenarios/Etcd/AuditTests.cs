@@ -1,0 +1,122 @@
+using Google.Protobuf;
+using RaftKv.Etcd;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rpc;
+using RaftKv.Sim;
+using RaftKv.Sim.Etcd;
+using RaftKv.Sim.World;
+using Xunit;
+using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>The traces that an administrator's calls leave on the member that gets them.</summary>
+public sealed class AuditTests : IDisposable
+{
+    private readonly FakeLogger _log = new();
+    private readonly SimWorld _world;
+    private readonly SimCluster _cluster;
+    private readonly Dictionary<int, EtcdServices> _services = [];
+
+    public AuditTests()
+    {
+        _world = new SimWorld(seed: 1, new WorldOptions { Logging = _log });
+        _cluster = new SimCluster(_world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var limits = new EtcdLimits { CertificatesLogIn = true };
+        _cluster.ServerStarted += (host, server, options, platform) =>
+            _services[host] = new(server, options, platform, limits, new QuickHasher(platform, () => 1));
+        foreach (var host in _cluster.Hosts)
+            host.Start();
+        _world.RunFor(TimeSpan.FromSeconds(5));
+    }
+
+    private long LastBackup => _cluster.ServerOn(0)!.Node.LastBackupSeconds;
+
+    public void Dispose() => _log.Dispose();
+
+    [Fact]
+    public void Each_change_and_each_snapshot_is_logged_with_its_caller_and_its_outcome()
+    {
+        Ask("root", new AuthUserAddRequest { Name = "root", Password = "secret" });
+        Ask("root", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
+        Ask("root", new AuthEnableRequest());
+        foreach (var user in (string[])["eve", "root"])
+        {
+            Ask(user, new SnapshotRequest());
+            Ask(user, new AlarmRequest { Action = AlarmAction.Get });
+            Ask(user, new AlarmRequest { Action = AlarmAction.Activate, Alarm = AlarmType.Nospace });
+            Ask(user, new MemberRemoveRequest { ID = _services[0].Identity.Of(new(3)) });
+            Ask(user, new MoveLeaderRequest { TargetID = _services[0].Identity.Of(new(2)) });
+        }
+
+        Ask("root", new AuthDisableRequest());
+
+        const string Denied = "PermissionDenied etcdserver: permission denied";
+        Assert.Equal(
+            [
+                "host:1: UserAdd root: Ok",
+                """host:1: UserGrantRole { "user": "root", "role": "root" }: Ok""",
+                "host:1: AuthEnable { }: Ok",
+                $"host:1 as eve: Reading a snapshot: {Denied}",
+                $"host:1 as eve: Raising the alarm Nospace: {Denied}",
+                $"host:1 as eve: Changing the members: {Denied}",
+                $"host:1 as eve: Transferring the leadership: {Denied}",
+                "host:1 as root: Reading a snapshot: Ok",
+                "host:1 as root: Raising the alarm Nospace: Ok",
+                "host:1 as root: Removing node 3: Ok",
+                "host:1 as root: Transferring the leadership to node 2: Ok",
+                "host:1 as root: AuthDisable { }: Ok",
+            ],
+            _log.Lines.Where(line => line.StartsWith("host:1", StringComparison.Ordinal)).Select(line => line.Trim()));
+    }
+
+    [Fact]
+    public void A_snapshot_counts_as_a_backup_unless_it_may_lack_writes()
+    {
+        Assert.Null(Ask(null, new SnapshotRequest()));
+        var saved = LastBackup;
+        Assert.NotEqual(0, saved);
+        foreach (var host in _cluster.Hosts.Skip(1))
+            host.Crash(isPowerLoss: false);
+        _world.RunFor(TimeSpan.FromSeconds(5));
+
+        Assert.Null(Ask(null, new SnapshotRequest()));
+
+        Assert.Equal(saved, LastBackup);
+    }
+
+    [Fact]
+    public void A_snapshot_without_the_keys_of_a_Clerk_is_logged()
+    {
+        Ask(null, new AuthUserAddRequest { Name = "internal" });
+        Ask(null, new SnapshotRequest());
+        Assert.DoesNotContain(_log.Lines, IsWarning);
+        _cluster.Hosts[0].Post(() => _ = PutAsync());
+        _world.RunFor(TimeSpan.FromSeconds(1));
+
+        Ask(null, new SnapshotRequest());
+
+        Assert.Contains(_log.Lines, IsWarning);
+
+        static bool IsWarning(string line) => line.Contains("lacks the keys", StringComparison.Ordinal);
+
+        async Task PutAsync()
+        {
+            var server = _cluster.ServerOn(0)!.Node;
+            await using var clerk = new RaftKv.Client.Clerk(
+                server.Platform, new() { ClusterId = server.Options.ClusterId, Endpoints = [server.Options.Address] });
+            await clerk.PutAsync(new KvKey([0, 1]), "value");
+        }
+    }
+
+    private EtcdException? Ask(string? user, IMessage request)
+    {
+        Task<EtcdException?>? running = null;
+        _cluster.Hosts[0].Post(
+            () => running = _services[0].RunAsync(MethodPaths.Of(request), new OneRequest(request, user)));
+        Assert.True(_world.RunUntil(() => running?.IsCompleted == true, TimeSpan.FromSeconds(10)));
+        return running!.GetAwaiter().GetResult();
+    }
+}
