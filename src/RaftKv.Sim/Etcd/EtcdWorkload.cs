@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
@@ -79,7 +80,12 @@ internal sealed class EtcdWorkload : IWorkload
             [.. AlarmCheck.WithoutRefusals(_notes.Calls)], _witness.Changes, _notes.Configuration,
             _notes.Space.Compactions(_witness.Revision));
         if (judgement.First is not var (ticks, property, details))
+        {
+            if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
+                new MoveCheck(_run, snapshot).Run();
             return;
+        }
+
         if (judgement.IsUndecided)
             _run.Undecided = $"the search has reached its limit; in its best order, {details}";
         else

@@ -17,6 +17,7 @@ internal static class EtcdProperties
     public const string Alarms = "an alarm refuses writes, and nothing else does";
     public const string Quota = "a full store raises its alarm and gets out of it";
     public const string Snapshots = "an etcd snapshot has the store of one revision";
+    public const string Moves = "a cluster begins with the store of its etcd snapshot";
 
     /// <summary>Says what a property demands; null if it is none of these.</summary>
     public static string? Explain(string property) => property switch
@@ -51,12 +52,15 @@ internal static class EtcdProperties
             + "faults it does so soon.",
         Alarms =>
             "NOSPACE refuses exactly the calls that contain a put or grant a lease, and CORRUPT every change of keys. "
-            + "A client or a full store raises an alarm, and every member lists it until a client disarms it.",
+            + "A client, a full store or a damaged member raises an alarm, and it stays until a client disarms it.",
         Quota =>
             "History counts towards the quota. After a deletion, a compaction and `alarm disarm`, writes work again.",
         Snapshots =>
             "A snapshot has the keys, the history, the leases and the users of its revision, for etcd and after a "
             + "restore. A member with a leader includes all writes that were acknowledged before the call.",
+        Moves =>
+            "After a restore, each member starts with the keys, the history, the leases and the users of the snapshot, "
+            + "even if it has lost power. The members accept each other as one cluster.",
         _ => null,
     };
 }
