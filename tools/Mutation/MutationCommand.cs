@@ -20,6 +20,11 @@ internal static class MutationCommand
             Description = "The file for the table of mutants.",
             DefaultValueFactory = _ => "mutants.tsv",
         };
+        var tests = new Option<string>("--tests")
+        {
+            Description = "The folders of tests/Scenarios whose tests judge, with commas between them.",
+            DefaultValueFactory = _ => "Consensus,Storage,Scripts,Replicas,Operations,Releases",
+        };
         var file = new Argument<string>("FILE") { Description = "The mutants that each seed reaches." };
         var ids = new Argument<int[]>("ID") { Description = "The mutants to judge." };
         var reach = new Command("reach", "Find out which mutants each seed reaches.") { seeds, file };
@@ -27,37 +32,40 @@ internal static class MutationCommand
         var judge = new Command("judge", "Judge mutants by seeds.") { runs, file, ids };
         judge.SetAction(parsed => Judge.Run(
             parsed.GetRequiredValue(file), parsed.GetValue(runs), parsed.GetRequiredValue(ids)));
-        var reachTests = new Command("reach-tests", "Find out which mutants each unit test reaches.") { file };
-        reachTests.SetAction(parsed => TestJudge.Reach(parsed.GetRequiredValue(file)));
-        var judgeTests = new Command("judge-tests", "Judge mutants by unit tests.") { file, ids };
-        judgeTests.SetAction(parsed => TestJudge.Run(parsed.GetRequiredValue(file), parsed.GetRequiredValue(ids)));
+        var reachTests = new Command("reach-tests", "Find out which mutants each unit test reaches.") { tests, file };
+        reachTests.SetAction(parsed => TestJudge.Reach(
+            parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(',')));
+        var judgeTests = new Command("judge-tests", "Judge mutants by unit tests.") { tests, file, ids };
+        judgeTests.SetAction(parsed => TestJudge.Run(
+            parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(','), parsed.GetRequiredValue(ids)));
         var root = new RootCommand("Counts how many small changes of Consensus/ and Storage/ tests and sweeps notice.")
         {
-            count, runs, seeds, output, reach, judge, reachTests, judgeTests,
+            count, runs, seeds, tests, output, reach, judge, reachTests, judgeTests,
         };
         root.SetAction(parsed => Score(
-            parsed.GetValue(count), parsed.GetValue(runs), parsed.GetValue(seeds), parsed.GetValue(output)!));
+            parsed.GetValue(count), parsed.GetValue(runs), parsed.GetValue(seeds), parsed.GetRequiredValue(tests),
+            parsed.GetRequiredValue(output)));
         return root.Parse(arguments).Invoke();
     }
 
     private static Option<int> Number(string name, int normal, string description) =>
         new(name) { Description = description, DefaultValueFactory = _ => normal };
 
-    private static int Score(int count, int runs, int seeds, string output)
+    private static int Score(int count, int runs, int seeds, string tests, string output)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-mutants").FullName;
         try
         {
             var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory);
             var (byTests, bySeeds) = (Path.Combine(directory, "tests.tsv"), Path.Combine(directory, "seeds.txt"));
-            RunToEnd(copy, "reach-tests", byTests);
+            RunToEnd(copy, "reach-tests", "--tests", tests, byTests);
             RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
             var drawn = Mutant.Draw(copy.Mutants, count);
             Console.WriteLine($"{copy.Mutants.Count} mutants compile, of which {drawn.Length} are drawn");
             using var table = new StreamWriter(output) { AutoFlush = true };
             table.WriteLine("place\tbefore\tafter\tnoticed by");
             var afterSweep = Survivors(copy, drawn, table, "judge", "--runs", $"{runs}", bySeeds);
-            var survivors = Survivors(copy, afterSweep, table, "judge-tests", byTests);
+            var survivors = Survivors(copy, afterSweep, table, "judge-tests", "--tests", tests, byTests);
             foreach (var mutant in survivors)
                 Write(table, mutant, "");
             Console.WriteLine(string.Create(

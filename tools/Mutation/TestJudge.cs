@@ -15,12 +15,10 @@ internal static class TestJudge
     /// <summary>No test of these takes half of this CPU time.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(20);
 
-    private static readonly string[] _classes = [$"{Tests}.Consensus.", $"{Tests}.Storage."];
-
     /// <summary>Writes a line for each test that passes: name, time in ms, and the mutants that it reaches.</summary>
-    public static int Reach(string file)
+    public static int Reach(string file, string[] folders)
     {
-        var tests = Load();
+        var tests = Load(folders);
         Console.SetOut(TextWriter.Null);
         using var writer = new StreamWriter(file);
         foreach (var test in tests.Cases)
@@ -37,9 +35,9 @@ internal static class TestJudge
     }
 
     /// <summary>Prints a line for each mutant: the test that failed; nothing if all passed.</summary>
-    public static int Run(string file, IEnumerable<int> mutants)
+    public static int Run(string file, string[] folders, IEnumerable<int> mutants)
     {
-        var tests = Load();
+        var tests = Load(folders);
         var cases = tests.Cases.ToDictionary(test => test.DisplayName);
         var reached = File.ReadLines(file).Select(line => line.Split('\t'))
             .Select(parts => (Test: cases[parts[0]], Time: double.Parse(parts[1], CultureInfo.InvariantCulture),
@@ -71,6 +69,7 @@ internal static class TestJudge
         return 0;
     }
 
-    private static UnitTests Load() =>
-        new(AssemblyLoadContext.Default.LoadFromAssemblyName(new AssemblyName(Tests)), _classes);
+    private static UnitTests Load(string[] folders) => new(
+        AssemblyLoadContext.Default.LoadFromAssemblyName(new AssemblyName(Tests)),
+        [.. folders.Select(folder => $"{Tests}.{folder}.")]);
 }

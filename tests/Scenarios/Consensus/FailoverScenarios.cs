@@ -34,6 +34,38 @@ public sealed class FailoverScenarios
     }
 
     [Fact]
+    public void A_follower_with_a_lower_priority_lets_the_next_one_go_first()
+    {
+        var cluster = TestCluster.Of(3, options => PreVoteScenarios.Both(options) with
+        {
+            ElectionPriority = RaftOptions.HighestPriority - (options.Id == Id(2) ? 1 : 0),
+        });
+        Start(cluster, 3);
+
+        LoseLeader(cluster, 2, 3);
+
+        Assert.Equal((Role.Leader, new Term(2)), (cluster[3].Raft.Role, cluster[3].Raft.Term));
+    }
+
+    [Fact]
+    public void A_follower_that_has_granted_a_pre_vote_stands_only_after_a_heartbeat_interval()
+    {
+        var cluster = LedByFirst(3);
+        var interval = cluster[3].Options.HeartbeatInterval;
+        cluster.Lose = message => message.From != Id(2) || message.To != Id(3);
+        cluster[3].Step(Input.Gone(Id(1)));
+        cluster[2].Step(Input.Gone(Id(1)), Input.TimePassed);
+        cluster.Run();
+        // The candidate would repeat its request, and get more time.
+        cluster.Lose = _ => true;
+
+        cluster.Pass(interval / 2);
+        Assert.Equal(Role.Follower, cluster[3].Raft.Role);
+        cluster.Pass(interval);
+        Assert.Equal(Role.PreCandidate, cluster[3].Raft.Role);
+    }
+
+    [Fact]
     public void A_voter_that_was_not_refused_keeps_waiting()
     {
         var cluster = LedByFirst(3);
@@ -69,11 +101,16 @@ public sealed class FailoverScenarios
     private static TestCluster LedByFirst(int size, bool leases = false)
     {
         var cluster = TestCluster.Of(size, options => PreVoteScenarios.Both(options) with { LeaseReads = leases });
+        Start(cluster, size);
+        return cluster;
+    }
+
+    private static void Start(TestCluster cluster, int size)
+    {
         for (var id = 1; id <= size; id++)
             cluster[id].Step(Input.Gone(NodeId.None));
         cluster.Pass(_moment);
         Assert.Equal(Role.Leader, cluster[1].Raft.Role);
-        return cluster;
     }
 
     private static void LoseLeader(TestCluster cluster, params int[] refused)
