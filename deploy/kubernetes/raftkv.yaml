@@ -1,4 +1,4 @@
-# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operations.md explains the first start.
+# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operations.md explains the first start, and how to replace a node.
 # Their certificates are in the secret raftkv-tls.
 apiVersion: v1
 kind: ConfigMap
@@ -7,6 +7,7 @@ metadata:
 data:
   # Each option of a node is a variable: see `RaftKv.Node serve --help`.
   RAFTKV_ClusterId: raftkv
+  # A pod runs the node that has its address.
   RAFTKV_Members__1: raftkv-1.raftkv:7001
   RAFTKV_Members__2: raftkv-2.raftkv:7001
   RAFTKV_Members__3: raftkv-3.raftkv:7001
@@ -49,7 +50,7 @@ metadata:
 spec:
   serviceName: raftkv
   replicas: 3
-  # The number of a pod is the id of its node, and ids begin at 1.
+  # The number of a pod is the id of its first node, and ids begin at 1.
   ordinals: { start: 1 }
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: raftkv } }
@@ -68,35 +69,37 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: { matchLabels: { app: raftkv } }
-      initContainers:
-        - name: found
+      containers:
+        - name: raftkv
           image: raftkv
           command:
             - sh
-            - -c
+            - -ec
             - |
+              id=$(env | sed -n "s/^RAFTKV_Members__\([0-9]*\)=$POD\..*/\1/p")
+              export RAFTKV_Id="${id:?no member in the ConfigMap raftkv has the address of $POD}"
+              # A node whose id is not the number of its pod replaces another.
+              [ "$POD" = "raftkv-$id" ] || exec /app/RaftKv.Node serve --join
               if [ "$FOUND" = yes ] && { [ ! -e /data/raftkv ] || [ -e /data/raftkv/unfinished ]; }; then
                 /app/RaftKv.Node init
               fi
-          env: &env
-            - name: RAFTKV_Id
-              valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
+              exec /app/RaftKv.Node serve
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            # For `kubectl exec POD -- /app/RaftKv.Node client`.
+            - { name: RAFTKV_ENDPOINTS, value: "$(POD).raftkv:7001" }
+            - { name: RAFTKV_CLUSTER_ID, value: $(RAFTKV_ClusterId) }
+            - { name: RAFTKV_CACERT, value: $(RAFTKV_CaFile) }
+            - { name: RAFTKV_CERT, value: $(RAFTKV_CertFile) }
+            - { name: RAFTKV_KEY, value: $(RAFTKV_KeyFile) }
           envFrom:
             - configMapRef: { name: raftkv }
             # Create this ConfigMap by hand for the first start, and delete it afterwards. It must not be in this file:
             # after each `kubectl apply`, a pod that has lost its disk would start as if the cluster were new.
             - configMapRef: { name: raftkv-founding, optional: true }
-          volumeMounts: &mounts
+          volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tls, mountPath: /tls, readOnly: true }
-      containers:
-        - name: raftkv
-          image: raftkv
-          args: [serve]
-          env: *env
-          envFrom:
-            - configMapRef: { name: raftkv }
-          volumeMounts: *mounts
           ports:
             - { name: raftkv, containerPort: 7001 }
             - { name: http, containerPort: 9001 }
