@@ -48,6 +48,8 @@ internal sealed class MoveCheck
 
     public void Run()
     {
+        foreach (var machine in _machines)
+            machine.Host.DiskFaults.MeanLatency = TimeSpan.FromMilliseconds(1);
         _machines[0].Begin(platform => RestoreAsync(_machines[0], platform));
         World.Sleep(new TimeSpan(_call.EndedTicks % (20 * TimeSpan.TicksPerMillisecond)));
         _machines[0].Stop();
@@ -84,7 +86,7 @@ internal sealed class MoveCheck
     {
         var (revision, oldest) = (store.Revision + bump, bump > 0 ? store.Revision + bump : store.OldestRevision);
         List<string> lines = [$"the revisions {oldest} to {revision}", .. LogStep.Describe(store)];
-        for (long next = oldest, seen = 0; next <= store.Revision;)
+        for (long next = oldest, seen = 0; store.HasHistory && next <= store.Revision;)
         {
             var read = store.ReadEvents(new KvScan(), next, seen).Events!;
             lines.AddRange(read.Changes.Select(each => $"the change of {Text(each.Previous)} to {Text(each.Item)}"));
