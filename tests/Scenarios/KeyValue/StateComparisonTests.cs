@@ -47,6 +47,28 @@ public sealed class StateComparisonTests
         Assert.Equal([new KvAlarm(KvAlarmKind.Corrupt, 0)], leader.StateMachine.Alarms.Raised);
     }
 
+    [Fact]
+    public void A_leader_that_is_damaged_between_two_answers_blames_no_follower()
+    {
+        var world = new SimWorld(seed: 1);
+        var servers = Start(world, new KvOptions { CompareStatesEvery = _interval });
+        world.RunFor(_interval * 3);
+        var leader = servers.Find(server => server.Replica.Raft.Role == Role.Leader)!;
+        var id = leader.Replica.Raft.Id.Value;
+        var slow = world.Nodes[id % 3];
+        var quick = servers.Find(server => server != leader && server.Node.Options.Address != slow.Name)!;
+        var connections = quick.Node.Rpc.Accepted.Counts;
+        slow.Pause();
+        Assert.True(world.RunUntil(() => quick.Node.Rpc.Accepted.Counts != connections, _interval * 2));
+        world.RunFor(TimeSpan.FromMilliseconds(20));
+
+        leader.StateMachine.BumpRevision(1);
+        slow.Resume();
+        world.RunFor(_interval * 3);
+
+        Assert.Equal([new KvAlarm(KvAlarmKind.Corrupt, (ulong)id)], leader.StateMachine.Alarms.Raised);
+    }
+
     private static List<KvServer> Start(SimWorld world, KvOptions options)
     {
         var servers = new List<KvServer>();

@@ -21,7 +21,10 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
             return;
         (_isRunning, _began) = (true, time.GetTimestamp());
         var raft = server.Replica.Raft;
-        var answers = raft.Configuration.Members.Where(member => member.Id != raft.Id).Select(CompareAsync).ToArray();
+        // All are compared with the same state. If the leader's changed in between, some would seem to agree with it.
+        var hashes = ((IReplica)server.Replica).StateHashes;
+        var answers = raft.Configuration.Members.Where(member => member.Id != raft.Id)
+            .Select(member => CompareAsync(member, hashes)).ToArray();
         List<(NodeId Member, bool Differs)> compared = [];
         foreach (var answer in answers)
         {
@@ -43,16 +46,14 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
     }
 
     /// <returns><see langword="null"/> if the member does not answer, or has no hash at the same entry.</returns>
-    private async Task<(NodeId, bool)?> CompareAsync(Member member)
+    private async Task<(NodeId, bool)?> CompareAsync(Member member, IReadOnlyList<StateHash> hashes)
     {
         var options = server.Node.Options;
         using var channel = new RpcChannel(
             server.Node.Platform, server.Node.AsClient, member.Address, options.NodeOf(member.Id), options.Rpc,
             server.Group);
         var answer = await channel.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
-        if (server.Replica.IsStopped)
-            return null;
-        var differences = ((IReplica)server.Replica).StateHashes.Join(
+        var differences = hashes.Join(
             answer.Reply?.Server?.Hashes ?? [], own => own.Index, other => other.Index,
             (own, other) => own.Hash != other.Hash).ToList();
         return differences is [.., var differs] ? (member.Id, differs) : null;
