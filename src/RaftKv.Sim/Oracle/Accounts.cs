@@ -32,6 +32,13 @@ internal sealed record Accounts
     public bool Knows(Caller caller) =>
         Users.TryGetValue(caller.User, out var user) && caller.Login >= Math.Max(TokensFrom, user.TokensFrom);
 
+    /// <summary>Corrects the state after a grant: RaftKv always replaces the permission for a range.</summary>
+    public Accounts AfterReplacing(Accounts before, AuthRoleGrantPermissionRequest grant) =>
+        before.Roles[grant.Name] is var held
+        && held.FindIndex(Is(grant.Perm.Key, grant.Perm.RangeEnd)) is >= 0 and var at
+            ? With(grant.Name, held.SetItem(at, grant.Perm))
+            : this;
+
     /// <summary>The state and the answer after a request, or null if the request is not one of Auth.</summary>
     public (Accounts Accounts, Answer Answer)? Apply(IMessage request, long keyRevision)
     {

@@ -31,6 +31,24 @@ public sealed class EtcdJudgementTests
     }
 
     [Fact]
+    public void A_grant_replaces_the_permission_for_its_range_where_etcd_would_keep_both()
+    {
+        var range = new Permission { Key = _key, RangeEnd = CopyFromUtf8("l") };
+        var write = new Permission { Key = _key, PermType = Permission.Types.Type.Write };
+        Call(0, new AuthRoleAddRequest { Name = "r" }, new AuthRoleAddResponse { Header = At(2) });
+        foreach (var (number, permission) in ((Permission[])[range, new() { Key = _key }, write]).Index())
+        {
+            Call(10 * (number + 1), new AuthRoleGrantPermissionRequest { Name = "r", Perm = permission },
+                new AuthRoleGrantPermissionResponse { Header = At(number + 3) });
+        }
+
+        Call(50, new AuthRoleGetRequest { Role = "r" },
+            new AuthRoleGetResponse { Header = At(5), Perm = { range, write } });
+
+        Assert.Null(Judge());
+    }
+
+    [Fact]
     public void A_wrong_field_is_named()
     {
         var pair = Put(0, "a", revision: 2);

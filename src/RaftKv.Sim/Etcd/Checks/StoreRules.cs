@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Etcd;
@@ -37,7 +38,10 @@ internal sealed class StoreRules(SeedConfiguration configuration)
             step = step with { Answer = coded };
         if (ReferenceEquals(step.State.Accounts, state.Accounts))
             return ReferenceEquals(step.State.Keys, state.Keys) ? step with { State = state } : step;
-        var keys = step.State.Keys.Skip();
-        return new Step(step.State with { Keys = keys }, Answer.Of(step.Answer.Response!, keys.Revision));
+        var (keys, accounts) = (step.State.Keys.Skip(), step.State.Accounts);
+        if (request is AuthRoleGrantPermissionRequest grant)
+            accounts = accounts.AfterReplacing(state.Accounts, grant);
+        return new Step(
+            step.State with { Keys = keys, Accounts = accounts }, Answer.Of(step.Answer.Response!, keys.Revision));
     }
 }

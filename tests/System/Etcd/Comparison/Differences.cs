@@ -168,25 +168,11 @@ internal static class Differences
             ? step with { Answer = known } : step;
     }
 
-    private static Step ReplacesPermission(Situation call, Step step)
-    {
-        if (call.Request is not AuthRoleGrantPermissionRequest { Name: var role, Perm: var granted }
-            || step.Answer.Error is not null)
+    private static Step ReplacesPermission(Situation call, Step step) =>
+        call.Request is not AuthRoleGrantPermissionRequest grant || step.Answer.Error is not null ? step : step with
         {
-            return step;
-        }
-
-        var held = call.State.Accounts.Roles[role];
-        var index = held.FindIndex(old => old.Key == granted.Key && old.RangeEnd == granted.RangeEnd);
-        var accounts = step.State.Accounts;
-        return index < 0 ? step : step with
-        {
-            State = step.State with
-            {
-                Accounts = accounts with { Roles = accounts.Roles.SetItem(role, held.SetItem(index, granted)) },
-            },
+            State = step.State with { Accounts = step.State.Accounts.AfterReplacing(call.State.Accounts, grant) },
         };
-    }
 
     private static EtcdError Invalid(string text) => new(EtcdError.InvalidArgument, text);
 }
