@@ -66,6 +66,9 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
             || !added.Members.Contains(added.Member) => "the new member is missing",
         (MemberRemoveRequest remove, MemberRemoveResponse rest) when rest.Members.Any(each => each.ID == remove.ID) =>
             "the removed member is still there",
+        (MemberUpdateRequest { PeerURLs: [var url] }, MemberUpdateResponse updated)
+            when EtcdMembers.InvalidUrls.Contains(url) || updated.Members.Count(each => each.PeerURLs[0] == url) > 1 =>
+            "the URL is invalid or belongs to another member",
         (MemberPromoteRequest promote, MemberPromoteResponse promoted)
             when promoted.Members.Any(each => each.ID == promote.ID && each.IsLearner) => "the member is a learner",
         (MemberListRequest { Linearizable: true }, MemberListResponse list) => calls.FirstOrDefault(

@@ -8,6 +8,10 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
 {
     private IEnumerable<Exchange> Additions => operation.Notes.Calls.Where(call => call.Request is MemberAddRequest);
 
+    /// <summary>Whether every list of the members stays true, so that a wrong change must be refused.</summary>
+    private bool AreMembersFixed => !operation.Notes.Settings.ChangesMembers
+        && operation.Notes.Configuration.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
+
     public Task RunAsync() => operation.Choose(16) switch
     {
         < 3 => operation.CallAsync(new StatusRequest()),
@@ -45,6 +49,10 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
         // An addition that arrives after its member's removal would add a server that never runs.
         IMessage? change = operation.Choose(operation.Notes.Settings.ChangesMembers ? 8 : 1) switch
         {
+            0 when AreMembersFixed && operation.OneIn(2) => operation.Pick<IMessage>(
+                new MemberPromoteRequest { ID = member.ID },
+                new MemberUpdateRequest { ID = member.ID, PeerURLs = { members[0].PeerURLs } },
+                new MemberUpdateRequest { ID = member.ID, PeerURLs = { operation.Pick(EtcdMembers.InvalidUrls) } }),
             0 => new MoveLeaderRequest { TargetID = member.ID },
             < 4 when !Additions.Any(call => call.Response is not null) => Addition(),
             < 6 => new MemberPromoteRequest { ID = learner.ID },

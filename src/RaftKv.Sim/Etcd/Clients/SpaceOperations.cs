@@ -26,6 +26,7 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
         var first = await operation.CallAsync(fills ? Ballast(0) : alarm, Login.Root);
         if (!AlarmCheck.IsRefused(first) && (fills || alarm.Action != AlarmAction.Activate))
             return;
+        await operation.CallAsync(new StatusRequest(), Login.Root);
         await operation.PauseAsync(1);
         await space.RecoverAsync();
     }

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Etcd.Services;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -31,6 +32,9 @@ internal sealed class EtcdMembers
         _electionTimeout = configuration.ElectionTimeout;
         cluster.ServerStarted += Serve;
     }
+
+    /// <summary>Peer URLs that a member must refuse. Simulated addresses have no port.</summary>
+    public static string[] InvalidUrls => ["nonsense", "http://n1:2380"];
 
     public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
 
@@ -78,11 +82,17 @@ internal sealed class EtcdMembers
         });
     }
 
+    private static void RequireNoPort(string address)
+    {
+        if (address.Contains(':', StringComparison.Ordinal))
+            throw new FormatException($"'{address}' has a port.");
+    }
+
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
     {
         var services = new EtcdServices(
             server, options, platform, _settings.Limits, new QuickHasher(platform, () => ++_salts),
-            $"http://{options.Address}:2379");
+            $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
