@@ -1,11 +1,11 @@
+using System.Runtime.ExceptionServices;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Server;
-using RaftKv.Storage;
 
 namespace Samples;
 
-/// <summary>One of three servers on sockets and files. Its argument is 1, 2 or 3.</summary>
+/// <summary>One of three servers on sockets and files. Its arguments: 1, 2 or 3, and at first "init".</summary>
 internal static class RealServer
 {
     public static async Task RunAsync(string[] args)
@@ -13,15 +13,17 @@ internal static class RealServer
         var id = int.Parse(args[0]);
         var members = new Configuration(Enumerable.Range(1, 3).Select(member =>
             new Member(new NodeId(member), $"127.0.0.1:{7100 + member}", MemberRole.Voter)));
-        var options = new ReplicaOptions
-        {
-            Raft = new RaftOptions { Id = new NodeId(id) },
-            FirstStart = FirstStart.Founds(members),
-        };
+        var options = new ReplicaOptions { Raft = new RaftOptions { Id = new NodeId(id) } };
         using var machine = new LocalMachine($"node{id}", $"data/node{id}");
         var self = new RaftNodeOptions { ClusterId = "counters", Id = new(id), Address = $"127.0.0.1:{7100 + id}" };
-        var server = await machine.RunAsync(platform =>
-            new RaftNode(self, platform).StartGroupAsync(GroupId.First, options, new Counter()));
+        var server = await machine.RunAsync(async platform =>
+        {
+            if (args is [_, "init"])
+                await RaftNode.FoundAsync(self.ClusterId, self.Id, members, self.Storage, platform.Disk);
+            var replica = await new RaftNode(self, platform).StartGroupAsync(GroupId.First, options, new Counter());
+            replica.Failed += ExceptionDispatchInfo.Throw;
+            return replica;
+        });
         while (Console.ReadLine() is not null)
             Console.WriteLine(await machine.RunAsync(_ => server.ProposeAsync(new byte[] { 1 })));
     }

@@ -107,7 +107,7 @@ public sealed class ExplanationTests
         Assert.Equal([400, 401], explanation.Core);
         Assert.True(EvidenceVerifier.CheckCore(new LatchModel(), history, explanation.Core));
         Assert.Equal(
-            "these 2 operations contradict each other, whatever the others did: "
+            "these 2 operations contradict each other, whatever the others returned: "
             + "client 4 acquired the mutex between 4,100 and 4,110; "
             + "client 5 acquired the mutex between 4,120 and 4,130",
             explanation.Sentence);

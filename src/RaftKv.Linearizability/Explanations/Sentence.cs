@@ -54,8 +54,8 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
 
         return core.Length > ListedMax
             ? $"{Phrase(core.MaxBy(operation => operation.Return))}, but no order of these {core.Length} operations "
-                + "gives that answer, whatever the others did"
-            : $"these {core.Length} operations contradict each other, whatever the others did: "
+                + "gives that answer, whatever the others returned"
+            : $"these {core.Length} operations contradict each other, whatever the others returned: "
                 + string.Join("; ", core.Select(Phrase));
     }
 

@@ -95,7 +95,7 @@ internal sealed class ProgramHost
     {
         World.Scheduler.Record(process.Loop, TraceKind.Exit, code, 0, $"exits with code {code}");
         HasEnded = !Restarts && (code == 0 || !_hasDiskFailed);
-        Node.Crash(isPowerLoss: false);
+        Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);
         else

@@ -101,11 +101,15 @@ public sealed class SimNode
     /// Ends the process between two callbacks. A power loss also stops the host and loses writes that were not flushed.
     /// </summary>
     /// <param name="isPowerLoss">True for a power loss, false for a crash of the process.</param>
-    public void Crash(bool isPowerLoss)
+    public void Crash(bool isPowerLoss) => End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
+
+    /// <summary>Ends a process that has asked for it.</summary>
+    internal void Exit() => End(isPowerLoss: false, "the process has exited");
+
+    private void End(bool isPowerLoss, string cause)
     {
         if (_loop is not { } loop)
             return;
-        var cause = isPowerLoss ? "the power failed" : "the process died";
         _scheduler.Record(loop, TraceKind.Crash, Generation, isPowerLoss ? 1 : 0, $"{cause}{NotFlushed}");
         _needsBoot = isPowerLoss;
         _loop = null;

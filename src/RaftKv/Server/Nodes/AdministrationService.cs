@@ -134,9 +134,13 @@ internal sealed partial class AdministrationService(
     private ServerStatus Status(IReplica replica)
     {
         var raft = replica.Raft;
-        return replica.CompleteStatus(new ServerStatus(
+        var status = new ServerStatus(
             raft.Id, raft.Role, raft.Term, raft.Leader, raft.CommitIndex, replica.Applied, raft.Configuration,
-            raft.ConfigurationIndex)
+            raft.ConfigurationIndex);
+        // The core of a stopped replica keeps its last role, and its state may be half changed.
+        if (replica.Fault is { } fault)
+            return status with { Role = Role.Follower, Leader = NodeId.None, Faults = [fault] };
+        return replica.CompleteStatus(status with
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,

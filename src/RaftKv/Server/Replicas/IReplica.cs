@@ -11,6 +11,9 @@ internal interface IReplica : IDisposable
     /// <summary>Whether the replica has stopped.</summary>
     bool IsStopped { get; }
 
+    /// <summary>Says that a fault has stopped the replica, and which; <see langword="null"/>: none has.</summary>
+    string? Fault { get; }
+
     /// <summary>The last entry that the state machine has applied.</summary>
     LogIndex Applied { get; }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
@@ -40,6 +41,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private EntryTraces? _traces;
     private LogIndex _applied;
     private bool _stopped;
+    private string? _fault;
 
     internal Replica(
         string name, ReplicaOptions options, NodePlatform platform, IStateMachine<TResult> machine, Persister persister,
@@ -60,7 +62,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _inbox.WakeAt(_raft.NextDeadline);
     }
 
-    /// <summary>Called once if the replica stops because of a fault: a violated invariant or a failed disk.</summary>
+    /// <summary>
+    /// Called once if the replica stops because of a fault: a violated invariant, a failed disk, or an exception of the
+    /// state machine. An exception of the handler reaches the loop.
+    /// </summary>
     public event Action<Exception>? Failed;
 
     /// <summary>The consensus core, for status and checks.</summary>
@@ -90,6 +95,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     /// <inheritdoc/>
     Func<ServerStatus, ServerStatus> IReplica.CompleteStatus => CompleteStatus;
+
+    /// <inheritdoc/>
+    string? IReplica.Fault => _fault;
 
     /// <inheritdoc/>
     TimeSpan IReplica.ElectionTimeout => _options.Raft.ElectionTimeout;
@@ -154,7 +162,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal Task<ProposalOutcome<TResult>> ProposeCheckedAsync(ReadOnlyMemory<byte> command, Activity? trace = null)
     {
         if (HasStopped())
-            return Task.FromResult(new ProposalOutcome<TResult>(ProposalStatus.NotLeader, default, NodeId.None));
+            return Task.FromResult(Stopped<TResult>());
         if (IsLogTooLong)
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
@@ -216,7 +224,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         IReadOnlyList<MemberChange> changes, bool force = false)
     {
         if (HasStopped())
-            return new ProposalOutcome<Configuration>(ProposalStatus.NotLeader, default, NodeId.None);
+            return Stopped<Configuration>();
         var number = _pending.Register(out var pending);
         Moments.Reach(Moment.MembersChange);
         _inbox.Add(Input.ChangeMembership(number, changes, force));
@@ -247,9 +255,18 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (_stopped)
             return;
+        _fault = $"the replica has stopped: {fault.Message.ReplaceLineEndings(" ")}";
         Notices.Failed(fault);
         Dispose();
-        Failed?.Invoke(fault);
+        try
+        {
+            Failed?.Invoke(fault);
+        }
+        catch (Exception thrown)
+        {
+            // The caller may be a turn, which would take it for a second fault and drop it.
+            _platform.Loop.Post(_ => ExceptionDispatchInfo.Throw(thrown), null);
+        }
     }
 
     /// <summary>Whether the replica has stopped. Throws if the caller is not on the loop.</summary>
@@ -257,6 +274,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _stopped || _platform.Loop.IsCurrent
             ? _stopped
             : throw new InvalidOperationException("Use a replica on its own loop only: post the call there.");
+
+    private ProposalOutcome<T> Stopped<T>() => new(ProposalStatus.NotLeader, default, NodeId.None, _fault);
 
     /// <summary>Monotonic time. It is the same for all replicas of a node.</summary>
     private long Now() => _platform.Time.GetElapsedTime(0).Ticks;
