@@ -27,9 +27,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             header => new AuthEnableResponse { Header = header }, isDone: (users, _) => users.Enabled),
         Change("AuthDisable", "disable", AuthDisableRequest.Parser, Disable,
             header => new AuthDisableResponse { Header = header }, isDone: (users, _) => !users.Enabled),
-        Method.Unary(
-            "/etcdserverpb.Auth/UserAdd", "auth/user/add", AuthUserAddRequest.Parser,
-            Method.ForAdministrators, AddUserAsync) with { Action = "UserAdd" },
+        Audited("UserAdd", "user/add", AuthUserAddRequest.Parser, AddUserAsync),
         Method.Immediate(
             "/etcdserverpb.Auth/UserGet", "auth/user/get", AuthUserGetRequest.Parser,
             (access, request) => AdministrateUnless(request.Name == access.Name, access),
@@ -55,9 +53,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                 users.Users.Remove(FindUser(users, request.Name));
             },
             header => new AuthUserDeleteResponse { Header = header }),
-        Method.Unary(
-            "/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", AuthUserChangePasswordRequest.Parser,
-            Method.ForAdministrators, ChangePasswordAsync) with { Action = "UserChangePassword" },
+        Audited("UserChangePassword", "user/changepw", AuthUserChangePasswordRequest.Parser, ChangePasswordAsync),
         Change("UserGrantRole", "user/grant", AuthUserGrantRoleRequest.Parser, (users, request) =>
             {
                 var user = FindUser(users, request.User);
@@ -126,6 +122,18 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             },
             header => new AuthRoleRevokePermissionResponse { Header = header }),
     ];
+
+    /// <summary>Creates a method for administrators. The audit log describes a request even if it is refused.</summary>
+    private static Method Audited<TRequest, TResponse>(
+        string name, string jsonPath, MessageParser<TRequest> parser, Func<TRequest, Call, ValueTask<TResponse>> answer)
+        where TRequest : class, IMessage<TRequest>
+        where TResponse : IMessage<TResponse> =>
+        Method.Open($"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, (request, call) =>
+        {
+            call.Action = name + UserChangeText.Of(request);
+            call.Access?.Administrate();
+            return answer(request, call);
+        }) with { Action = name };
 
     private static void Enable(UserStore users, AuthEnableRequest request)
     {
@@ -223,7 +231,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                     GrpcStatus.InvalidArgument, "hashedPassword is no bcrypt hash in base64 with a cost of 4 to 16");
         }
 
-        var header = await ChangeAsync($"UserAdd {request.Name}", call, users =>
+        var header = await ChangeAsync(call, users =>
         {
             if (users.Users.Any(each => each.Name == request.Name))
                 throw Unmet("user name already exists");
@@ -240,7 +248,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         var password = request.Password.Length > 0 ? await hasher.HashAsync(request.Password, call.Cancellation)
             : BcryptHashes.Decode(request.HashedPassword) is { } hash ? BcryptHashes.ToPassword(hash)
             : null;
-        var header = await ChangeAsync($"UserChangePassword {request.Name}", call, users =>
+        var header = await ChangeAsync(call, users =>
         {
             // As in etcd, a user who was created without a password never gets one.
             if (FindUser(users, request.Name) is { Password: not null } user)
@@ -256,21 +264,18 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         Func<ResponseHeader, TResponse> answer, Func<UserStore, TRequest, bool>? isDone = null)
         where TRequest : class, IMessage<TRequest>
         where TResponse : IMessage<TResponse> =>
-        Method.Unary(
-            $"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, Method.ForAdministrators,
-            async (request, call) => answer(await ChangeAsync($"{name} {request}", call, users =>
-            {
-                if (isDone?.Invoke(users, request) == true)
-                    return false;
-                change(users, request);
-                return true;
-            }))) with { Action = name };
+        Audited(name, jsonPath, parser, async (request, call) => answer(await ChangeAsync(call, users =>
+        {
+            if (isDone?.Invoke(users, request) == true)
+                return false;
+            change(users, request);
+            return true;
+        })));
 
-    private async Task<ResponseHeader> ChangeAsync(string what, Call call, Func<UserStore, bool> change)
+    private async Task<ResponseHeader> ChangeAsync(Call call, Func<UserStore, bool> change)
     {
         // The login may have ended while a password was hashed.
         call.Access?.Administrate();
-        call.Action = what;
         return store.Header(await directory.ChangeAsync(change, call.Cancellation));
     }
 }

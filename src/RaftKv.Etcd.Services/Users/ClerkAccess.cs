@@ -38,6 +38,14 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
             ? new Access(users, found).Restrict(request)
             : request;
 
+    string IClientAccess.WhyDenied(string? client, bool administers) => client switch
+    {
+        null => "permission denied: a client without a certificate is no user",
+        _ when !Rules.Current!.Users.Any(user => user.Name == client) =>
+            $"permission denied: the certificate names '{client}', and there is no such user",
+        _ => $"permission denied for the user '{client}'{(administers ? $": this needs the role {Access.Root}" : "")}",
+    };
+
     private bool? Permits(string? client, Action<Access> check)
     {
         if (Rules.Current is not { } users)

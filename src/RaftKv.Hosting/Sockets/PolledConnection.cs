@@ -79,7 +79,7 @@ internal sealed class PolledConnection : SocketConnection, IPolledSocket
         }
         else if (received == 0)
         {
-            Close("the peer closed the connection");
+            CloseAfterPeer();
         }
         else
         {

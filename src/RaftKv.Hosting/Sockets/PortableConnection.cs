@@ -88,7 +88,7 @@ internal sealed class PortableConnection : SocketConnection
         }
         else if (received == 0)
         {
-            Close("the peer closed the connection");
+            CloseAfterPeer();
         }
         else
         {

@@ -20,6 +20,7 @@ internal abstract class SocketConnection : IConnection
     private string? _closedBy;
     private bool _willFlush;
     private bool _isEncrypting;
+    private bool _awaitsFirstAnswer;
 
     protected SocketConnection(LoopThread loop, SocketNetwork network, Socket socket, int maxUnsentBytes)
     {
@@ -55,6 +56,9 @@ internal abstract class SocketConnection : IConnection
     /// <inheritdoc/>
     public int UnsentBytes => _tls is null ? _given.Bytes : _given.Bytes + _ready.Bytes;
 
+    /// <summary>Whether the peer has closed or reset the connection.</summary>
+    public bool HasPeerLeft { get; private set; }
+
     protected Socket Socket { get; }
 
     /// <summary>Whether the socket should be read. If not, the peer has to wait.</summary>
@@ -80,6 +84,7 @@ internal abstract class SocketConnection : IConnection
     /// <returns>Why the connection cannot be used; <see langword="null"/> if it can.</returns>
     public async ValueTask<string?> SecureAsync(string? host)
     {
+        _awaitsFirstAnswer = host is not null;
         if (_tls is null)
             return null;
         var problem = await _tls.HandshakeAsync(_network.Credentials!, host);
@@ -118,6 +123,7 @@ internal abstract class SocketConnection : IConnection
     /// <summary>Handles bytes from the socket.</summary>
     protected void Receive(ReadOnlyMemory<byte> bytes)
     {
+        _awaitsFirstAnswer = false;
         if (_tls is null)
             _handler!.Received(bytes.Span);
         else
@@ -159,7 +165,24 @@ internal abstract class SocketConnection : IConnection
     protected abstract void Flush();
 
     /// <summary>Closes the connection because of an error, and tells the handler.</summary>
-    protected void Close(SocketError error) => Close(new SocketException((int)error).Message);
+    protected void Close(SocketError error)
+    {
+        var reason = new SocketException((int)error).Message;
+        if (error is SocketError.ConnectionReset or SocketError.Shutdown)
+            CloseAfterPeer(reason);
+        else
+            Close(reason);
+    }
+
+    /// <summary>Closes the connection because the peer has left, and tells the handler.</summary>
+    protected void CloseAfterPeer(string reason = "the peer closed the connection")
+    {
+        HasPeerLeft = true;
+        // A server hangs up without a word if only one side uses TLS.
+        Close(!_awaitsFirstAnswer
+            ? reason
+            : $"{reason} before any answer; the server may {(_tls is null ? "require" : "not use")} TLS");
+    }
 
     /// <summary>Closes the connection and tells the handler.</summary>
     protected void Close(string reason)

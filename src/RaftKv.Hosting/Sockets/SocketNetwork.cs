@@ -156,7 +156,11 @@ internal sealed partial class SocketNetwork(
         if (await _handshakes.RunAsync(accepted) is not { } problem)
             return true;
         accepted.Dispose();
-        AcceptFailed(address, $"{accepted.RemoteAddress}: {problem}");
+        // A dialler gives up when a handshake is slow, as in a process that has just started. It knows why it has left.
+        if (accepted.HasPeerLeft)
+            LogLeftHandshake(logger, accepted.RemoteAddress, problem);
+        else
+            AcceptFailed(address, $"{accepted.RemoteAddress}: {problem}");
         return false;
     }
 
@@ -223,6 +227,9 @@ internal sealed partial class SocketNetwork(
                 linuxTcpUserTimeout,
                 BitConverter.GetBytes(DeadPeerTimeoutSeconds * 1000));
     }
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "{Peer} has left during the TLS handshake: {Reason}")]
+    private static partial void LogLeftHandshake(ILogger logger, string peer, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Cannot accept a connection at {Address}: {Reason}")]
     private static partial void LogAcceptFailed(ILogger logger, string address, string reason);

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Invocation;
 using RaftKv.Client;
 using RaftKv.Node.Startup;
 
@@ -21,10 +20,8 @@ internal static class NodeCommandLine
         // A value may begin with @. Do not treat it as a file with more arguments.
         var parsed = root.Parse(
             EtcdCommand.Shield(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
-        if (parsed.Action is ParseErrorAction)
-        {
-            return await RefuseAsync(parsed, WrongUsage.Describe(parsed), error);
-        }
+        if (WrongUsage.Describe(parsed).ToArray() is [_, ..] mistakes)
+            return await RefuseAsync(parsed, mistakes, error);
 
         foreach (var warning in Variables.Warnings())
             await error.WriteLineAsync(EscapedText.ForConsole(warning));
@@ -39,14 +36,15 @@ internal static class NodeCommandLine
         {
             return await parsed.InvokeAsync(configuration, cancellationToken);
         }
-        catch (UsageException exception)
+        catch (Exception exception) when (exception is UsageException or ClerkRefusedException)
         {
             return await RefuseAsync(parsed, [exception.Message], error);
         }
-        catch (ClerkException exception) when (exception is ClerkRefusedException
-            || (exception is KvRejectedException && parsed.CommandResult.Command is not AdministrationCommand))
+        catch (KvRejectedException exception) when (parsed.CommandResult.Command is not AdministrationCommand)
         {
-            return await RefuseAsync(parsed, [exception.Message], error);
+            // A retry does not help. Neither does the help text, which knows no permissions and no quotas.
+            await error.WriteLineAsync(EscapedText.ForConsole(exception.Message));
+            return ExitCode.Usage;
         }
         catch (Exception exception) when (exception is ClerkException or IOException or UnauthorizedAccessException)
         {

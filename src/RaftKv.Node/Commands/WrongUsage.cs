@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using RaftKv.Node.Startup;
 
@@ -10,11 +11,20 @@ namespace RaftKv.Node.Commands;
 /// </summary>
 internal static class WrongUsage
 {
-    /// <summary>One line for each mistake.</summary>
+    /// <summary>One line for each mistake; none if the command can run.</summary>
     public static IEnumerable<string> Describe(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
         var name = Path(command) is { Length: > 0 } path ? $"`{path}`" : "this program";
+        var isParsed = parsed.Action is not ParseErrorAction;
+        // Another action than the command's own shows the help or the version.
+        if (isParsed && parsed.Action != command.Action)
+            return [];
+        if (StrayFlags.Find(parsed, Options(command)).ToArray() is [_, ..] stray)
+            return stray.Select(each => $"{each.Flag} is not an option of {name}.{each.Advice}")
+                .Append("If it is data, put `--` before it, and all options before that.");
+        if (isParsed)
+            return [];
         var unknown = parsed.Tokens.Where(token => token.Type == TokenType.Argument && IsOption(token.Value)
             && (parsed.UnmatchedTokens.Contains(token.Value)
                 || Spelling.Similar(token.Value, Options(command)) is not null))
@@ -22,9 +32,8 @@ internal static class WrongUsage
         if (unknown.Length > 0)
             return unknown.Select(
                 option => $"{option} is not an option of {name}.{Spelling.Advice(option, Options(command))}");
-        var commands = command.Subcommands.Select(each => each.Name).ToArray();
-        return parsed.UnmatchedTokens is [var word, ..] && commands.Length > 0
-            ? [$"'{word}' is not a command of {name}.{Spelling.Advice(word, commands)}"]
+        return parsed.UnmatchedTokens is [var word, ..] && command.Subcommands.Count > 0
+            ? [$"'{word}' is not a command of {name}.{CommandAdvice(word, command)}"]
             : parsed.Errors.Select(problem => problem.Message);
     }
 
@@ -36,6 +45,21 @@ internal static class WrongUsage
         "etcd" => "Use `raftkv etcd --help` to see its options.",
         var path => $"Use `{path} --help` to see its options.",
     };
+
+    /// <summary>Names a similar command, or one that etcdctl has in another place or with a shorter name.</summary>
+    private static string CommandAdvice(string word, Command parent)
+    {
+        if (Spelling.Advice(word, parent.Subcommands.Select(each => each.Name)) is { Length: > 0 } advice)
+            return advice;
+        var wanted = word == "list" ? $"{parent.Name}s" : word;
+        var meant = Descendants(Ancestry(parent).Last())
+            .Where(each => wanted.Length >= 3 && each.Name.StartsWith(wanted, StringComparison.Ordinal))
+            .MinBy(each => each.Name.Length);
+        return meant is null ? "" : $" Did you mean `{Path(meant)}`?";
+    }
+
+    private static IEnumerable<Command> Descendants(Command command) =>
+        command.Subcommands.Concat(command.Subcommands.SelectMany(Descendants));
 
     private static bool IsOption(string word) => word.StartsWith("--", StringComparison.Ordinal) && word.Length > 2;
 

@@ -55,7 +55,7 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
     /// </param>
     /// <param name="shards">The number of shards of a new store; <see langword="null"/>: none.</param>
     /// <param name="tls">Whether to make certificates and turn TLS on; otherwise as the nodes' files say.</param>
-    /// <returns>The options of each member.</returns>
+    /// <returns>The options of each member that has its directory here.</returns>
     /// <exception cref="UsageException">
     /// The directory cannot be created, or it has a cluster with another size, name or addresses.
     /// </exception>
@@ -81,7 +81,7 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
 
         var founders = Founders(nodes ?? NodesByDefault, port ?? ClientOptions.FirstPort);
         RequireFree(founders, " Give another --port.");
-        var options = Options(founders, before, httpPort, etcdPort, tls, shards);
+        var options = Options(founders, founders, before, httpPort, etcdPort, tls, shards);
         RequireHttpFree(options);
         Write(options);
         await FoundAsync(options);
@@ -167,25 +167,27 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
                 $"--port {asked}: the cluster in {FullPath} listens at "
                 + $"{string.Join(", ", members.Select(member => member.Address))}, which cannot change. "
                 + "Leave out --port, or give another --data.");
-        if (members.FirstOrDefault(member => !before.ContainsKey(member.Id.Value)) is { Address: not null } missing)
+        // A member that was added by hand may have its directory anywhere, and may be running.
+        Member[] here = [.. members.Where(member => before.ContainsKey(member.Id.Value))];
+        if (here.Length == 0)
             throw new UsageException(
-                $"--data {FullPath}: node{missing.Id.Value} of {members.Count} is missing. "
-                + "If it is lost, start the others with `serve --config` and let a new node take its place.");
-        RequireFree(members, "");
-        var resumed = Options(members, before, httpPort, etcdPort, tls);
+                $"--data {FullPath} has only removed nodes. The members are at "
+                + $"{string.Join(", ", members.Select(member => member.Address))}; start them with `serve`.");
+        RequireFree(here, "");
+        var resumed = Options(here, members, before, httpPort, etcdPort, tls);
         RequireHttpFree(resumed);
         Write(resumed);
         return resumed;
     }
 
     /// <summary>
-    /// The options of all members. The launcher sets some of them; the others come from the nodes' files.
+    /// The options of the members that run here. The launcher sets some; the others come from the nodes' files.
     /// </summary>
     private NodeOptions[] Options(
-        IReadOnlyList<Member> members, Dictionary<int, NodeOptions> before, int? httpPort, int? etcdPort, bool tls,
-        int? shards = null) =>
+        Member[] here, IReadOnlyList<Member> members, Dictionary<int, NodeOptions> before, int? httpPort,
+        int? etcdPort, bool tls, int? shards = null) =>
     [
-        .. members.Select(member =>
+        .. here.Select(member =>
         {
             var id = member.Id.Value;
             var options = before.GetValueOrDefault(id) ?? new NodeOptions { ClusterId = clusterId };

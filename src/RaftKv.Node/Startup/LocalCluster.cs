@@ -26,9 +26,13 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         foreach (var node in members)
             Start(node, ended.Token);
+        foreach (var (id, address) in members[0].Members.Where(each => members.All(node => $"{node.Id}" != each.Key)))
+            output.WriteLine(
+                $"node{id}  {address}  is a member without a directory here. Start it yourself, or replace it if it "
+                + "is lost.");
         var control = LauncherControl.ServeAsync(
             directory.FullPath, request => AnswerAsync(request, ended.Token), ended.Token);
-        var ready = SayWhenReadyAsync(ended.Token);
+        var ready = SayWhenReadyAsync([.. members.Select(Address)], ended.Token);
         await Task.WhenAny(_allEnded.Task, Task.Delay(Timeout.Infinite, cancellationToken));
         await ended.CancelAsync();
         await ready;
@@ -142,15 +146,28 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
         }
     }
 
-    private async Task SayWhenReadyAsync(CancellationToken cancellationToken)
+    private static async Task WaitForLeaderAsync(Clerk clerk, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await clerk.GetAsync("ready", cancellationToken);
+        }
+        catch (KvRejectedException)
+        {
+            // Users are enabled. A node needs no leader to refuse a read, but everybody may ask for the members.
+            await clerk.GetMembersAsync(cancellationToken);
+        }
+    }
+
+    private async Task SayWhenReadyAsync(string[] nodes, CancellationToken cancellationToken)
     {
         var started = Stopwatch.GetTimestamp();
         try
         {
-            var options = ClusterDirectory.Find(directory.FullPath);
+            var options = ClusterDirectory.Find(directory.FullPath) with { Endpoints = nodes };
             await using var clerk = RaftKvClient.Connect(options with { OperationTimeout = Timeout.InfiniteTimeSpan });
-            await clerk.GetAsync("ready", cancellationToken);
-            await WaitForFollowersAsync(clerk, options.Endpoints, cancellationToken);
+            await WaitForLeaderAsync(clerk, cancellationToken);
+            await WaitForFollowersAsync(clerk, nodes, cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -98,6 +98,8 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
                         budget = NewBudget();
                         await budget.FailedAsync(pause: true);
                         break;
+                    case { Reply.Status: KvStatus.Rejected }:
+                        throw ClerkFailures.Rejected(request, result.Reply.Result);
                     case { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected }:
                         throw new ClerkRefusedException(result.Reason!);
                     default:

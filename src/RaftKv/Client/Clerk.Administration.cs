@@ -89,9 +89,14 @@ public sealed partial class Clerk
     /// <exception cref="ClerkRefusedException">
     /// The server belongs to another cluster, or its version does not support this.
     /// </exception>
+    /// <exception cref="KvRejectedException">This client may not read snapshots.</exception>
     public IAsyncEnumerable<InstallSnapshot> ReadSnapshotAsync(
         string server, CancellationToken cancellationToken = default) =>
         ReadPiecesAsync(server, isBackup: true, cancellationToken);
+
+    /// <summary>Asks the leader for a snapshot, but reads none of it.</summary>
+    internal Task AskForSnapshotAsync(CancellationToken cancellationToken) =>
+        _administration.AdministerAsync(new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
 
     internal IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
         string server, bool isBackup, CancellationToken cancellationToken) =>

@@ -42,7 +42,7 @@ internal static class StoreBackup
         var founding = await EndpointCluster.FindAsync(clerk, cancellationToken);
         await using var ours = clerk.Within(founding);
         var silent = new HashSet<string>();
-        if (ours.Group != GroupId.First || await ours.GetShardMapAsync() is not { } map)
+        if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
             return [await SaveGroupAsync(ours, name)];
         var (temporary, partName) = (name + TemporaryFiles.Suffix, $"{name}.part{TemporaryFiles.Suffix}");
         var parts = new List<SavedPart>();
@@ -91,7 +91,7 @@ internal static class StoreBackup
                         reader.ReadSnapshotAsync(servers[i], cancellationToken), group.Group, disk, file);
                     return new SavedPart(0, snapshot, bytes, servers[i]);
                 }
-                catch (ClerkException failure) when (i < servers.Length - 1)
+                catch (ClerkException failure) when (i < servers.Length - 1 && failure is not KvRejectedException)
                 {
                     silent.Add(servers[i]);
                     skipped?.Invoke(servers[i], failure);
@@ -166,6 +166,20 @@ internal static class StoreBackup
                     new SnapshotId(old.Index.Next, old.Term.Next),
                     new Configuration(founders.Members, highest, founding), options.KeyValue, bump, load);
         });
+    }
+
+    private static async Task<ShardMap?> ReadMapAsync(Clerk clerk, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await clerk.GetShardMapAsync();
+        }
+        catch (KvRejectedException)
+        {
+            // The user has asked for a backup, not for this key. So the cluster shall refuse and log the backup.
+            await clerk.AskForSnapshotAsync(cancellationToken);
+            throw;
+        }
     }
 
     private static async Task AppendAsync(IDisk disk, string name, IDiskFile destination)

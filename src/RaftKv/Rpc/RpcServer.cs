@@ -41,6 +41,9 @@ internal sealed class RpcServer : IDisposable
     /// <summary>Called after this server has refused another server's connection.</summary>
     internal Action<RefusedServer> Refused { get; init; } = static _ => { };
 
+    /// <summary>Called with the id and the address of each dialler that is welcomed.</summary>
+    internal Action<NodeId, string> Welcomed { get; init; } = static (_, _) => { };
+
     internal RpcOptions Options { get; }
 
     internal ILogger Logger { get; }

@@ -221,6 +221,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_server.Accepted.Admit(this) is { } full)
             return full;
         Welcome(_server.Frames, hello);
+        _server.Welcomed(hello.From, hello.Address);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
         return null;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Client;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
@@ -56,9 +57,9 @@ public sealed class AuditTests : IDisposable
         const string Denied = "PermissionDenied etcdserver: permission denied";
         Assert.Equal(
             [
-                "host:1: UserAdd root: Ok",
-                """host:1: UserGrantRole { "user": "root", "role": "root" }: Ok""",
-                "host:1: AuthEnable { }: Ok",
+                "host:1: UserAdd 'root': Ok",
+                "host:1: UserGrantRole 'root' to 'root': Ok",
+                "host:1: AuthEnable: Ok",
                 $"host:1 as eve: Reading a snapshot: {Denied}",
                 $"host:1 as eve: Raising the alarm Nospace: {Denied}",
                 $"host:1 as eve: Changing the members: {Denied}",
@@ -67,9 +68,56 @@ public sealed class AuditTests : IDisposable
                 "host:1 as root: Raising the alarm Nospace: Ok",
                 "host:1 as root: Removing node 3: Ok",
                 "host:1 as root: Transferring the leadership to node 2: Ok",
-                "host:1 as root: AuthDisable { }: Ok",
+                "host:1 as root: AuthDisable: Ok",
             ],
             _log.Lines.Where(line => line.StartsWith("host:1", StringComparison.Ordinal)).Select(line => line.Trim()));
+    }
+
+    [Fact]
+    public void A_refused_change_of_the_users_is_logged_with_its_names_and_keys_but_without_passwords()
+    {
+        Ask("root", new AuthUserAddRequest { Name = "root", Password = "secret" });
+        Ask("root", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
+        Ask("root", new AuthEnableRequest());
+        var (key, end) = (ByteString.CopyFromUtf8("shop/"), ByteString.CopyFromUtf8("shop0"));
+        (IMessage Request, string Logged)[] changes =
+        [
+            (new AuthUserAddRequest { Name = "a\nb", Password = "secret" }, @"UserAdd 'a\x0ab'"),
+            (new AuthUserChangePasswordRequest { Name = "root", Password = "secret" }, "UserChangePassword 'root'"),
+            (new AuthUserDeleteRequest { Name = "bob" }, "UserDelete 'bob'"),
+            (new AuthUserGrantRoleRequest { User = "eve", Role = "root" }, "UserGrantRole 'root' to 'eve'"),
+            (new AuthUserRevokeRoleRequest { Name = "bob", Role = "shop" }, "UserRevokeRole 'shop' from 'bob'"),
+            (new AuthRoleAddRequest { Name = "shop" }, "RoleAdd 'shop'"),
+            (new AuthRoleDeleteRequest { Role = "shop" }, "RoleDelete 'shop'"),
+            (new AuthRoleGrantPermissionRequest { Name = "shop", Perm = new() { Key = key, RangeEnd = end } },
+                "RoleGrantPermission Read ['shop/', 'shop0') to 'shop'"),
+            (new AuthRoleRevokePermissionRequest { Role = "shop", Key = key },
+                "RoleRevokePermission 'shop/' from 'shop'"),
+        ];
+        foreach (var (request, logged) in changes)
+        {
+            Ask("eve", request);
+            Assert.Contains($"host:1 as eve: {logged}: PermissionDenied etcdserver: permission denied", _log.Lines);
+        }
+    }
+
+    [Fact]
+    public void A_change_that_has_to_wait_is_logged_once_however_often_the_client_asks()
+    {
+        Task? adding = null;
+        _cluster.Hosts[0].Post(() => adding = AddAsync());
+        Assert.True(_world.RunUntil(() => adding?.IsCompleted == true, TimeSpan.FromSeconds(60)));
+
+        Assert.IsAssignableFrom<ClerkException>(adding!.Exception?.InnerException);
+        Assert.Single(_log.Lines, line => line.Contains("Adding node 9: Busy", StringComparison.Ordinal));
+
+        async Task AddAsync()
+        {
+            var server = _cluster.ServerOn(0)!.Node;
+            await using var clerk = new Clerk(
+                server.Platform, new() { ClusterId = server.Options.ClusterId, Endpoints = [server.Options.Address] });
+            await clerk.ChangeMembersAsync([new(RaftKv.Consensus.MemberChangeKind.AddLearner, new(9), "nowhere")]);
+        }
     }
 
     [Fact]
@@ -105,7 +153,7 @@ public sealed class AuditTests : IDisposable
         async Task PutAsync()
         {
             var server = _cluster.ServerOn(0)!.Node;
-            await using var clerk = new RaftKv.Client.Clerk(
+            await using var clerk = new Clerk(
                 server.Platform, new() { ClusterId = server.Options.ClusterId, Endpoints = [server.Options.Address] });
             await clerk.PutAsync(new KvKey([0, 1]), "value");
         }

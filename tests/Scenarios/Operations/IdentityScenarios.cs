@@ -82,6 +82,23 @@ public sealed class IdentityScenarios
     });
 
     [Fact]
+    public void A_refusal_is_forgotten_when_the_mistake_is_corrected() => Run(lab =>
+    {
+        var nodes = lab.Found(1);
+        var newcomer = lab.NewMachine(4);
+        newcomer.Serve(joins: true);
+        lab.Ask(nodes, clerk => Assert.ThrowsAsync<KvRejectedException>(() => AddAsync(clerk, 5)));
+        Assert.NotEmpty(newcomer.Server!.Node.RefusedServers.Latest);
+
+        lab.Ask(nodes, clerk => AddAsync(clerk, 4));
+
+        Assert.Empty(newcomer.Server.Node.RefusedServers.Latest);
+
+        async Task AddAsync(Clerk clerk, int id) =>
+            await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, new NodeId(id), newcomer.Address)]);
+    });
+
+    [Fact]
     public void An_old_node_does_not_follow_the_recovered_cluster() => Run(lab =>
     {
         var nodes = lab.Found(3);

@@ -54,6 +54,47 @@ public sealed class ClerkAccessTests : IDisposable
         });
     }
 
+    [Fact]
+    public async Task Commands_name_the_refused_user_and_the_launcher_gets_ready_without_being_one()
+    {
+        string[] cluster = ["cluster", "--data", _directory.Path];
+        using (var first = new ProgramProcess(
+            [.. cluster, "--nodes", "1", "--tls", "--port", $"{_port}", "--etcd-port", $"{_port + 1}"]))
+        {
+            await first.PrintsAsync("ready after");
+            await EnableAsync();
+            Assert.Equal(0, await first.EndAsync());
+        }
+
+        using var launcher = new ProgramProcess(cluster);
+        await launcher.PrintsAsync("ready after");
+        Assert.Equal(
+            (2, "permission denied: the certificate names 'bob', and there is no such user (Get of 'a' was rejected)."),
+            await TypedAsync("bob", "client", "get", "a"));
+        Assert.Equal(
+            (2, "permission denied for the user 'eve' (Get of 'a' was rejected)."),
+            await TypedAsync("eve", "client", "get", "a"));
+        Assert.Equal(
+            (1, "permission denied for the user 'eve': this needs the role root (Reading a snapshot was rejected)."),
+            await TypedAsync("eve", "snapshot", "save", _directory.File("backup")));
+        await launcher.PrintsAsync("Reading a snapshot: Rejected permission denied for the user 'eve'");
+        await using var eve = Connect("eve");
+        await DeniedAsync(eve.ReadSnapshotAsync($"127.0.0.1:{_port}").FirstAsync());
+    }
+
+    private async Task<(int ExitCode, string Error)> TypedAsync(string user, params string[] command)
+    {
+        var files = _certificates.ForClients(user);
+        using var error = new StringWriter();
+        var exitCode = await NodeCommandLine.RunAsync(
+            [
+                .. command, "--data", _directory.Path, "--timeout", "120", "--cacert", files.CaFile,
+                "--cert", files.CertFile, "--key", files.KeyFile,
+            ],
+            TextWriter.Null, error);
+        return (exitCode, $"{error}".TrimEnd());
+    }
+
     private static async Task DeniedAsync<T>(ValueTask<T> request)
     {
         var denied = await Assert.ThrowsAsync<KvRejectedException>(async () => await request);

@@ -122,14 +122,17 @@ public sealed class LauncherTests : IDisposable
     }
 
     [Fact]
-    public async Task The_launcher_names_a_node_whose_data_is_missing()
+    public async Task The_launcher_starts_the_members_that_it_has_and_names_the_others()
     {
         foreach (var id in (int[])[1, 3])
             await FoundAsync(id, 3);
         using (var launcher = Launch())
         {
-            Assert.Equal(2, await launcher.ExitCodeAsync());
-            Assert.Contains("node2 of 3 is missing", launcher.Output, StringComparison.Ordinal);
+            await launcher.PrintsAsync("ready after");
+            Assert.Equal([1, 3], launcher.Nodes.Keys.Order());
+            Assert.Contains($"node2  127.0.0.1:{_port + 1}  is a member without a directory here", launcher.Output);
+            Assert.Equal(0, await launcher.EndAsync());
+            Assert.False(Directory.Exists(_directory.File("node2")));
         }
 
         Directory.Delete(_directory.File("node3"), recursive: true);

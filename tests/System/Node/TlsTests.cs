@@ -140,6 +140,31 @@ public sealed class TlsTests : IDisposable
         Assert.Equal("key", (await CallAsync(_certificates.Clients)).Reply!.Detail);
     }
 
+    [Theory]
+    [InlineData(true, "the server may require TLS")]
+    [InlineData(false, "the server may not use TLS")]
+    public async Task A_client_gets_a_hint_if_only_one_side_uses_TLS(bool isServer, string hint)
+    {
+        if (isServer)
+            await ServeAsync();
+        else
+            await ServeAsync(Host(tls: null), _ => { });
+        Assert.EndsWith(hint, (await CallAsync(isServer ? null : _certificates.Clients)).Reason);
+    }
+
+    [Fact]
+    public async Task A_peer_that_leaves_during_the_handshake_causes_no_warning()
+    {
+        var server = await ServeAsync();
+        using var impatient = new TcpClient();
+        await impatient.ConnectAsync(IPEndPoint.Parse(_address));
+        var stream = impatient.GetStream();
+        impatient.Client.Shutdown(SocketShutdown.Send);
+        Assert.Equal(0, await stream.ReadAsync(new byte[1]).AsTask().WaitAsync(_patience));
+        Assert.Equal("key", (await CallAsync(_certificates.Clients)).Reply!.Detail);
+        Assert.DoesNotContain(server.Log.Lines, line => line.StartsWith("Cannot accept", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_client_with_TLS_sends_nothing_to_a_node_without_it()
     {
@@ -270,14 +295,16 @@ public sealed class TlsTests : IDisposable
         return _hosts[^1];
     }
 
-    private async Task<SocketHost> ServeAsync(
-        Action<Message>? onMessage = null, TlsOptions? tls = null, int handshakeSeconds = 180)
+    private Task<SocketHost> ServeAsync(
+        Action<Message>? onMessage = null, TlsOptions? tls = null, int handshakeSeconds = 180) =>
+        ServeAsync(Host(tls ?? _certificates.Nodes, handshakeSeconds), onMessage ?? (_ => { }));
+
+    private async Task<SocketHost> ServeAsync(SocketHost host, Action<Message> onMessage)
     {
-        var host = Host(tls ?? _certificates.Nodes, handshakeSeconds);
         await host.Loop.RunAsync(() => Task.FromResult(TestService.On(
             new RpcServer(host.Platform, new("c", new(1)), _address, _options),
             (command, reply) => reply.Send(new KvReply(new KvResult(KvStatus.Ok, command.Value, $"{command.Key}"))),
-            onMessage ?? (_ => { }))));
+            onMessage)));
         return host;
     }
 

@@ -45,12 +45,14 @@ internal static class CertsCommand
             var set = new CertificateDirectory(parsed.GetValue(directory)!);
             var names = parsed.GetValue(client) is { Length: > 0 } some ? some : [CertificateDirectory.DefaultClient];
             set.Create([.. LocalHosts.Union(parsed.GetValue(host) ?? [])], names);
-            var (nodes, clients) = (set.ForNodes, set.ForClients(names[0]));
+            var nodes = set.ForNodes;
+            var clients = names.Select(set.ForClients).Select(
+                files => $"--cacert {files.CaFile} --cert {files.CertFile} --key {files.KeyFile}");
             await parsed.InvocationConfiguration.Output.WriteLineAsync(
                 $"""
                 Nodes use     --ca-file {nodes.CaFile} --client-ca-file {nodes.ClientCaFile}
                               --cert-file {nodes.CertFile} --key-file {nodes.KeyFile}
-                Clients use   --cacert {clients.CaFile} --cert {clients.CertFile} --key {clients.KeyFile}
+                Clients use   {string.Join($"{Environment.NewLine}           or ", clients)}
                 Keep ca.key and client-ca.key on another machine: whoever has ca.key can take over the cluster.
                 """);
             return ExitCode.Good;

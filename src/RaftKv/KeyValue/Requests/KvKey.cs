@@ -102,12 +102,12 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     public override string ToString() => Encoding.UTF8.GetString(_bytes);
 
     /// <summary>Quotes the key for a message. A long key is shortened, and control characters are escaped.</summary>
-    internal string Quoted()
+    internal string Quoted(int longest = LongestQuoted)
     {
         var text = ToString();
-        if (text.Length <= LongestQuoted)
+        if (text.Length <= longest)
             return $"'{Escaped(text)}'";
-        var shown = char.IsHighSurrogate(text[LongestQuoted - 1]) ? LongestQuoted - 1 : LongestQuoted;
+        var shown = char.IsHighSurrogate(text[longest - 1]) ? longest - 1 : longest;
         return string.Create(
             CultureInfo.InvariantCulture, $"'{Escaped(text[..shown])}…' ({text.Length} characters)");
     }

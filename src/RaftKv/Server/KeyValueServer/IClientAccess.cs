@@ -33,11 +33,14 @@ public interface IClientAccess
     /// <summary>Adds <see cref="KvRequest.Forbidden"/> to a request that was just permitted.</summary>
     internal KvRequest Restrict(string? client, KvRequest request) => request;
 
+    /// <summary>Tells a client why it was denied.</summary>
+    internal string WhyDenied(string? client, bool administers) => "permission denied";
+
     /// <summary>The answer to a client that may not do what it asks for; <see langword="null"/> if it may.</summary>
-    internal static KvReply? Refusal(bool? isPermitted) => isPermitted switch
+    internal sealed KvReply? Refusal(bool? isPermitted, string? client, bool administers) => isPermitted switch
     {
         true => null,
-        false => new KvReply(KvStatus.Rejected, "permission denied"),
+        false => new KvReply(KvStatus.Rejected, WhyDenied(client, administers)),
         null => new KvReply(KvStatus.Busy, "this server does not know the users yet"),
     };
 }

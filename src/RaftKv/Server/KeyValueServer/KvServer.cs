@@ -367,7 +367,8 @@ public sealed class KvServer : IDisposable
             KvReply? refusal = null;
             if (server.Node.Access is { } access && !reply.IsToMember)
             {
-                refusal = IClientAccess.Refusal(access.Permits(reply.ClientName, command.Request));
+                refusal = access.Refusal(
+                    access.Permits(reply.ClientName, command.Request), reply.ClientName, administers: false);
                 if (refusal is null && command.Request.Leases.Any())
                     command = command with { Request = access.Restrict(reply.ClientName, command.Request) };
             }

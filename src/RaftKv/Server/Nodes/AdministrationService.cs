@@ -35,7 +35,8 @@ internal sealed partial class AdministrationService(
         var answer = request switch
         {
             _ when isRestricted && node.Access is { } access && !reply.IsToMember
-                && IClientAccess.Refusal(access.PermitsAdministration(reply.ClientName)) is { } refusal => refusal,
+                && access.Refusal(access.PermitsAdministration(reply.ClientName), reply.ClientName, administers: true)
+                    is { } refusal => refusal,
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
             MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
             StatusRequest => new KvReply(KvStatus.Ok) { Server = Status(replica) },

@@ -54,6 +54,7 @@ public sealed class RaftNode : IDisposable
             IsMember = id => _groups.Values.Any(
                 replica => replica.Raft.Configuration.Members.Any(member => options.NodeOf(member.Id) == id)),
             Refused = RefusedServers.Add,
+            Welcomed = RefusedServers.Forget,
         };
         Health = new NodeHealth(this);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });

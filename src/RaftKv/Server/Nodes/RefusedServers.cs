@@ -34,4 +34,8 @@ internal sealed class RefusedServers(TimeProvider time)
         else if (Latest.Count < Most)
             _latest.Add((time.GetTimestamp(), server));
     }
+
+    /// <summary>Forgets the refusal of a server that was welcomed afterwards.</summary>
+    public void Forget(NodeId id, string address) =>
+        _latest.RemoveAll(refusal => refusal.Server.Id == id && refusal.Server.Address == address);
 }

@@ -1,0 +1,53 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
+using RaftKv.Node.Startup;
+
+namespace RaftKv.Node.Commands;
+
+/// <summary>
+/// Finds flags that the parser has taken for data. Keys and values may begin with dashes, so only a word that is
+/// evidently meant as a flag counts, and none after <c>--</c>.
+/// </summary>
+internal static partial class StrayFlags
+{
+    private const string OfEveryEtcdctlCommand =
+        "command-timeout debug dial-timeout discovery-srv discovery-srv-name hex insecure-discovery "
+        + "insecure-skip-tls-verify insecure-transport keepalive-time keepalive-timeout password user write-out";
+
+    /// <summary>The flags in the arguments of a command, without their values, each with advice.</summary>
+    public static IEnumerable<(string Flag, string Advice)> Find(ParseResult parsed, IEnumerable<string> options)
+    {
+        var command = parsed.CommandResult.Command;
+        var data = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).ToArray();
+        return from token in parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
+               where data.Contains(token, ReferenceEqualityComparer.Instance) && Shape().IsMatch(token.Value)
+               let flag = token.Value.Split('=')[0]
+               let advice = Advice(flag, command, options)
+               where advice.Length > 0
+               select (flag, advice);
+    }
+
+    private static string Advice(string flag, Command command, IEnumerable<string> options)
+    {
+        var name = flag.TrimStart('-');
+        if (command.Arguments.FirstOrDefault(each => each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            is { } argument)
+            return $" Give {argument.Name} without a flag.";
+        return OfEtcdctl(command.Name) is { } own && $"{own} {OfEveryEtcdctlCommand}".Split(' ').Contains(name)
+            ? " It is a flag of etcdctl, which you can use at a node's etcd port."
+            : Spelling.Advice(flag, options);
+    }
+
+    private static string? OfEtcdctl(string command) => command switch
+    {
+        "put" => "ignore-lease ignore-value lease prev-kv",
+        "get" or "scan" => "consistency count-only from-key keys-only limit order prefix print-value-only rev sort-by",
+        "delete" => "from-key prefix prev-kv",
+        _ => null,
+    };
+
+    /// <summary><c>--name</c>, <c>--name=value</c>, or Go's <c>-name=value</c>.</summary>
+    [GeneratedRegex(@"^(--[A-Za-z][\w-]*(=|\z)|-[A-Za-z][\w-]*=)")]
+    private static partial Regex Shape();
+}
