@@ -94,9 +94,7 @@ public sealed partial class Clerk
         string server, CancellationToken cancellationToken = default) =>
         ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
-    /// <summary>Asks the leader for a snapshot, but reads none of it.</summary>
-    internal Task AskForSnapshotAsync(CancellationToken cancellationToken) =>
-        _administration.AdministerAsync(new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
+    internal AdministrationCalls Administration => _administration;
 
     internal IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
         string server, bool isBackup, CancellationToken cancellationToken) =>

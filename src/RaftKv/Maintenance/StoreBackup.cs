@@ -177,7 +177,7 @@ internal static class StoreBackup
         catch (KvRejectedException)
         {
             // The user has asked for a backup, not for this key. So the cluster shall refuse and log the backup.
-            await clerk.AskForSnapshotAsync(cancellationToken);
+            await clerk.Administration.AdministerAsync(new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
             throw;
         }
     }

@@ -16,6 +16,7 @@ internal sealed partial class AdministrationService(
 {
     private readonly NewMemberCheck _newMembers = new(platform, self, options);
     private readonly ILogger _audit = platform.Logging.CreateLogger("RaftKv.Audit");
+    private (string Client, string Request)? _lastBusy;
 
     public void OnRequest(in Frame request, RpcReply reply)
     {
@@ -45,8 +46,17 @@ internal sealed partial class AdministrationService(
         };
         // A server that does not lead refers the client to the leader, who logs the request.
         if (isRestricted && request is not SnapshotRequest { IsFirst: false } && answer.Status != KvStatus.NotLeader)
-            LogAdministered(_audit, client, request, answer.Status, answer.Detail ?? "");
+            Audit(client, request, answer);
         reply.Send(answer);
+    }
+
+    /// <summary>Logs a request, but not the repetitions with which a client waits while the answer is Busy.</summary>
+    private void Audit(string client, AdministrationRequest request, KvReply answer)
+    {
+        var before = _lastBusy;
+        _lastBusy = answer.Status == KvStatus.Busy ? (client, $"{request}") : null;
+        if (_lastBusy is null || _lastBusy != before)
+            LogAdministered(_audit, client, request, answer.Status, answer.Detail ?? "");
     }
 
     private async Task<KvReply> TransferAsync(IReplica replica, NodeId successor) =>
