@@ -23,18 +23,19 @@ internal static partial class StrayFlags
         return from token in parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
                where data.Contains(token, ReferenceEqualityComparer.Instance) && Shape().IsMatch(token.Value)
                let flag = token.Value.Split('=')[0]
-               let advice = Advice(flag, command, options)
+               let advice = Advice(flag, command, options, isKey: ReferenceEquals(token, data[0]))
                where advice.Length > 0
                select (flag, advice);
     }
 
-    private static string Advice(string flag, Command command, IEnumerable<string> options)
+    private static string Advice(string flag, Command command, IEnumerable<string> options, bool isKey)
     {
         var name = flag.TrimStart('-');
         if (command.Arguments.FirstOrDefault(each => each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             is { } argument)
             return $" Give {argument.Name} without a flag.";
-        return OfEtcdctl(command.Name) is { } own && $"{own} {OfEveryEtcdctlCommand}".Split(' ').Contains(name)
+        // A value may well be the flag of some program.
+        return isKey && OfEtcdctl(command.Name) is { } own && $"{own} {OfEveryEtcdctlCommand}".Split(' ').Contains(name)
             ? " It is a flag of etcdctl, which you can use at a node's etcd port."
             : Spelling.Advice(flag, options);
     }

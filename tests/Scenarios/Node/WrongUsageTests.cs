@@ -32,6 +32,8 @@ public sealed class WrongUsageTests
     [InlineData("put k -----BEGIN")]
     [InlineData("put k ---")]
     [InlineData("put k --verbose")]
+    [InlineData("put k --debug")]
+    [InlineData("put k --user=root")]
     [InlineData("put k --color=auto")]
     [InlineData("put k -group")]
     [InlineData("put k --prefix")]
