@@ -89,8 +89,9 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         Action<TResponse, ResponseHeader> setHeader, Func<TResponse, RepeatedField<Protocol.Member>> members,
         Action<TResponse, ulong>? complete = null)
         where TRequest : class, IMessage<TRequest>
-        where TResponse : IMessage<TResponse>, new() =>
-        Method.Unary(
+        where TResponse : IMessage<TResponse>, new()
+    {
+        var method = Method.Unary(
             $"/etcdserverpb.Cluster/Member{name}", $"cluster/member/{name.ToLowerInvariant()}", parser,
             Method.ForAdministrators, async (request, call) =>
             {
@@ -103,7 +104,9 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
                 var response = await AnswerAsync(after, setHeader, members);
                 complete?.Invoke(response, store.Identity.Of(change.Id));
                 return response;
-            }) with { Action = "Changing the members" };
+            });
+        return method with { Action = "Changing the members" };
+    }
 
     private async ValueTask<Configuration> ProposeAsync(MemberChange change, CancellationToken cancellationToken)
     {

@@ -127,13 +127,16 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     private static Method Audited<TRequest, TResponse>(
         string name, string jsonPath, MessageParser<TRequest> parser, Func<TRequest, Call, ValueTask<TResponse>> answer)
         where TRequest : class, IMessage<TRequest>
-        where TResponse : IMessage<TResponse> =>
-        Method.Open($"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, (request, call) =>
+        where TResponse : IMessage<TResponse>
+    {
+        var method = Method.Open($"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, (request, call) =>
         {
             call.Action = name + UserChangeText.Of(request);
             call.Access?.Administrate();
             return answer(request, call);
-        }) with { Action = name };
+        });
+        return method with { Action = name };
+    }
 
     private static void Enable(UserStore users, AuthEnableRequest request)
     {

@@ -21,9 +21,7 @@ public sealed class EveryOperationTests
     private static readonly Dictionary<string, string> _elsewhere = new()
     {
         ["Clerk.InNode"] = "the services of the etcd API create this Clerk",
-        ["ClerkOptions.set_Founding"] = "the nodes of a sharded store and the etcd API set it",
         ["ClerkOptions.set_Tls"] = "only the sockets of a real machine read it",
-        ["StoreBackup.SaveAsync"] = "the operator of other seeds takes the backups",
         ["KvRequest.set_Operation"] = "the factory methods set it",
         ["KvRequest.set_Key"] = "the factory methods set it",
         ["KvRequest.set_Expected"] = "the factory methods set it",

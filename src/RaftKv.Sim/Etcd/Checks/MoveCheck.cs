@@ -63,6 +63,7 @@ internal sealed class MoveCheck
         World.Sleep(_electionTimeout * 2);
         if (Alarms.Any())
             Fail(EtcdProperties.Alarms, $"raise {Alarms.First().Name}, although nothing is wrong");
+        new RefusedBackupCheck(mayRead: _call.EndedTicks % 2 == 0).Run(World, _machines);
         Damage(_machines[_call.CalledTicks % Members]);
     }
 
@@ -118,6 +119,8 @@ internal sealed class MoveCheck
             Plan = new MemberPlan(ProfileOf(machine), _founders, IsNew: true),
             Started = server => found = Describe(server.StateMachine, 0),
         };
+        machine.Network = (network, options) => new NamedPeers(
+            network, options.Plan!.Addresses, address => Array.Exists(_machines, each => each.Address == address));
         if (machine.TryServe() is { } refusal)
             Fail(EtcdProperties.Moves, $"cannot start {machine.Address}: {refusal.Message}");
         var same = found.Zip(expected).TakeWhile(both => both.First == both.Second).Count();

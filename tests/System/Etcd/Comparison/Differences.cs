@@ -70,7 +70,8 @@ internal static class Differences
         new("ids of members", "differ between clusters",
             "repeat in clusters of the same `ClusterId`, which all of `raftkv etcd` have"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits the memory. A refused write changes nothing. `serve` raises no alarm"),
+            "limits the memory. A refused write changes nothing. "
+            + "`serve` raises NOSPACE only if `MaxHistoryMegabytes` is 0"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire"),
     ];
