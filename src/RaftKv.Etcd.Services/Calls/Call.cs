@@ -39,7 +39,7 @@ internal abstract class Call
     /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
     public string? User { get; private set; }
 
-    /// <summary>What the call does, for the audit log; <see langword="null"/>: it is not logged.</summary>
+    /// <summary>Describes the call in the audit log; <see langword="null"/>: the call is not logged.</summary>
     public string? Action { get; set; }
 
     /// <summary>The name in the client's certificate and its address, for the audit log.</summary>

@@ -10,7 +10,7 @@ internal static class UserChangeText
     /// <summary>Callers who are refused are logged, too, so their texts are limited.</summary>
     private const int Longest = 256;
 
-    /// <summary>What follows the name of the method, with its leading space.</summary>
+    /// <summary>Returns the text after the name of the method, with a leading space.</summary>
     public static string Of(IMessage request) => request switch
     {
         AuthUserAddRequest add => Name(add.Name),

@@ -100,7 +100,7 @@ public sealed class RaftNode : IDisposable
     /// <summary>Servers that tried to connect but belong to another cluster.</summary>
     internal RefusedServers RefusedServers { get; }
 
-    /// <summary>The time of the last backup of any group, in seconds since 1970; 0: never.</summary>
+    /// <summary>The time of the last backup of any group, in seconds since 1970; 0: none since the start.</summary>
     internal long LastBackupSeconds { get; private set; }
 
     /// <summary>Records that a client has read a backup to its end.</summary>

@@ -11,7 +11,7 @@ internal interface IReplica : IDisposable
     /// <summary>Whether the replica has stopped.</summary>
     bool IsStopped { get; }
 
-    /// <summary>Says that a fault has stopped the replica, and which; <see langword="null"/>: none has.</summary>
+    /// <summary>Describes the fault that has stopped the replica; <see langword="null"/>: there is none.</summary>
     string? Fault { get; }
 
     /// <summary>The last entry that the state machine has applied.</summary>
