@@ -22,7 +22,7 @@ internal static class MutationCommand
         };
         var tests = new Option<string>("--tests")
         {
-            Description = "The folders of tests/Scenarios whose tests judge, with commas between them.",
+            Description = "The namespaces in tests/Scenarios whose tests judge, with commas between them.",
             DefaultValueFactory = _ => "Consensus,Storage,Scripts,Replicas,Operations,Releases",
         };
         var file = new Argument<string>("FILE") { Description = "The mutants that each seed reaches." };

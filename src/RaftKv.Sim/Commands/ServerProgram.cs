@@ -10,17 +10,18 @@ namespace RaftKv.Sim.Commands;
 internal static class ServerProgram
 {
     /// <param name="error">Receives the progress, or the reason why there is no program.</param>
-    /// <param name="name">The project of the program.</param>
+    /// <param name="project">The folder of the program in a clone.</param>
     /// <returns>The path of the main assembly; null if there is none.</returns>
-    public static string? Find(TextWriter error, string name = "RaftKv.Node")
+    public static string? Find(TextWriter error, string project = "src/RaftKv.Node")
     {
+        var name = Path.GetFileName(project);
         var packed = Path.Combine(AppContext.BaseDirectory, "server", $"{name}.dll");
         if (File.Exists(packed))
             return packed;
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
         {
             if (File.Exists(Path.Combine(folder.FullName, "RaftKv.sln")))
-                return Build(Path.Combine(folder.FullName, "src", name, $"{name}.csproj"), error);
+                return Build(Path.Combine(folder.FullName, project, $"{name}.csproj"), error);
         }
 
         error.WriteLine($"There is no {packed}. Use --program in the tool raftkv-sim, or in a clone of RaftKv.");

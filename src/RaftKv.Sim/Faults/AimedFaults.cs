@@ -20,11 +20,6 @@ internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers
         Enum.GetValues<Moment>().Where(each => (each & moments) != Moment.None)
             .Select(each => new AimedFaults(world, servers, settings, each));
 
-    /// <summary>Draws the moments of a seed: none in half of the seeds, and each fourth one in the others.</summary>
-    public static Moment Draw(IDecisions choose) => Swarm.Often(choose, "aimed faults")
-        ? Enum.GetValues<Moment>().Where(_ => choose.Choose("moment", 4) == 3).Aggregate(Moment.None, (a, b) => a | b)
-        : Moment.None;
-
     public override void Start() => Moments.Listener += OnMoment;
 
     private void OnMoment(Moment reached)

@@ -158,7 +158,7 @@ internal sealed partial record SeedConfiguration
             ClusterFaults = drawn.ClusterFaults with
             {
                 DamagesLog = drawn.ClusterFaults.DiskLossAfter != default && choose.Choose("only damage", 3) > 0,
-                AimedAt = Sim.Faults.AimedFaults.Draw(choose),
+                AimedAt = DrawMoments(choose),
             },
         };
     }

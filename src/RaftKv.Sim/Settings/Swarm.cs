@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
@@ -42,6 +43,11 @@ internal static class Swarm
         var removes = drawn.ClusterFaults.MembershipEvery != default || drawn.ClusterFaults.DiskLossAfter != default;
         return removes ? drawn with { Raft = drawn.Raft with { PreVoters = -1, QuorumCheckers = -1 } } : drawn;
     }
+
+    /// <summary>Draws the moments of a seed: none in half of the seeds, and each fourth one in the others.</summary>
+    public static Moment DrawMoments(IDecisions choose) => Often(choose, "aimed faults")
+        ? Enum.GetValues<Moment>().Where(_ => choose.Choose("moment", 4) == 3).Aggregate(Moment.None, (a, b) => a | b)
+        : Moment.None;
 
     public static bool Often(IDecisions choose, string fault) => choose.Choose(fault, 2) == 1;
 

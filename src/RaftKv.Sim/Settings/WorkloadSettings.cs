@@ -29,7 +29,7 @@ internal sealed record WorkloadSettings
     /// <summary>The percentage of the other reads that are stale reads from one server.</summary>
     public required int StaleReadPercent { get; init; }
 
-    /// <summary>Mean time between <see cref="ReadProbes"/>; zero: none.</summary>
+    /// <summary>Mean time between <see cref="Faults.ReadProbes"/>; zero: none.</summary>
     public required TimeSpan ReadProbeEvery { get; init; }
 
     /// <summary>The percentage of written values that fill several disk sectors.</summary>

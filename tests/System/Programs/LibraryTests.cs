@@ -14,7 +14,7 @@ public sealed class LibraryTests
 {
     private const string Log = "PRAGMA+journal_mode=WAL";
 
-    private static readonly string _program = SampleRunTests.ProgramOf("tests/LibraryPrograms");
+    private static readonly string _program = SampleRunTests.ProgramOf("tests/Fixtures/LibraryPrograms");
 
     [Fact]
     public void A_service_with_TLS_and_SQLite_keeps_its_orders_and_repeats()

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
 
-/// <summary>Programs use a real PostgreSQL server in lock-step. <c>tests/Databases</c> has the programs.</summary>
+/// <summary>The programs of <c>tests/Fixtures/Databases</c> use a real PostgreSQL server in lock-step.</summary>
 public sealed class PostgresTests
 {
     [PostgresFact]
@@ -33,7 +33,7 @@ public sealed class PostgresTests
     [PostgresFact]
     public void A_setup_meets_no_broken_connection_and_a_service_may_crash_while_its_database_is_down()
     {
-        var store = SimService.Of("store", SampleRunTests.ProgramOf("tests/Databases")).WithSetup("transfers");
+        var store = SimService.Of("store", SampleRunTests.ProgramOf("tests/Fixtures/Databases")).WithSetup("transfers");
         var options = new ProgramOptions
         {
             Services = [ServiceOptions.Postgres("db"), store.WithArguments("impatient").WithRestarts().Options],
@@ -80,7 +80,8 @@ public sealed class PostgresTests
             using var simulator = Process.Start(new ProcessStartInfo("dotnet",
             [
                 SampleRunTests.ProgramOf("src/RaftKv.Sim"), "run", directory.File("system.json"),
-                "--client", SampleRunTests.ProgramOf("tests/Databases"), "--client-args", "transfers", "--jobs", "1",
+                "--client", SampleRunTests.ProgramOf("tests/Fixtures/Databases"),
+                "--client-args", "transfers", "--jobs", "1",
             ])
             {
                 Environment = { ["TMPDIR"] = temp.FullName },
@@ -108,7 +109,7 @@ public sealed class PostgresTests
         var options = new ProgramOptions
         {
             Services = [ServiceOptions.Postgres("db")],
-            Client = SampleRunTests.ProgramOf("tests/Databases"),
+            Client = SampleRunTests.ProgramOf("tests/Fixtures/Databases"),
             ClientArguments = program,
             Faults = faults,
         };

@@ -9,7 +9,7 @@ namespace RaftKv.Scenarios.Programs;
 /// </summary>
 public sealed class RealNodeTests
 {
-    private static readonly string _server = Repository.ProgramOf(RealCluster.Project);
+    private static readonly string _server = SampleRunTests.ProgramOf(RealCluster.Project);
 
     [Fact]
     public void Three_real_nodes_serve_a_client()

@@ -5,10 +5,10 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
 
-/// <summary>Services by name, with Redis and RaftKv. <c>tests/Databases</c> has the programs.</summary>
+/// <summary>Services by name, with Redis and RaftKv. <c>tests/Fixtures/Databases</c> has the programs.</summary>
 public sealed class ServiceTests
 {
-    private static readonly string _client = SampleRunTests.ProgramOf("tests/Databases");
+    private static readonly string _client = SampleRunTests.ProgramOf("tests/Fixtures/Databases");
 
     [Fact]
     public void Redis_starts_empty_and_expires_keys_in_simulated_time()

@@ -1,0 +1,117 @@
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>
+/// A file of a stopped node is damaged or lost. With a majority of other nodes and no shards, the node repairs itself.
+/// Otherwise it refuses to start, and the operator puts the intact files back.
+/// </summary>
+internal sealed class DamageActs(Site site)
+{
+    public bool Damage()
+    {
+        var cluster = site.Cluster;
+        var canRepair = cluster is { Shards: 0, Nodes.Count: >= 3 };
+        // A node with one other member would wait for ever for a majority.
+        if (!canRepair && (cluster is { Shards: 0, Nodes.Count: 2 } || site.Often("other act")))
+            return false;
+        site.Settle();
+        var node = site.Pick(cluster.Nodes);
+        node.Stop();
+        var intact = node.FilesIn(site.NewDirectory());
+        node.Files.CopyTo(intact);
+        var isFlipped = Harm(node, out var file);
+        // For a snapshot, the command prints an error of the disk in place of the damage.
+        var mayMeetError = site.HasFaults && site.Configuration.Faults.DiskErrorEvery > TimeSpan.Zero;
+        var description = Inspect(node, file);
+        var isNamed = !isFlipped || mayMeetError || description.Contains("damaged", StringComparison.Ordinal)
+            || description.Contains("cannot be read", StringComparison.Ordinal);
+        var replica = cluster.Groups[0].ReplicasOf(node.Id).SingleOrDefault();
+        Site.Assign(node, cluster);
+        var endFault = site.CommandFaults.Prepare(node, 30);
+        var refusal = node.TryServe(cluster.Shards, joins: false, cluster.Nodes);
+        endFault();
+        Promise.Repair.Require(
+            isNamed || (refusal is null && replica is not { IsRepaired: true }),
+            $"`inspect` does not name the damage in {file} on {node.Address}: {description}");
+        if (refusal is null)
+        {
+            if (replica is { IsRepaired: true })
+                site.Situations.Reach(Situation.DamagedLogRepaired);
+            return true;
+        }
+
+        Promise.Repair.Require(!canRepair, $"{node.Address} does not repair itself: {refusal.Message}");
+        intact.CopyTo(node.Files);
+        replica?.IsRepaired = false;
+        site.Serve(node);
+        return true;
+    }
+
+    /// <summary>Flips a bit near the end of the log. The rest still names the cluster.</summary>
+    public void HarmEnd(Machine node)
+    {
+        var file = node.Files.Names.Last(name => SegmentHeader.TryParseName(name, out _));
+        var bytes = node.Files.Read(file);
+        Flip(node, file, bytes, bytes.AsSpan().LastIndexOfAnyExcept((byte)0));
+    }
+
+    /// <returns>Whether a bit has flipped.</returns>
+    private bool Harm(Machine node, out string file)
+    {
+        string[] data = [.. node.Files.Names.Where(IsData)];
+        file = site.Pick(data);
+        var bytes = node.Files.Read(file);
+        var used = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        var kind = site.Choose.Choose("damage", 6);
+        if (kind == 0 && data.Length > 1)
+        {
+            Announce(node, $"{file} is lost");
+            node.Files.Delete(file);
+            return false;
+        }
+
+        var place = site.Choose.Choose("place", kind == 1 ? Math.Min(100, used) : used);
+        if (kind == 2)
+        {
+            Announce(node, $"{file} ends after {place} bytes");
+            node.Files.Write(file, bytes[..place]);
+            return false;
+        }
+
+        Flip(node, file, bytes, place);
+        return true;
+    }
+
+    private static bool IsData(string name) =>
+        SnapshotHeader.TryParseName(name, out _, out _) || SegmentHeader.TryParseName(name, out _);
+
+    private void Flip(Machine node, string file, byte[] bytes, int place)
+    {
+        Announce(node, $"a bit at offset {place} of {file} has flipped");
+        bytes[place] ^= (byte)(1 << site.Choose.Choose("bit", 8));
+        node.Files.Write(file, bytes);
+    }
+
+    private void Announce(Machine node, string damage)
+    {
+        site.Say($"starts {node.Address} again, but {damage}");
+        foreach (var group in site.Cluster.Groups)
+        {
+            foreach (var replica in group.ReplicasOf(node.Id))
+                replica.DamagedAt = group.Applied;
+        }
+    }
+
+    /// <summary>The lines of <c>inspect</c> about a file.</summary>
+    private string Inspect(Machine node, string file)
+    {
+        var lines = new List<string>();
+        site.Offline(
+            node, async platform => lines = await StorageInspection.DescribeAsync(platform.Disk).ToListAsync());
+        return string.Join(" ", lines.SkipWhile(line => !line.StartsWith(file, StringComparison.Ordinal))
+            .TakeWhile((line, number) => number == 0 || line.StartsWith(' ')));
+    }
+}

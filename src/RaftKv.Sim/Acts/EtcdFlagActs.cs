@@ -1,0 +1,249 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Maintenance;
+using RaftKv.Sim.Checks;
+using RaftKv.Storage;
+using RaftKv.Wire;
+using Member = RaftKv.Etcd.Protocol.Member;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>
+/// A cluster of <c>raftkv etcd</c>. Nobody runs <c>init</c> or names an id, and a machine keeps its first flags,
+/// whatever happens to its directory.
+/// </summary>
+internal sealed class EtcdFlagActs(Site site, MemberActs members)
+{
+    private readonly MemberApi _api = new(site);
+    private readonly Dictionary<Machine, Flags> _flags = [];
+
+    private List<Machine> Nodes => site.Cluster.Nodes;
+
+    /// <summary>Starts the founders in any order. The last one may come when the others have a leader.</summary>
+    public void Found()
+    {
+        site.Say($"founds a cluster of {Nodes.Count} nodes with etcd's flags");
+        var order = site.Pick(Nodes, Nodes.Count);
+        foreach (var node in order)
+        {
+            var flags = new Flags([.. Nodes], IsNew: true);
+            if (node == order[^1] && Nodes.Count >= 3 && site.Often("late"))
+            {
+                site.Insist("the first election", () => order[..^1].All(IsKnown));
+                RequireRefusal(node, flags with { Token = "another" }, "another token");
+                flags = flags with { IsNew = site.Often("state") };
+            }
+
+            var end = site.CommandFaults.Prepare(node, 24);
+            Start(node, flags);
+            site.World.Sleep(site.ElectionTimeout * site.Choose.Choose("pause", 3));
+            end();
+        }
+
+        Nodes.ForEach(AwaitKnown);
+    }
+
+    /// <summary>Upgrades the nodes of <c>serve</c> one after the other, and gives them etcd's flags.</summary>
+    public void Adopt()
+    {
+        foreach (var node in site.Pick(Nodes, Nodes.Count))
+        {
+            site.Say($"upgrades {node.Address} from protocol {site.Protocol}, and gives it etcd's flags");
+            site.Settle();
+            node.Stop();
+            site.Upgrade(node);
+            Start(node, new Flags([.. Nodes], IsNew: site.Often("state")));
+            site.Health.AwaitReady(node);
+        }
+
+        site.Protocol = ProtocolVersions.Supported.Newest;
+        Nodes.ForEach(AwaitKnown);
+    }
+
+    public bool Change()
+    {
+        if (Nodes.Count > 3)
+        {
+            members.Remove(site.Pick(Nodes));
+            return true;
+        }
+
+        // A member that is down meanwhile may come back to a leader of which it has never heard.
+        site.Settle();
+        var absent = Nodes.Count == 3 && site.Often("absent") ? site.Pick(Nodes) : null;
+        var added = site.Spare()!;
+        if (absent is not null)
+        {
+            site.Say($"stops {absent.Address}");
+            Nodes.Remove(absent);
+            absent.Stop();
+        }
+
+        Add(added);
+        while (Nodes.Count == 2)
+            Add(site.Spare()!);
+        if (absent is null)
+            return true;
+        site.Insist("client transfer", clerk => clerk.TransferLeadershipAsync(added.Id).AsTask());
+        Nodes.Add(absent);
+        Start(absent, _flags[absent]);
+        site.Settle();
+        return true;
+    }
+
+    /// <summary>Once a member has data, the first members do not matter, and its address may be left out.</summary>
+    public bool Restart()
+    {
+        var node = site.Pick(Nodes);
+        site.Say($"restarts {node.Address} with other flags");
+        var first = _flags[node];
+        var flags = new Flags([node], IsNew: site.Often("state"))
+        {
+            ClientUrl = $"https://{node.Address}:{site.Act?.Number}",
+            LacksAddress = site.Often("address"),
+        };
+        Start(node, flags);
+        AwaitKnown(node);
+        Start(node, first with { ClientUrl = flags.ClientUrl });
+        return true;
+    }
+
+    public bool LoseDirectory()
+    {
+        if (Nodes.Count < 3)
+            return false;
+        // A lone founder has nobody to ask, so the others must be able to reach it.
+        var lone = Nodes.Find(each => _flags[each].Initial.Count == 1);
+        var node = lone ?? site.Pick(Nodes);
+        if (lone is not null)
+            site.Stabilize();
+        site.Insist("the wait for durable terms", () => Nodes.TrueForAll(
+            each => each.Server?.Replica.Raft.DurableHardState.Term > Term.Zero));
+        site.Settle();
+        site.Say($"finds the directory of {node.Address} empty, and starts it with its first flags");
+        node.Stop();
+        node.Directory = site.NewDirectory();
+        if (lone is null && site.Often("the others are down"))
+            StartAlone(node);
+        var refusal = TryStart(node, _flags[node]);
+        Promise.LostData.Require(
+            refusal is MissingStorageException && !NewStorage.HasData(node.Files.Names),
+            $"{node.Address} starts again without its data{(refusal is null ? "" : $", and says: {refusal.Message}")}");
+        members.Remove(node);
+        Add(node);
+        return true;
+    }
+
+    private static bool IsKnown(Machine node) => node.Server?.Replica.Raft is { } raft
+        && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };
+
+    private static MemberProfile ProfileOf(Machine node) => new($"member-{node.Address}", UsesTls: true);
+
+    private void StartAlone(Machine node)
+    {
+        site.Say($"stops the others for a while, so that nobody answers {node.Address}");
+        Nodes.ForEach(each => each.Stop());
+        Start(node, _flags[node]);
+        site.World.Sleep(site.ElectionTimeout * 4);
+        Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
+        node.Stop();
+        foreach (var other in Nodes.Where(each => each != node))
+            Start(other, _flags[other]);
+    }
+
+    private void Add(Machine machine)
+    {
+        var isLearner = site.Often("learner");
+        site.Say($"adds {machine.Address} as a {(isLearner ? "learner" : "voter")} with etcdctl");
+        machine.Stop();
+        machine.Directory = site.NewDirectory();
+        var flags = new Flags([.. Nodes, machine], IsNew: false);
+        if (site.Often("starts too early"))
+            RequireRefusal(machine, flags, "no `member add`");
+        Member? listed = null;
+        site.Insist("etcdctl member add", () =>
+        {
+            _api.Call(new MemberAddRequest { PeerURLs = { MemberApi.UrlOf(machine) }, IsLearner = isLearner });
+            return (listed = _api.Find(machine)) is not null;
+        });
+        Promise.Placement.Require(
+            listed is { Name: "", ClientURLs: [] } && listed.IsLearner == isLearner,
+            $"before its start, {machine.Address} is listed as {listed}");
+        site.Insist("client members", async clerk => machine.Id = (await clerk.ChangeMembersAsync([])).Members
+            .FirstOrDefault(member => member.Address == machine.Address).Id.Value);
+        if (site.Often("wrong state"))
+            RequireRefusal(machine, flags with { IsNew = true }, "the state `new`");
+        Start(machine, flags);
+        AwaitKnown(machine);
+        site.World.Sleep(site.ElectionTimeout * 2);
+        Promise.Placement.Require(
+            _api.Find(machine)!.IsLearner == isLearner, $"{machine.Address} has another role than it was added with");
+        site.Insist($"the vote of {machine.Address}", () =>
+        {
+            if (isLearner)
+                _api.Call(new MemberPromoteRequest { ID = listed.ID });
+            return KnownCluster.IsVoter(machine);
+        });
+        Nodes.Add(machine);
+    }
+
+    /// <summary>Waits as the etcd port does. Then the list has the member's name, and soon its URLs.</summary>
+    private void AwaitKnown(Machine node)
+    {
+        site.Insist($"the start of {node.Address}", () =>
+        {
+            var isKnown = false;
+            return node.Post(async _ => isKnown = node.Node is { } up && await up.Publisher!.WaitUntilKnownAsync())
+                && isKnown;
+        });
+        site.Insist($"the name and the URLs of {node.Address}", () =>
+            _api.Find(node) is { ClientURLs: [var url] } member
+            && (member.Name, url) == (ProfileOf(node).Name, _flags[node].ClientUrl));
+    }
+
+    private void RequireRefusal(Machine node, Flags flags, string mistake) => Promise.Refusal.Require(
+        TryStart(node, flags) is MissingStorageException, $"{node.Address} starts with {mistake}");
+
+    private IOException? TryStart(Machine node, Flags flags)
+    {
+        Configure(node, flags);
+        return node.TryServe();
+    }
+
+    private void Start(Machine node, Flags flags)
+    {
+        Configure(node, _flags[node] = flags);
+        node.Start(0, joins: false, []);
+    }
+
+    private void Configure(Machine node, Flags flags)
+    {
+        var initial = MemberPlan.Founders(flags.Initial.Select(each => (each.Address, ProfileOf(each))), flags.Token);
+        var id = initial.Members.First(member => member.Address == node.Address).Id;
+        node.Network = (network, options) => options.Plan is { } plan
+            ? new NamedPeers(network, plan.Addresses, address => site.Machines.Any(each => each.Address == address))
+            : network;
+        node.Configure = options => site.Cluster.Observe(options) with
+        {
+            Plan = new MemberPlan(ProfileOf(node) with { ClientUrls = flags.ClientUrl }, initial, flags.IsNew)
+            {
+                LacksAddress = flags.LacksAddress,
+            },
+            Server = options.Server with
+            {
+                Address = flags.LacksAddress ? "localhost" : node.Address,
+                ListenAddress = node.Address,
+                Replica = options.Server.Replica with { Raft = options.Server.Replica.Raft with { Id = id } },
+            },
+        };
+    }
+
+    private sealed record Flags(IReadOnlyList<Machine> Initial, bool IsNew)
+    {
+        public string Token { get; init; } = "token";
+
+        public string ClientUrl { get; init; } = "https://clients";
+
+        public bool LacksAddress { get; init; }
+    }
+}

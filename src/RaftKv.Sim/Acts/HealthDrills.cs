@@ -1,0 +1,104 @@
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>One fault at a time in a calm cluster. The check that the manual names for it must fail.</summary>
+internal sealed class HealthDrills(Site site, SiteClients clients)
+{
+    private HealthWatch Health => site.Health;
+
+    public bool Drill()
+    {
+        site.Stabilize();
+        var cluster = site.Cluster;
+        var node = site.Pick(cluster.Nodes.Where(KnownCluster.IsVoter).ToArray());
+        var hasPeers = node.Server!.Replica.Raft.Configuration.Voters.Count > 1;
+        clients.IsQuiet = true;
+        switch (site.Choose.Choose("drill", 5))
+        {
+            case 0 when hasPeers:
+                Isolate(node);
+                break;
+            case 1 when hasPeers && cluster.Shards == 0:
+                HangOtherDisks(cluster.LeaderOf(0)!.Value.Machine);
+                break;
+            case 2:
+                site.Say($"finds that the disk of {node.Address} hangs");
+                Hang([node], () => Health.RequireFailure(node, "disk", "its disk hangs"));
+                break;
+            case 3:
+                Pause(node);
+                break;
+            default:
+                ExpireCertificate(node);
+                break;
+        }
+
+        clients.IsQuiet = false;
+        return true;
+    }
+
+    private void Isolate(Machine node)
+    {
+        site.Say($"delays the messages from the other nodes to {node.Address}");
+        var links = site.Cluster.Nodes.Where(other => other != node)
+            .Select(other => site.World.Network.Link(other.Host.Index, node.Host.Index)).ToArray();
+        foreach (var link in links)
+            link.Hold();
+        site.World.Sleep(HealthCheck.Timeout);
+        Health.RequireFailure(node, "linearizable_read", "it hears no other node");
+        Promise.Health.Require(Health.Live(node).IsHealthy, $"{node.Address} is not alive without the others");
+        foreach (var link in links)
+            link.Release();
+    }
+
+    private void HangOtherDisks(Machine leader)
+    {
+        site.Say($"finds that all disks but that of {leader.Address} hang");
+        Hang([.. site.Cluster.Nodes.Where(node => node != leader)], () =>
+        {
+            if (leader.Server!.Replica.Raft is var raft && raft.LastIndex > raft.CommitIndex)
+                Health.RequireFailure(leader, "commit", "no other node can store its entries");
+        });
+    }
+
+    private void Hang(Machine[] nodes, Action check)
+    {
+        var end = site.World.Now + (HealthCheck.Timeout * 2.2);
+        foreach (var node in nodes)
+            node.Host.DiskFaults.HangsUntilTicks = end.Ticks;
+        site.World.Sleep(HealthCheck.Timeout * 1.1);
+        check();
+        if (end > site.World.Now)
+            site.World.Sleep(end - site.World.Now);
+    }
+
+    private void Pause(Machine node)
+    {
+        site.Say($"finds that {node.Address} stands still");
+        node.Host.Pause();
+        Promise.Health.Require(!Health.Live(node).IsHealthy, $"{node.Address} is alive although it stands still");
+        Health.RequireFailure(node, "loop", "it stands still");
+        node.Host.Resume();
+    }
+
+    private void ExpireCertificate(Machine node)
+    {
+        site.Say($"lets the certificate of {node.Address} expire");
+        var (health, now) = (node.Server!.Node.Health, node.Host.Time.GetUtcNow());
+        foreach (var days in (int[])[31, 29])
+        {
+            health.Certificate = () => new CertificateExpiry("node.crt", now.AddDays(days));
+            Promise.Health.Require(
+                health.Faults.Count == 0 && health.Warnings.Count == (days < 30 ? 1 : 0),
+                $"{days} days before the end of its certificate, {node.Address} has {health.Warnings.Count} warnings "
+                + $"and {health.Faults.Count} faults");
+        }
+
+        health.Certificate = () => new CertificateExpiry("node.crt", now.AddSeconds(-1));
+        Health.RequireFailure(node, NodeHealth.Certificates, "it has expired");
+        Promise.Health.Require(Health.Status() is not null, "`client status` passes with an expired certificate");
+        health.Certificate = static () => null;
+    }
+}

@@ -1,0 +1,100 @@
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>Asks for health, as <c>/readyz</c> and <c>client status</c> do, and checks the answers.</summary>
+internal sealed class HealthWatch
+{
+    private readonly Site _site;
+    private readonly Dictionary<Machine, (int Generation, HealthProbe Probe)> _probes = [];
+
+    public HealthWatch(Site site)
+    {
+        _site = site;
+        Host = site.World.AddNode("monitor", _ => { });
+        Host.Start();
+    }
+
+    /// <summary>The host that asks.</summary>
+    public SimNode Host { get; }
+
+    /// <summary>Asks a node of the cluster. If it is ready, it must have all that was committed a second ago.</summary>
+    public async Task<HealthReport> ProbeAsync(Machine machine)
+    {
+        var (cluster, asked) = (_site.Cluster, _site.World.Now);
+        var voters = KnownCluster.ServersOf(machine).Where(Votes).ToArray();
+        var report = await ProbeOf(machine).ReadyAsync();
+        foreach (var server in voters.Where(server => report.IsHealthy && Votes(server) && !server.Replica.IsStopped))
+        {
+            var next = server.Replica.Applied.Next;
+            if (cluster.Groups[server.Group.Value].AppliedAt(next) is { } at && at < asked - HealthCheck.Timeout)
+            {
+                throw Promise.Health.Broken(
+                    $"{machine.Address} is ready, but lacks entry {next} of {server.Group}, which was committed "
+                    + $"{Seconds.Duration(asked - at)} before the question");
+            }
+        }
+
+        return report;
+    }
+
+    /// <summary>Like <see cref="ProbeAsync"/>, for the operator.</summary>
+    public HealthReport Ready(Machine machine) => Ask(machine, "readyz", () => ProbeAsync(machine));
+
+    public HealthReport Live(Machine machine) => Ask(machine, "livez", () => ProbeOf(machine).LiveAsync());
+
+    public static bool Fails(HealthReport report, string check) =>
+        report.Results.Any(result => result.Check == check && result.Problem is not null);
+
+    /// <summary>Requires that a check of a node fails now, in all forms of the answer.</summary>
+    public void RequireFailure(Machine machine, string check, string although)
+    {
+        var report = Ready(machine);
+        Promise.Health.Require(
+            Fails(report, check) && report.HttpStatus == 503
+            && report.ToText().Contains($"[-]{check} failed", StringComparison.Ordinal)
+            && report.ToJson().Contains("\"health\":\"false\"", StringComparison.Ordinal),
+            $"the check '{check}' of {machine.Address} passes although {although}: {report.ToJson().TrimEnd()}");
+    }
+
+    public void AwaitReady(Machine machine) => _site.Insist($"the wait until {machine.Address} is ready", () =>
+    {
+        var report = Ready(machine);
+        _site.LastProblem = report.ToJson().TrimEnd();
+        return report.HttpStatus == 200;
+    });
+
+    /// <summary>Runs <c>client status</c>.</summary>
+    /// <returns>Why the cluster does not work; null if it does.</returns>
+    public string? Status(IReadOnlyList<string>? endpoints = null)
+    {
+        var status = new ClusterStatus();
+        _site.Desk.Run(platform => status.AskAsync(
+            endpoints ?? _site.Endpoints, servers => _site.NewClerk(platform, servers), default));
+        return status.Problem();
+    }
+
+    private static bool Votes(KvServer server) => server.Replica.Raft.Configuration.IsVoter(server.Replica.Raft.Id);
+
+    private HealthProbe ProbeOf(Machine machine)
+    {
+        if (!_probes.TryGetValue(machine, out var known) || known.Generation != machine.Host.Generation)
+            _probes[machine] = known = (machine.Host.Generation, new(machine.Host.Platform!.Loop, Host.Time));
+        known.Probe.Health = machine.Server?.Node.Health;
+        return known.Probe;
+    }
+
+    private HealthReport Ask(Machine machine, string page, Func<Task<HealthReport>> ask)
+    {
+        Task<HealthReport>? asking = null;
+        var asked = _site.World.Now;
+        Host.Post(() => asking = ask());
+        _site.World.Await($"/{page} of {machine.Address}", () => asking is { IsCompleted: true });
+        Promise.Health.Require(
+            _site.World.Now - asked <= TimeSpan.FromSeconds(3), $"/{page} of {machine.Address} takes more than 3 s");
+        return asking!.GetAwaiter().GetResult();
+    }
+}

@@ -1,0 +1,107 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary><c>client member</c> and <c>client transfer</c>, in a store without shards.</summary>
+internal sealed class MemberActs(Site site)
+{
+    private List<Machine> Nodes => site.Cluster.Nodes;
+
+    public bool Change()
+    {
+        if (site.Cluster.Shards > 0)
+            return false;
+        var (node, spare) = (site.Pick(Nodes), site.Spare());
+        switch (Nodes.Count < 3 ? 0 : site.Choose.Choose("change", 4))
+        {
+            case 0 when spare is not null:
+                do
+                    Add(site.Spare()!);
+                while (Nodes.Count == 2);
+                break;
+            case 1:
+                Remove(node);
+                break;
+            case 2 when spare is not null:
+                Move(node, spare);
+                break;
+            default:
+                site.Say($"transfers the leadership to {node.Address}");
+                site.Insist("client transfer", clerk => clerk.TransferLeadershipAsync(node.Id).AsTask());
+                break;
+        }
+
+        return true;
+    }
+
+    /// <summary>Adds a new node. If that fails, the operator removes it and begins again with another id.</summary>
+    public void Add(Machine machine) => site.Insist("client member add", () =>
+    {
+        machine.Stop();
+        (machine.Id, machine.Directory) = (site.NewId(), site.NewDirectory());
+        site.Say($"adds node {machine.Id} at {machine.Address}");
+        site.Serve(machine, joins: true);
+        var added = new MemberChange(MemberChangeKind.AddLearner, machine.Member.Id, machine.Address);
+        Configuration? members = null;
+        site.Ask(async clerk =>
+        {
+            await SettledChange.MakeAsync(clerk, added, force: false, default);
+            members = await SettledChange.PromoteAsync(clerk, added.Id, TextWriter.Null, default);
+        });
+        if (members is null)
+        {
+            // It may have its vote already. Then its removal needs it.
+            Remove(added.Id);
+            site.Settle();
+            machine.Stop();
+            return false;
+        }
+
+        Promise.Placement.Require(members.IsVoter(added.Id), $"after `member add`, {added.Id} is not in {members}");
+        Nodes.Add(machine);
+        return true;
+    });
+
+    public void Remove(Machine machine)
+    {
+        site.Say($"removes node {machine.Id} at {machine.Address}");
+        Remove(machine.Member.Id);
+        Nodes.Remove(machine);
+        // The node may have been the only one that the others knew to have committed its removal.
+        site.Settle();
+        machine.Stop();
+    }
+
+    /// <summary>Removes an id from the first group, if it is there.</summary>
+    public void Remove(NodeId id) => site.Insist("client member remove", async clerk =>
+    {
+        if ((await clerk.ChangeMembersAsync([])).Find(id) is null)
+            return;
+        var members = await SettledChange.MakeAsync(clerk, new(MemberChangeKind.Remove, id), force: false, default);
+        Promise.Placement.Require(members.Find(id) is null, $"after `member remove`, {id} is in {members}");
+    });
+
+    private void Move(Machine from, Machine to)
+    {
+        site.Settle();
+        site.Say($"moves node {from.Id} from {from.Address} to {to.Address}");
+        from.Stop();
+        (to.Id, to.Directory) = (from.Id, site.NewDirectory());
+        from.Files.CopyTo(to.Files);
+        Nodes[Nodes.IndexOf(from)] = to;
+        if (!site.HasFaults && site.Often("starts too early"))
+        {
+            site.Serve(to);
+            site.Health.RequireFailure(to, "address", $"the cluster knows it at {from.Address}");
+            to.Stop();
+        }
+
+        site.Insist("client member move", (Clerk clerk) => SettledChange.MakeAsync(
+            clerk, new(MemberChangeKind.Move, to.Member.Id, to.Address), force: false, default).AsTask());
+        site.Serve(to);
+        site.Settle();
+    }
+}

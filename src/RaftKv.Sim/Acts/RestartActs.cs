@@ -1,0 +1,122 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>Nodes start again: with wrong options, with other options, or with a newer release.</summary>
+internal sealed class RestartActs(Site site)
+{
+    public bool Restart()
+    {
+        var cluster = site.Cluster;
+        site.Settle();
+        var node = site.Pick(cluster.Nodes);
+        site.Say($"restarts {node.Address} with other options");
+        var hasData = KnownCluster.ServersOf(node).Any(server => !server.Replica.Raft.IsBlank);
+        Shutdown(node);
+        if (hasData)
+            RequireRefusal(node);
+        var other = OtherOptions(node);
+        node.Configure = options => cluster.Observe(options with { Server = other(options.Server) });
+        var shards = cluster.Shards > 0 ? site.Choose.Choose("shards", hasData ? 5 : 1) : 0;
+        node.Serve(shards, joins: false, cluster.Nodes);
+        return true;
+    }
+
+    /// <summary>Upgrades one node after the other, and waits until each is ready.</summary>
+    public bool Upgrade()
+    {
+        var (cluster, newest) = (site.Cluster, ProtocolVersions.Supported.Newest);
+        if (site.Protocol == newest)
+            return false;
+        foreach (var node in site.Pick(cluster.Nodes, cluster.Nodes.Count))
+        {
+            site.Say($"upgrades {node.Address} from protocol {site.Protocol}");
+            site.Settle();
+            var (isFounder, hasShards) = (KnownCluster.IsVoter(node), KnownCluster.ServersOf(node).Count() > 1);
+            Shutdown(node);
+            site.Upgrade(node);
+            // Earlier releases have not stored the number of shards.
+            node.Files.Delete(LayoutFile.Name);
+            Site.Assign(node, cluster);
+            if (!isFounder && hasShards && site.Often("forgets the option"))
+            {
+                Promise.Refusal.Require(
+                    node.TryServe(0, joins: false, cluster.Nodes) is ForeignStorageException,
+                    $"{node.Address} starts without knowing the number of its shards");
+            }
+
+            node.Serve(isFounder && hasShards && site.Often("option") ? 0 : cluster.Shards, false, cluster.Nodes);
+            site.Health.AwaitReady(node);
+        }
+
+        site.Protocol = newest;
+        site.Insist("the beginning of the history", () => cluster.Groups[^1].HasHistory);
+        return true;
+    }
+
+    /// <summary>Stops a node as SIGTERM does.</summary>
+    private static void Shutdown(Machine node)
+    {
+        try
+        {
+            node.Post(_ => node.Node!.StopAsync());
+        }
+        catch (IOException failure) when (InjectedFaultException.HasCaused(failure))
+        {
+            // The process ends with an error.
+        }
+
+        node.Stop();
+    }
+
+    private void RequireRefusal(Machine node)
+    {
+        var (cluster, id) = (site.Cluster, new NodeId(site.NewId()));
+        (string, Func<StoreNodeOptions, StoreNodeOptions>)[] mistakes =
+        [
+            ("the name of another cluster", old => old with { Server = old.Server with { ClusterId = "other" } }),
+            ("the id of another node", old => old with
+            {
+                Server = old.Server with
+                {
+                    Replica = old.Server.Replica with { Raft = old.Server.Replica.Raft with { Id = id } },
+                },
+            }),
+            cluster.Shards > 0
+                ? ("the etcd port and shards", old => old with { HasEtcdPort = true })
+                : ("shards that the store does not have", old => old with { Shards = 2 }),
+        ];
+        var (what, mistake) = site.Pick(mistakes);
+        site.Say($"gives {node.Address} {what}");
+        node.Configure = mistake;
+        Promise.Refusal.Require(
+            node.TryServe(0, site.Often("joins"), cluster.Nodes) is ForeignStorageException,
+            $"{node.Address} starts with {what}");
+    }
+
+    private Func<KvServerOptions, KvServerOptions> OtherOptions(Machine node)
+    {
+        var choose = site.Choose;
+        var (segment, chunk) = (Swarm.Pick(choose, "segment", 4096, 32 * 1024), Swarm.Pick(choose, "chunk", 300, 4000));
+        var (entries, isOnDisk) = (Swarm.Pick(choose, "snapshot interval", 5, 1000), site.Often("values on disk"));
+        return old => old with
+        {
+            Storage = old.Storage with { SegmentBytes = segment, SnapshotChunkBytes = chunk },
+            Replica = old.Replica with { SnapshotEveryEntries = entries },
+            KeyValue = old.KeyValue with
+            {
+                Store = 1 - old.KeyValue.Store,
+                ValueMemory = isOnDisk
+                    ? new ValueMemory(100, ((SimStorage)node.Host.Storage).CreateScratchFile, smallestBytes: 1)
+                    : null,
+            },
+        };
+    }
+}

@@ -1,0 +1,38 @@
+using RaftKv.Client;
+using RaftKv.Sim.Checks;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>The steps that a restore and a recovery share: one cluster ends, and another takes its place.</summary>
+internal static class Succession
+{
+    /// <summary>Stops all nodes of the cluster, and installs the newest release.</summary>
+    /// <returns>The newest version of the map that a node has known; 0 without shards.</returns>
+    public static long StopAll(Site site, BackupActs backups)
+    {
+        backups.Finish();
+        var nodes = site.Cluster.Nodes;
+        var version = nodes.Max(node => node.Shards?.Map?.Version ?? 0);
+        site.Retired.AddRange(
+            nodes.Where(KnownCluster.IsVoter).Select(node => (node, node.Directory, node.Id, site.Cluster)));
+        nodes.ForEach(node => node.Stop());
+        site.Protocol = ProtocolVersions.Supported.Newest;
+        return version;
+    }
+
+    /// <summary>Requires that each new node gets all shards, in a map that clients prefer to the old ones.</summary>
+    public static void CheckMap(Site site, long oldVersion)
+    {
+        if (site.Cluster.Shards == 0)
+            return;
+        ShardMap? map = null;
+        site.Insist("the first map", async clerk => map = await clerk.GetShardMapAsync());
+        int[] ids = [.. site.Cluster.Nodes.Select(node => node.Id).Order()];
+        Promise.Placement.Require(
+            map?.Shards.Count == site.Cluster.Shards && map.Shards.All(nodes => nodes.Order().SequenceEqual(ids)),
+            $"the first map of {site.Cluster} does not give all shards to all nodes");
+        Promise.Revisions.Require(
+            map.Version > oldVersion, $"the map of {site.Cluster} has version {map.Version}, after {oldVersion}");
+    }
+}

@@ -1,0 +1,87 @@
+using System.Diagnostics.CodeAnalysis;
+using RaftKv.Diagnostics;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>A promise of the manual to an operator.</summary>
+/// <param name="Name">The name of the property.</param>
+/// <param name="Explanation">What it demands, and how the product achieves it.</param>
+internal sealed record Promise(string Name, string Explanation)
+{
+    public static readonly Promise Backup = new(
+        "a backup has every write acknowledged before it began",
+        "A server reads its backup after a read barrier, and the file gets its name when it is whole and durable.");
+
+    public static readonly Promise Keep = new(
+        "only old backups are deleted",
+        "`--keep` deletes the oldest backups of the same cluster and group, and no other file.");
+
+    public static readonly Promise Restore = new(
+        "a restored store equals its source",
+        "A restore or a recovery keeps keys, versions, leases, sessions and users. A recovery takes the newest log.");
+
+    public static readonly Promise Revisions = new(
+        "revisions and fencing tokens never go back",
+        "Clients have seen revisions that a backup lacks. So a restore or a recovery moves the revision far ahead.");
+
+    public static readonly Promise Watch = new(
+        "a watch misses nothing in silence",
+        "A restore or a recovery loses changes. So it compacts the history, and an open watch fails.");
+
+    public static readonly Promise Writes = new(
+        "an acknowledged write stays, once",
+        "Only a restore or a recovery may lose a write. Both keep the sessions, so a retry is not applied again.");
+
+    public static readonly Promise Identity = new(
+        "two clusters never exchange an entry",
+        "Clusters of the same name have different fingerprints. A node handles no message before it has read its own.");
+
+    public static readonly Promise WholeOrNothing = new(
+        "a command finishes or leaves nothing",
+        "After a failure or a crash, a directory has all of the command's result, or the command can run again.");
+
+    public static readonly Promise Refusal = new(
+        "a mistake is refused",
+        "Options that contradict the data, damaged or foreign files and writes to internal keys change nothing.");
+
+    public static readonly Promise Repair = new(
+        "damage is found and repaired",
+        "A node never serves damaged data. The others commit a new entry, and give it a snapshot with that entry.");
+
+    public static readonly Promise Health = new(
+        "a node that reports ready can serve",
+        "Each check of `/readyz` and of `client status` fails while its fault lasts, and passes after that.");
+
+    public static readonly Promise Upgrade = new(
+        "a new format waits for the last node",
+        "The leader writes a command in a new format only when the members' releases can read it.");
+
+    public static readonly Promise Placement = new(
+        "members and shards are where the operator wants them",
+        "A command that changes the members or moves shards ends when the change is complete.");
+
+    public static readonly Promise LostData = new(
+        "a member that has lost its data does not start",
+        "etcd's flags stay the same after a loss. So a member without data asks the others whether it has run.");
+
+    public static readonly Promise Progress = new(
+        "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");
+
+    private static readonly Promise[] _all =
+    [
+        Backup, Keep, Restore, Revisions, Watch, Writes, Identity, WholeOrNothing, Refusal, Repair, Health, Upgrade,
+        Placement, LostData, Progress,
+    ];
+
+    /// <summary>Explains a property; null if it is no promise to an operator.</summary>
+    public static string? Explain(string property) => Array.Find(_all, each => each.Name == property)?.Explanation;
+
+    /// <summary>Fails the run unless a condition holds.</summary>
+    public void Require([DoesNotReturnIf(false)] bool holds, string otherwise)
+    {
+        if (!holds)
+            throw Broken(otherwise);
+    }
+
+    public InvariantViolationException Broken(string details) => new(Name, details);
+}

@@ -1,0 +1,36 @@
+using RaftKv.Consensus;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>
+/// Says what is late in the first group. Under faults nothing is: it only has to happen in the end. But a watch that
+/// nobody wakes also gets its event in the end, after its time-out. So some seeds have no faults, and demand more.
+/// </summary>
+internal sealed class Deadlines
+{
+    private readonly SimWorld _world;
+    private readonly TimeSpan _slack;
+    private readonly List<(TimeSpan At, NodeId Leader)> _elections = [];
+
+    public Deadlines(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+    {
+        (_world, _slack) = (world, configuration.ElectionTimeout * 2);
+        IsFaultFree = configuration.Operations!.IsFaultFree;
+        cluster.Checks.Elected += leader => _elections.Add((world.Now, leader));
+    }
+
+    public bool IsFaultFree { get; }
+
+    /// <summary>When the last leader was elected.</summary>
+    public TimeSpan ElectedAt => _elections is [.., var last] ? last.At : _world.Now;
+
+    /// <summary>Whether something that takes a time is overdue. The time begins again with each leader.</summary>
+    public bool IsLate(TimeSpan since, TimeSpan takes = default) =>
+        IsFaultFree && _world.Now > (since > ElectedAt ? since : ElectedAt) + takes + _slack;
+
+    /// <summary>Whether a server has led since a time. Under faults, an earlier leader may believe that, too.</summary>
+    public bool HasLed(NodeId server, TimeSpan since) => _elections
+        .Skip(IsFaultFree ? _elections.FindLastIndex(election => election.At < since - _slack) : 0)
+        .Any(election => election.Leader == server);
+}

@@ -1,0 +1,186 @@
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>
+/// Takes locks and holds them for some time. The model says who is first in line, and when the owner's lease ends.
+/// </summary>
+internal sealed class LockOperations
+{
+    private const string OneOwner = "a lock has one owner";
+    private const string InTime = "a waiter gets its lock in time";
+    private const string Loss = "the loss of a lock is reported in time";
+
+    private static readonly TimeSpan _defaultTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>The second name lies below the first, but is another lock.</summary>
+    private static readonly string[] _names = ["lock/a", "lock/a", "lock/a", "lock/a/b"];
+
+    private readonly StoreOracle _oracle;
+    private readonly Deadlines? _deadlines;
+    private readonly List<Claim> _claims = [];
+    private readonly Dictionary<long, LeaseLife> _ended = [];
+
+    /// <param name="oracle">The model of the store.</param>
+    /// <param name="deadlines">Says what is late; null: nothing is in this store.</param>
+    public LockOperations(StoreOracle oracle, Deadlines? deadlines)
+    {
+        (_oracle, _deadlines) = (oracle, deadlines);
+        oracle.LeaseEnded += lease =>
+        {
+            _ended[lease.Id] = lease;
+            if (_claims.Find(claim => claim.Lease == lease) is { } owner)
+                CheckOwner(owner);
+        };
+    }
+
+    public async Task LockAsync(Job job)
+    {
+        var shortest = _deadlines is { IsFaultFree: true } ? 3 : 1;
+        var time = job.Draw.OneIn(12) ? default(TimeSpan?) : job.Draw.Time(shortest, 6);
+        var wait = job.Draw.Any(Timeout.InfiniteTimeSpan, default, job.Draw.Time(0, 4));
+        var claim = new Claim(job, job.Draw.Any(_names), time ?? _defaultTime, _oracle.Position);
+        job.Announce($"lock {claim.Name} with a lease of {Seconds.Duration(claim.Ttl)}"
+            + (wait < TimeSpan.Zero ? "" : $", waiting {Seconds.Duration(wait)}"));
+        _claims.Add(claim);
+        if (job.Draw.OneIn(4))
+            job.Cancellation.CancelAfter(job.Draw.Time(0, 1));
+        try
+        {
+            claim.Held = wait < TimeSpan.Zero
+                ? await job.Clerk.LockAsync(claim.Name, time, job.Token)
+                : await job.Clerk.TryLockAsync(claim.Name, wait, time, job.Token);
+            job.Outcome = claim.Held is null ? ": others have it" : $": token {claim.Held.Token}";
+            if (claim.Held is null)
+                CheckRefusal(claim, wait);
+            else if (CheckGrant(claim, claim.Held.Token))
+                await HoldAsync(claim, claim.Held, claim.Lease!);
+        }
+        catch (KvRejectedException rejected)
+        {
+            job.MayBeRejected = job.Store.IsSharded
+                || rejected.Refusal?.Reason is KvReason.StoreFull or KvReason.SessionHoldsTooMuch;
+            throw;
+        }
+        finally
+        {
+            claim.EndedAt = job.Now;
+        }
+    }
+
+    /// <summary>Demands that nobody stays in line who has released its lock or has given up.</summary>
+    public void CheckLines()
+    {
+        if (_deadlines is not { IsFaultFree: true } deadlines || _claims.Count == 0)
+            return;
+        // A disposed Clerk revokes nothing, and a change of leader may outlast the attempt.
+        _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
+            end, claim.Job.Connection.IsDisposed || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
+        foreach (var name in _names.Distinct())
+        {
+            var (line, claims) = (Line(_oracle.Present, name), _claims.Count(claim => claim.Name == name));
+            if (line.Count() > claims)
+                _oracle.Fail(InTime, $"{claims} clients want {name}, but its line is {CallText.Of(line)}");
+        }
+    }
+
+    private static KvScan Below(string name) => new() { Prefix = $"{name}/" };
+
+    private static bool IsInLine(string name, KvItem item) => item.Key == $"{name}/{item.Lease:x}";
+
+    private static IEnumerable<KvItem> Line(StoreState state, string name) =>
+        state.In(Below(name)).Where(item => IsInLine(name, item));
+
+    private void CheckRefusal(Claim claim, TimeSpan wait)
+    {
+        var job = claim.Job;
+        job.Require(job.Now - job.Began >= wait, InTime, "gives up before its time");
+        job.Require(
+            _oracle.StatesSince(claim.Position).Any(state => Line(state, claim.Name).Count() > 1), InTime,
+            "gives up, although nobody else was in line");
+        job.Require(_deadlines?.IsLate(job.Began, wait) != true, InTime, "waits too long");
+    }
+
+    /// <summary>The token must be the revision that made the owner's key, and all earlier keys must be gone.</summary>
+    private bool CheckGrant(Claim claim, long token)
+    {
+        var (job, name) = (claim.Job, claim.Name);
+        var (created, _) = _oracle.Changes(Below(name), token, token)
+            .FirstOrDefault(change => change.Event.Previous is null && IsInLine(name, change.Event.Item));
+        if (created is null || token <= _oracle.StatesSince(claim.Position).Last().Revision)
+        {
+            job.Require(false, "fencing tokens grow", $"gets the token {token}, which is no new place in the line");
+            return false;
+        }
+
+        claim.Lease = _oracle.Leases.GetValueOrDefault(created.Item.Lease) ?? _ended[created.Item.Lease];
+        job.Require(claim.Lease.Ttl == claim.Ttl, Loss, $"has a lease of {Seconds.Duration(claim.Lease.Ttl)}");
+        KvItem[] ahead = [.. Line(_oracle.Present, name).Where(item => item.CreateRevision < token)];
+        job.Require(ahead.Length == 0, OneOwner, $"gets the token {token}, but {CallText.Of(ahead)} came first");
+        var (left, freeAt) = _oracle.Changes(Below(name), token).LastOrDefault(change =>
+            change.Event is { IsDelete: true, Previous: { } key } && key.CreateRevision < token && IsInLine(name, key));
+        var (own, _) = _oracle.Changes(Below(name), token).FirstOrDefault(
+            change => change.Event is { IsDelete: true, Previous: { } key } && key.Key == created.Key);
+        job.Require(
+            own is null || left is null || left.Revision < own.Revision, OneOwner,
+            $"gets the token {token}, but its key was deleted before it was the first in line");
+        var enteredAt = _oracle.Changes(Below(name), token).First().At;
+        job.Require(
+            _deadlines?.IsLate(left is null ? enteredAt : freeAt) != true, InTime,
+            $"gets it {Seconds.Duration(job.Now - (left is null ? enteredAt : freeAt))} after it was free");
+        job.Client.Reach(
+            left?.Previous is { } former && _ended.GetValueOrDefault(former.Lease) is { HasExpired: true },
+            Situation.LockOutlivesItsOwner);
+        CheckOwner(claim);
+        return true;
+    }
+
+    /// <summary>An owner counts four fifths of its lease, so a server's clock may be a quarter too fast.</summary>
+    private void CheckOwner(Claim claim) => claim.Job.Require(
+        claim is not { Held.IsHeld: true, Lease: { EndedAt: not null, IsAttacked: false } lease }
+            || (lease.HasExpired && _oracle.FastestPercent > 120),
+        OneOwner, "still holds it, but its lease has ended");
+
+    private async Task HoldAsync(Claim claim, ClerkLock held, LeaseLife lease)
+    {
+        var job = claim.Job;
+        for (var end = job.Now + job.Draw.Any(default, job.Draw.Time(0, 1), job.Draw.Time(0, 6)); held.IsHeld;)
+        {
+            var due = lease.PromisedAt!.Value + (claim.Ttl * 4 / 5);
+            job.Require(job.Now < due, Loss, "still holds it, although no renewal was answered for 4/5 of its time");
+            job.Require(
+                lease.EndedAt is not { } ended || _deadlines?.IsLate(ended, claim.Ttl / 3) != true, Loss,
+                "still holds it, although a renewal must have found its lease gone");
+            if (job.Now >= end || job.Now >= due)
+                break;
+            TimeSpan[] moments = [end, due, job.Now + (claim.Ttl / 6)];
+            await job.WaitAsync(moments.Min() - job.Now + TimeSpan.FromMilliseconds(1));
+        }
+
+        var isLost = !held.IsHeld;
+        job.Require(
+            !isLost || job.Connection.IsDisposed || lease.IsAttacked || (_deadlines is not { IsFaultFree: true }
+                && (lease.EndedAt is not null || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5))),
+            "a lock is not lost without a reason", "has lost it");
+        if (isLost)
+            await job.WaitAsync(LeaseLife.Rounding);
+        await held.DisposeAsync();
+        job.Require(!held.IsHeld, OneOwner, "still holds it after the release");
+        job.Require(
+            held.Lost.IsCancellationRequested == isLost || job.Connection.IsDisposed && !isLost, Loss,
+            isLost ? "has lost it, but Lost is not canceled" : "has released it, and Lost is canceled");
+    }
+
+    /// <summary>The wish of one operation for a lock.</summary>
+    private sealed record Claim(Job Job, string Name, TimeSpan Ttl, int Position)
+    {
+        public ClerkLock? Held { get; set; }
+
+        public LeaseLife? Lease { get; set; }
+
+        public TimeSpan? EndedAt { get; set; }
+    }
+}

@@ -1,0 +1,153 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Sharding;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>
+/// Moves shards. Each change must write a map that follows from the one before it. <see cref="SideShards"/> demands in
+/// the end that the shards are where the last map wants them, and nowhere else.
+/// </summary>
+internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration configuration, SideShards? shards)
+{
+    private const string Property = "shards go where they are sent";
+
+    private readonly List<ShardMap> _maps = [];
+    private LogIndex _index;
+
+    // Changes that are under way, or that the nodes may still be carrying out.
+    private int _openChanges;
+    private int _changes;
+
+    /// <summary>Records the maps among the commands of the controller.</summary>
+    public void Applied(LogIndex index, KvCommand command, KvResult result)
+    {
+        if (index <= _index)
+            return;
+        _index = index;
+        if (command.Operation == KvOperation.CompareAndSwap && result is { Status: KvStatus.Ok, Succeeded: true }
+            && ShardMap.Decode(command.Value) is { } map && !_maps.Exists(old => old.Version == map.Version))
+            _maps.Add(map);
+    }
+
+    public Task JoinAsync(Job job)
+    {
+        var node = DrawNode(job);
+        return ChangeAsync(
+            job, $"let n{node} join", administrator => administrator.JoinAsync([new(node, $"n{node}")], job.Token),
+            (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
+            isImpossible: _ => false);
+    }
+
+    public Task LeaveAsync(Job job)
+    {
+        var node = DrawNode(job);
+        return ChangeAsync(
+            job, $"let n{node} leave", administrator => administrator.LeaveAsync([node], job.Token),
+            (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Except([node])),
+            old => old.Shards.Any(nodes => nodes.Count > Staying(old).Except([node]).Count()));
+    }
+
+    public Task BalanceAsync(Job job) => ChangeAsync(
+        job, "balance the shards", administrator => administrator.BalanceAsync(job.Token),
+        (old, map) => IsBalanced(old, map) && map.Nodes.SequenceEqual(old.Nodes), isImpossible: _ => false);
+
+    public Task MoveAsync(Job job)
+    {
+        var shard = job.Draw.OneIn(16)
+            ? configuration.Shards + 1
+            : job.Draw.Any([.. Enumerable.Range(1, configuration.Shards)]);
+        var joined = _maps is [.., var last] && !job.Draw.OneIn(8) ? Staying(last) : Enumerable.Range(1, 3);
+        int[] nodes = [.. joined.Where(_ => job.Draw.OneIn(2))];
+        return ChangeAsync(
+            job, $"move shard {shard} to nodes [{string.Join(' ', nodes)}]",
+            administrator => administrator.MoveAsync(shard, nodes, job.Token),
+            (old, map) => map.Nodes.SequenceEqual(old.Nodes) && map.Shards.Index().All(
+                each => each.Item.SequenceEqual(each.Index == shard - 1 ? nodes : old.Shards[each.Index])),
+            old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any());
+    }
+
+    /// <summary>Reads the map from any node and from the controller. A store without shards has none.</summary>
+    public async Task ReadAsync(Job job)
+    {
+        job.Announce("read the map of the shards");
+        var (floor, known) = (_maps.Count, await job.Clerk.GetShardMapAsync());
+        job.Require(shards is null ? known is null : IsAmong(known!, 0), Property, $"gets {Text(known)}");
+        job.MayBeRejected = shards is null;
+        await using var administrator = new ShardAdministrator(job.Clerk);
+        var map = await administrator.ReadAsync(job.Token);
+        job.Require(IsAmong(map, floor - 1), "a read sees what was committed before it", $"gets {Text(map)}");
+        job.Outcome = $": {Text(map)}; {await administrator.ProblemAsync(map, 1, job.Token)}";
+    }
+
+    /// <summary>Waits until all shards have arrived.</summary>
+    public static async Task WaitAsync(Job job)
+    {
+        job.Announce("wait for the shards");
+        await using var administrator = new ShardAdministrator(job.Clerk);
+        await administrator.WaitAsync(job.Token);
+    }
+
+    /// <summary>Writes to the controller, which takes nothing but maps.</summary>
+    public static async Task IntrudeAsync(Job job)
+    {
+        var request = job.Draw.Any(
+            KvRequest.Put(ShardMap.Key, job.Draw.Value()), KvRequest.Delete(ShardMap.Key), KvRequest.Put("a", default));
+        job.Announce($"{CallText.Of(request)} in the controller");
+        job.MayBeRejected = true;
+        await using var controller = job.Clerk.For(ShardMap.ControllerOf(job.Client.Group));
+        job.Cancellation.CancelAfter(job.Draw.Time(2, 3));
+        await controller.ExecuteAsync(request, job.Token);
+        job.Require(false, Property, "succeeds");
+    }
+
+    private static IEnumerable<int> Staying(ShardMap map) =>
+        map.Nodes.Where(node => !node.IsLeaving).Select(node => node.Id);
+
+    /// <summary>Whether each shard has as many copies as before, on nodes that stay and have equal loads.</summary>
+    private static bool IsBalanced(ShardMap old, ShardMap map)
+    {
+        int[] loads = [.. Staying(map).Select(node => map.Shards.Count(nodes => nodes.Contains(node)))];
+        return loads.Max() - loads.Min() <= 1 && loads.Sum() == map.Shards.Sum(nodes => nodes.Count)
+            && map.Shards.Select(nodes => nodes.Count).SequenceEqual(old.Shards.Select(nodes => nodes.Count));
+    }
+
+    private static string Text(ShardMap? map) => map is null ? "no map"
+        : $"map {map.Version} with nodes {string.Join(' ', map.Nodes.Select(n => $"{n.Id}{(n.IsLeaving ? "-" : "")}"))}"
+            + $" and shards on {string.Join(", ", map.Shards.Select(nodes => string.Join(' ', nodes)))}";
+
+    private bool IsAmong(ShardMap map, int first) => _maps.Skip(first).Any(each => Text(each) == Text(map));
+
+    private int DrawNode(Job job) => job.Draw.Any([.. Enumerable.Range(1, configuration.Nodes)]);
+
+    private async Task ChangeAsync(
+        Job job, string text, Func<ShardAdministrator, Task<ShardMap>> change, Func<ShardMap, ShardMap, bool> isDone,
+        Func<ShardMap, bool> isImpossible)
+    {
+        job.Announce(text);
+        var (first, changes, isAlone) = (Math.Max(0, _maps.Count - 1), ++_changes, _openChanges++ == 0);
+        await using var administrator = new ShardAdministrator(job.Clerk);
+        try
+        {
+            var map = await change(administrator);
+            job.Outcome = $": {Text(map)}";
+            job.Require(
+                IsAmong(map, first + 1)
+                    && _maps.Skip(first).Zip(_maps.Skip(first + 1)).Any(pair => isDone(pair.First, pair.Second)),
+                Property, $"returns {Text(map)} after {string.Join("; ", _maps.Skip(first).Select(Text))}");
+            // Otherwise a leader with an older map may have moved a shard again.
+            if (configuration.Operations!.IsFaultFree && isAlone && changes == _changes)
+                job.Require(shards!.HaveArrived(map), Property, $"returns {Text(map)} before the shards are there");
+            cluster.Checks.Situations.Reach(Situation.ShardsMoved);
+            _openChanges--;
+        }
+        catch (KvRejectedException)
+        {
+            _openChanges--;
+            job.MayBeRejected = _maps.Skip(first).Any(isImpossible);
+            throw;
+        }
+    }
+}

@@ -1,0 +1,159 @@
+using RaftKv.Diagnostics;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Workload;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// Clients of the etcd API on all members. When the faults have ended, another client ends their locks and leases, and
+/// lets their watches catch up. Then the calls are compared with the model of etcd.
+/// </summary>
+internal sealed class EtcdWorkload : IWorkload
+{
+    private readonly ScenarioRun _run;
+    private readonly SimWorld _world;
+    private readonly SimCluster _cluster;
+    private readonly Notes _notes;
+    private readonly Witness _witness;
+    private readonly List<SimNode> _hosts = [];
+    private bool _isVisited;
+
+    public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
+    {
+        (_run, _world, _cluster) = (run, run.World, cluster);
+        if (configuration.Etcd!.Space is { } space)
+            cluster.Configure = space.Configure;
+        var spaceLog = new SpaceLog(run, configuration);
+        _notes = new Notes(_world, new EtcdMembers(run, cluster, configuration), spaceLog, configuration);
+        cluster.ServerStarted += (_, server, _, _) => spaceLog.Observe(server.StateMachine);
+        _witness = _notes.Witness;
+        for (var number = 1; number <= configuration.Workload.Clerks; number++)
+        {
+            var lanes = Enumerable.Range(number * 10, configuration.Workload.CallersPerClerk).ToList();
+            _hosts.Add(AddClient($"c{number}", client => lanes.ForEach(
+                lane => _notes.Begin(Activity.Caller, () => CallAsync(client, lane)))));
+        }
+
+        _hosts.Add(AddClient("witness", client => _witness.Follow(client, () => IsDone)));
+        _hosts.Add(AddClient("closer", async client =>
+        {
+            var closing = new Closing(client, run);
+            await closing.RunAsync();
+            await _witness.CatchUpAsync(client);
+            IsDone = true;
+            await closing.EndLateLeasesAsync(() => _isVisited);
+        }));
+    }
+
+    public IEnumerable<string> Waiting => _notes.Calls.Where(call => !call.HasEnded)
+        .Select(call => $"{call} (called at {Seconds.Moment(call.CalledTicks)})");
+
+    public bool IsDone { get; private set; }
+
+    /// <summary>Leases may have to expire, and a server may take its time to give a call up.</summary>
+    public TimeSpan LongestPause => TimeSpan.FromSeconds(20);
+
+    public void Start() => _hosts.ForEach(host => host.Start());
+
+    public Func<bool> Visit(string name)
+    {
+        var isDone = false;
+        _isVisited = true;
+        AddClient(name, async client =>
+        {
+            await client.InsistAsync(KeyRequests.Put("fresh", name));
+            await client.InsistAsync(KeyRequests.Everything);
+            _witness.Follow(client, () => isDone);
+            await _witness.CatchUpAsync(client);
+            isDone = true;
+        }).Start();
+        return () => isDone;
+    }
+
+    public void Judge()
+    {
+        // After another failure, the witness may lack changes.
+        if (_world.Failure is not null)
+            return;
+        var judgement = AlarmCheck.Run(_notes.Calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
+            [.. AlarmCheck.WithoutRefusals(_notes.Calls)], _witness.Changes, _notes.Configuration,
+            _notes.Space.Compactions(_witness.Revision));
+        if (judgement.First is not var (ticks, property, details))
+        {
+            if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
+                new MoveCheck(_run, snapshot).Run();
+            return;
+        }
+
+        if (judgement.IsUndecided)
+            _run.Undecided = $"the search has reached its limit; in its best order, {details}";
+        else
+            _world.Scheduler.FailEarlier(ticks, new InvariantViolationException(property, details));
+    }
+
+    public SeedResult Complete(SeedResult result) => result with
+    {
+        Operations = _notes.Calls.Sum(call => call.Requests.Count),
+        UnknownOperations = _notes.Calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
+    };
+
+    private SimNode AddClient(string name, Action<EtcdClient> run)
+    {
+        SimNode? host = null;
+        return host = _world.AddNode(name, _ => run(new EtcdClient(host!, _notes)));
+    }
+
+    /// <summary>Runs the planned operations of a caller, or random ones while there are faults.</summary>
+    private async Task CallAsync(EtcdClient client, int lane)
+    {
+        var incidents = _world.Decisions.Incidents;
+        foreach (var planned in incidents.PlanOf(Concern.Workload, lane) ?? Draw(lane))
+        {
+            incidents.Announce(planned);
+            await client.WaitAsync(new TimeSpan(Math.Max(0, planned.AtTicks - _world.Now.Ticks)));
+            incidents.TryBegin(planned.Incident, _world.Now.Ticks);
+            var operation = new Operation(client, planned.Incident);
+            _world.Trace.Incident = planned.Incident;
+            var running = RunAsync(operation, planned.Incident);
+            _world.Trace.Incident = null;
+            await running;
+        }
+    }
+
+    private IEnumerable<PlannedIncident> Draw(int lane)
+    {
+        var (think, configuration) = (_world.Decisions.Stream(Concern.Workload, lane), _notes.Configuration);
+        for (var number = 1; ; number++)
+        {
+            // Until the first election, every call would fail.
+            var at = (number == 1 ? configuration.ElectionTimeout * 1.5 : _world.Now)
+                + think.Exponential("think", configuration.Workload.ThinkTime);
+            if (at >= configuration.Faults.Duration)
+                yield break;
+            yield return new PlannedIncident(new(Concern.Workload, lane, number), at.Ticks);
+        }
+    }
+
+    private Task RunAsync(Operation operation, Incident incident)
+    {
+        var (mix, keys) = (_notes.Settings.Mix, new KeyRequests(operation));
+        if (incident is { Lane: 10, Number: 1 } && mix.Users > 0)
+            return new UserOperations(operation).SetUpAsync();
+        if (_notes.Configuration.Workload.Keys > EtcdSettings.FewKeys && (incident.Number == 1 || operation.OneIn(12)))
+            return keys.FillAsync(incident);
+        return operation.Weighted<Func<Task>>(
+            (mix.Ranges, () => operation.CallAsync(keys.Range())),
+            (mix.Puts, () => operation.CallAsync(keys.Put(operation.Lease()))),
+            (mix.Deletes, () => operation.CallAsync(keys.Delete())),
+            (mix.Transactions, () => operation.CallAsync(keys.Transaction())),
+            (mix.Compactions, () => operation.CallAsync(keys.Compaction(_witness.Revision))),
+            (mix.Leases, () => new LeaseOperations(operation).RunAsync()),
+            (mix.Watches, () => operation.InBackground(Activity.Watch, new Watcher(operation).RunAsync)),
+            (mix.Locks, () => new LockOperations(operation).RunAsync()),
+            (mix.Users, () => new UserOperations(operation).RunAsync()),
+            (_notes.Settings.Space?.Weight ?? 0, () => SpaceOperations.RunAsync(operation)),
+            (mix.Snapshots, () => new SnapshotOperations(operation).RunAsync()),
+            (mix.Members, () => new MemberOperations(operation, _cluster).RunAsync()))();
+    }
+}

@@ -1,0 +1,145 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.Etcd.Services;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// Serves the etcd API on every server of a cluster. It also checks that a call which requires a leader does not
+/// outlast the member's leader for long.
+/// </summary>
+internal sealed class EtcdMembers
+{
+    /// <summary>A member waits 3 to 4 election time-outs for a leader, by a clock that may run at half speed.</summary>
+    private const int TimeoutsWithoutLeader = 9;
+    private const int LooksPerTimeout = 4;
+
+    private readonly ScenarioRun _run;
+    private readonly SimCluster _cluster;
+    private readonly EtcdSettings _settings;
+    private readonly TimeSpan _electionTimeout;
+    private readonly Dictionary<int, Port> _ports = [];
+    private readonly List<Served> _calls = [];
+    private ulong _salts;
+    private bool _isLooking;
+
+    public EtcdMembers(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
+    {
+        (_run, _cluster, _settings) = (run, cluster, configuration.Etcd!);
+        _electionTimeout = configuration.ElectionTimeout;
+        cluster.ServerStarted += Serve;
+    }
+
+    public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
+
+    /// <summary>Whether a server still works on a call that its client has given up.</summary>
+    public bool HasAbandonedCalls =>
+        _calls.Exists(served => served.Call is { HasEnded: false, Client.Exchange.HasEnded: true });
+
+    /// <summary>Whether a leader has removed a server or has not added it. Such a server owes no answer.</summary>
+    public bool IsOutside(int host) => _ports.Values.Any(port => !port.Loop.IsStopped
+        && port.Server.Replica.Raft is { Role: Role.Leader } raft
+        && raft.Configuration.Find(new NodeId(host + 1)) is null);
+
+    /// <summary>Begins to serve a call.</summary>
+    /// <returns>Null if no process listens.</returns>
+    public ServedCall? Accept(ClientCall client, byte[] request)
+    {
+        var exchange = client.Exchange;
+        if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
+            return null;
+        var before = port.Snapshots;
+        var call = new ServedCall(client, port.Loop, _settings.Window)
+        {
+            Sending = () => exchange.Snapshots = (before, port.Snapshots),
+        };
+        call.Receive(request);
+        _calls.Add(new Served(call, port.Server.Replica.Raft));
+        port.Loop.Post(_ => call.Run(port.Services), null);
+        LookLater();
+        return call;
+    }
+
+    /// <summary>Stops a member's services in order, and then its process, which starts again soon.</summary>
+    public void Restart(int member)
+    {
+        if (!_ports.TryGetValue(member, out var port))
+            return;
+        var host = Hosts[member];
+        port.Loop.Post(_ => port.Services.Stop(), null);
+        _run.World.After(_electionTimeout / 4, () =>
+        {
+            if (port.Loop.IsStopped)
+                return;
+            host.Crash(isPowerLoss: false);
+            host.Start();
+        });
+    }
+
+    private static void RequireNoPort(string address)
+    {
+        if (address.Contains(':', StringComparison.Ordinal))
+            throw new FormatException($"'{address}' has a port.");
+    }
+
+    private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
+    {
+        var services = new EtcdServices(
+            server, options, platform, _settings.Limits, new QuickHasher(platform, () => ++_salts),
+            $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
+        var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
+        server.StateMachine.Restored += () => port.Snapshots++;
+        if (_settings.TurnTime > TimeSpan.Zero)
+            server.Turns.PostTurn = (turn, state) =>
+                _run.World.After(_settings.TurnTime, () => port.Loop.Post(turn, state));
+    }
+
+    private void LookLater()
+    {
+        if (_isLooking || _calls.Count == 0)
+            return;
+        _isLooking = true;
+        _run.World.After(_electionTimeout / LooksPerTimeout, () =>
+        {
+            _isLooking = false;
+            _calls.RemoveAll(IsOver);
+            LookLater();
+        });
+    }
+
+    private bool IsOver(Served served)
+    {
+        var (call, raft) = (served.Call, served.Raft);
+        if (call.HasEnded)
+            return true;
+        if (call.Loop.IsStopped)
+        {
+            call.Client.Reset();
+            return true;
+        }
+
+        // As in etcd, a unary call requires a leader only when it begins.
+        var lacksLeader = call.RequiresLeader && MethodPaths.IsStream(call.Client.Exchange.Path)
+            && raft.Leader == NodeId.None && raft.Term == served.Term && !call.Loop.IsPaused;
+        (served.Term, served.LooksWithoutLeader) = (raft.Term, lacksLeader ? served.LooksWithoutLeader + 1 : 0);
+        if (served.LooksWithoutLeader > TimeoutsWithoutLeader * LooksPerTimeout)
+            _run.Fail(EtcdProperties.HasLeader,
+                $"{call.Client.Exchange} goes on after {TimeoutsWithoutLeader} election time-outs without a leader");
+        return false;
+    }
+
+    private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop)
+    {
+        public int Snapshots { get; set; }
+    }
+
+    private sealed record Served(ServedCall Call, Raft Raft)
+    {
+        public Term Term { get; set; }
+
+        public int LooksWithoutLeader { get; set; }
+    }
+}

@@ -1,0 +1,49 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>A <see cref="Subdirectory"/> as an operator changes it by hand. Each change is durable at once.</summary>
+/// <param name="volume">The disk.</param>
+/// <param name="directory">The name of the directory.</param>
+internal sealed class DataFiles(SimVolume volume, string directory)
+{
+    private readonly string _prefix = directory + "-";
+
+    public IReadOnlyList<string> Names =>
+    [
+        .. volume.Files.Keys.Where(name => name.StartsWith(_prefix, StringComparison.Ordinal))
+            .Select(name => name[_prefix.Length..]),
+    ];
+
+    public byte[] Read(string name)
+    {
+        var file = volume.Files[_prefix + name];
+        var bytes = new byte[file.Length];
+        file.Read(0, bytes);
+        return bytes;
+    }
+
+    public void Write(string name, byte[] bytes)
+    {
+        volume.Delete(_prefix + name);
+        var file = volume.OpenOrCreate(_prefix + name);
+        file.Write(0, bytes);
+        file.Flush();
+        volume.FlushDirectory();
+    }
+
+    public void Delete(string name)
+    {
+        volume.Delete(_prefix + name);
+        volume.FlushDirectory();
+    }
+
+    /// <summary>Replaces the content of another directory.</summary>
+    public void CopyTo(DataFiles other)
+    {
+        foreach (var name in other.Names)
+            other.Delete(name);
+        foreach (var name in Names)
+            other.Write(name, Read(name));
+    }
+}

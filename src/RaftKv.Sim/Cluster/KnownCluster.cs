@@ -1,0 +1,124 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim;
+
+/// <summary>One of the clusters of a run. All have the same name, and each restore or recovery makes another.</summary>
+internal sealed class KnownCluster
+{
+    /// <summary>The first version of commands that need etcd's rules.</summary>
+    private const int EtcdCommand = 6;
+
+    private readonly string _name;
+    private readonly Dictionary<ulong, KnownCluster> _all;
+    private ulong _founding;
+
+    /// <param name="world">The world.</param>
+    /// <param name="name">The name in messages.</param>
+    /// <param name="shards">The number of shards; 0: none.</param>
+    /// <param name="all">The clusters of the run by their fingerprints.</param>
+    public KnownCluster(SimWorld world, string name, int shards, Dictionary<ulong, KnownCluster> all)
+    {
+        (_name, Shards, _all) = (name, shards, all);
+        Groups = [.. Enumerable.Range(0, shards + 1).Select(number => new KnownGroup(world, this, number))];
+    }
+
+    public int Shards { get; }
+
+    /// <summary>The first group, and then the shards.</summary>
+    public IReadOnlyList<KnownGroup> Groups { get; }
+
+    /// <summary>The groups with the keys of clients.</summary>
+    public IEnumerable<int> Stores => Shards == 0 ? [0] : Enumerable.Range(1, Shards);
+
+    /// <summary>The machines that belong to the cluster now.</summary>
+    public List<Machine> Nodes { get; } = [];
+
+    /// <summary>The running servers of a node.</summary>
+    public static IEnumerable<KvServer> ServersOf(Machine machine) =>
+        machine.Node is { } node ? [node.Server, .. node.Shards?.Shards ?? []] : [];
+
+    /// <summary>The running servers of a group, with their machines.</summary>
+    public IEnumerable<(Machine Machine, Raft Raft)> ReplicasOf(int number) =>
+        from machine in Nodes
+        from server in ServersOf(machine)
+        where server.Group.Value == number
+        select (machine, server.Replica.Raft);
+
+    /// <summary>The leader of the newest term; null if no server leads.</summary>
+    public (Machine Machine, Raft Raft)? LeaderOf(int group) =>
+        ReplicasOf(group).Where(each => each.Raft.Role == Role.Leader).OrderBy(each => each.Raft.Term)
+            .Select(each => ((Machine, Raft)?)each).LastOrDefault();
+
+    /// <summary>Lets the checks observe a node that is about to start.</summary>
+    public StoreNodeOptions Observe(StoreNodeOptions options)
+    {
+        var (address, id) = (options.Server.Address, options.Server.Replica.Raft.Id.Value);
+        var watches = new Dictionary<GroupId, KnownGroup.Watch>();
+        return options with
+        {
+            Observer = (group, store) => watches[group] = new(Groups[group.Value], address, store),
+            Started = server =>
+            {
+                Promise.Refusal.Require(
+                    server.Node.Options.NodesReturn == Shards > 0,
+                    $"{address} mistakes the layout of a store with {Shards} shards");
+                watches[server.Group].Started(server);
+            },
+            Repairing = damage =>
+            {
+                var damaged = Groups[0].ReplicasOf(id).FirstOrDefault(replica => replica.DamagedAt is not null)
+                    ?? throw Promise.Repair.Broken($"nobody has damaged the files of {address}, but: {damage.Message}");
+                damaged.IsRepaired = true;
+            },
+        };
+    }
+
+    /// <summary>Tells the checks that a node has lost its data.</summary>
+    public void Forget(Machine machine)
+    {
+        foreach (var group in Groups)
+            group.Forget(machine.Id);
+    }
+
+    /// <summary>All replicas have the same fingerprint, and no other cluster has it.</summary>
+    public void RequireFounding(string replica, ulong founding)
+    {
+        if (founding == 0 || founding == _founding)
+            return;
+        if (_founding != 0 || !_all.TryAdd(founding, this))
+        {
+            throw Promise.Identity.Broken($"{replica} belongs to {this}, but has the fingerprint of "
+                + (_all.GetValueOrDefault(founding)?._name ?? "another cluster"));
+        }
+
+        _founding = founding;
+    }
+
+    /// <summary>The members can read a new entry, whatever release they run.</summary>
+    public void RequireReadable(string replica, in LogEntry entry)
+    {
+        if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
+            && members.HasNotes && Nodes.Exists(node => node.Options.Versions.Newest < ProtocolVersions.WithNotes))
+            throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
+        if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
+            return;
+        var version = entry.Data.Span[0];
+        if (version >= EtcdCommand
+            ? Nodes.Exists(node => node.Options.Versions.Newest < ProtocolVersions.WithEtcdRules && IsVoter(node))
+            : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Options.Versions.Newest == 1)
+                && KvCommand.Decode(entry.Data).Request.NeedsHistory)
+            throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");
+    }
+
+    /// <summary>Whether a running node votes in the first group.</summary>
+    public static bool IsVoter(Machine machine) =>
+        machine.Server?.Replica.Raft is { } raft && raft.Configuration.IsVoter(raft.Id);
+
+    public override string ToString() => _name;
+}

@@ -1,0 +1,227 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Sharding;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim;
+
+/// <summary>
+/// A host on which an operator runs a node or a command, one at a time. A node starts again after a crash or an error
+/// of its disk, as under systemd. A command does not.
+/// </summary>
+internal sealed class Machine
+{
+    private static readonly TimeSpan _restartPause = TimeSpan.FromMilliseconds(200);
+
+    private readonly SimWorld _world;
+    private readonly Func<Machine, KvServerOptions> _options;
+    private Action<NodePlatform>? _service;
+    private (StoreNode Node, NodeLoop Loop)? _serving;
+    private Action<IOException>? _refused;
+
+    public Machine(SimWorld world, string address, int id, Func<Machine, KvServerOptions> options)
+    {
+        (_world, _options, Address, Id) = (world, options, address, id);
+        Host = world.AddNode(address, platform => _service?.Invoke(platform with { Disk = Open(Directory) }));
+        Host.FaultHandler = failure =>
+        {
+            Ended(Host.Platform!.Loop, failure);
+            return true;
+        };
+    }
+
+    /// <summary>Raised on the node's loop when it has read its data.</summary>
+    public event Action<StoreNode, NodePlatform>? Serving;
+
+    public SimNode Host { get; }
+
+    public string Address { get; }
+
+    public int Id { get; set; }
+
+    /// <summary>The name of the data directory. A new name is an empty directory.</summary>
+    public string Directory { get; set; } = "data";
+
+    /// <summary>How long a starting node waits for each file, while it listens already.</summary>
+    public TimeSpan OpenDelay { get; set; }
+
+    /// <summary>Whether <see cref="Stop"/> cuts the power, or only kills the process.</summary>
+    public bool LosesPower { get; set; } = true;
+
+    /// <summary>Changes the options at each start of the node.</summary>
+    public Func<StoreNodeOptions, StoreNodeOptions> Configure { get; set; } = static options => options;
+
+    /// <summary>Changes the network at each start of the node.</summary>
+    public Func<INetwork, StoreNodeOptions, INetwork> Network { get; set; } = static (network, _) => network;
+
+    /// <summary>The node; null until it has read its data, and after its process has ended.</summary>
+    public StoreNode? Node => _serving is var (node, loop) && !loop.IsStopped ? node : null;
+
+    /// <summary>The server of the first group.</summary>
+    public KvServer? Server => Node?.Server;
+
+    public ShardHost? Shards => Node?.Shards;
+
+    public Member Member => new(new NodeId(Id), Address, MemberRole.Voter);
+
+    public KvServerOptions Options => _options(this);
+
+    /// <summary>The files in the data directory.</summary>
+    public DataFiles Files => FilesIn(Directory);
+
+    public DataFiles FilesIn(string directory) => new(((SimStorage)Host.Storage).Volume, directory);
+
+    /// <summary>A directory, for the process that runs now.</summary>
+    public IDisk Open(string directory)
+    {
+        var platform = Host.Platform!;
+        return new Subdirectory(platform.Disk, directory + "-", () =>
+            OpenDelay > TimeSpan.Zero && _service is not null && Node is null
+                ? Task.Delay(OpenDelay, platform.Time)
+                : Task.CompletedTask);
+    }
+
+    /// <summary>Stops what runs, and begins a command.</summary>
+    /// <returns>Waits for the end of the command. It returns false after a crash, or throws what it throws.</returns>
+    public Func<bool> Begin(Func<NodePlatform, Task> command)
+    {
+        Stop();
+        var platform = Host.Platform! with { Disk = Open(Directory) };
+        return Post($"the command on {Address}", () => command(platform));
+    }
+
+    /// <summary>Stops what runs, and runs a command to its end.</summary>
+    /// <returns>False if a crash has ended it.</returns>
+    public bool Run(Func<NodePlatform, Task> command)
+    {
+        var finish = Begin(command);
+        try
+        {
+            return finish();
+        }
+        finally
+        {
+            Stop();
+        }
+    }
+
+    /// <summary>Runs an action on the loop of the running node.</summary>
+    /// <returns>False if the node does not run, or has crashed meanwhile.</returns>
+    public bool Post(Func<KvServer, Task> action) =>
+        Server is { } server && Post($"the action on {Address}", () => action(server))();
+
+    /// <summary>Starts the node as <c>serve</c> does.</summary>
+    /// <param name="shards">The option for the number of shards.</param>
+    /// <param name="joins">Whether the directory may be empty.</param>
+    /// <param name="others">The machines that the options name as members, at the time of each start.</param>
+    /// <param name="refused">Gets the reason if the node refuses to start; null: that fails the run.</param>
+    public void Start(int shards, bool joins, IReadOnlyList<Machine> others, Action<IOException>? refused = null)
+    {
+        Stop();
+        (_service, _refused) = (platform => ServeAsync(platform, shards, joins, others), refused);
+        Host.Crash(isPowerLoss: false);
+        Host.Start();
+    }
+
+    /// <summary>Like <see cref="Start"/>, and waits until the node has read its data.</summary>
+    /// <returns>Why the node refuses to start; null if it runs.</returns>
+    public IOException? TryServe(int shards = 0, bool joins = false, params IReadOnlyList<Machine> others)
+    {
+        IOException? refusal = null;
+        Start(shards, joins, others, reason => refusal = reason);
+        _world.Await($"the start of {Address}", () => refusal is not null || Node is not null);
+        _refused = null;
+        if (refusal is not null)
+            Stop();
+        return refusal;
+    }
+
+    /// <summary>Like <see cref="TryServe"/>, but throws the refusal.</summary>
+    public void Serve(int shards = 0, bool joins = false, params IReadOnlyList<Machine> others)
+    {
+        if (TryServe(shards, joins, others) is { } refusal)
+            throw refusal;
+    }
+
+    /// <summary>Ends the process. The host is up again at once, so it refuses connections.</summary>
+    public void Stop()
+    {
+        _service = null;
+        Host.Crash(LosesPower);
+        Host.Start();
+    }
+
+    private Func<bool> Post(string what, Func<Task> action)
+    {
+        Task? running = null;
+        var loop = Host.Platform!.Loop;
+        Host.Post(() => running = action());
+        return () =>
+        {
+            _world.Await(what, () => running is { IsCompleted: true } || loop.IsStopped);
+            if (running is not { IsCompleted: true })
+                return false;
+            running.GetAwaiter().GetResult();
+            return true;
+        };
+    }
+
+    private async void ServeAsync(NodePlatform platform, int shards, bool joins, IReadOnlyList<Machine> others)
+    {
+        var server = Options;
+        var replica = server.Replica with { FirstStart = joins ? FirstStart.Joins : FirstStart.Refused };
+        var options = new StoreNodeOptions(
+            server with { Replica = replica }, Directory, failure => Ended(platform.Loop, failure))
+        {
+            Shards = shards,
+            Members = [.. others.Select(other => other.Member)],
+        };
+        try
+        {
+            options = Configure(options);
+            platform = platform with { Network = Network(platform.Network, options) };
+            var node = await StoreNode.StartAsync(options, platform);
+            _serving = (node, platform.Loop);
+            Serving?.Invoke(node, platform);
+        }
+        catch (IOException refusal) when (!IsPassing(refusal) && _refused is not null)
+        {
+            _refused(refusal);
+        }
+    }
+
+    /// <summary>Whether the disk had an error, or no majority has helped with a repair.</summary>
+    private bool IsPassing(Exception failure) => failure is IOException
+        && (InjectedFaultException.HasCaused(failure) || Host.DiskFaults.HasReturnedWrongBytes
+            || failure.InnerException is ClerkException and not ClerkRefusedException);
+
+    private void Ended(NodeLoop loop, Exception failure)
+    {
+        if (loop.IsStopped)
+            return;
+        if (!IsPassing(failure))
+        {
+            _world.Scheduler.Fail((SimLoop)loop, failure);
+            return;
+        }
+
+        var generation = Host.Generation;
+        _world.Scheduler.Record((SimLoop)loop, TraceKind.Exit, 1, 0, $"ends: {failure.Message}");
+        _world.After(TimeSpan.Zero, () =>
+        {
+            if (Host.Generation == generation)
+                Host.Crash(isPowerLoss: false);
+        });
+        _world.After(_restartPause, () =>
+        {
+            if (Host.Generation != generation)
+                return;
+            Host.DiskFaults.Repair();
+            Host.Start();
+        });
+    }
+}

@@ -1,0 +1,62 @@
+using RaftKv.Diagnostics;
+using RaftKv.Sim.Operator;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
+internal sealed class ClusterScenario : Scenario<SeedConfiguration>
+{
+    private ClusterScenario()
+    {
+    }
+
+    public static ClusterScenario Instance { get; } = new();
+
+    internal override string Name => "cluster";
+
+    internal override string Command => ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --";
+
+    internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
+
+    internal override IReadOnlyList<string> Focuses { get; } = ["consensus", "etcd", "operations", "operator"];
+
+    protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
+        ClusterSimplifications.All;
+
+    internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
+    {
+        { Etcd: not null } => "etcd",
+        { Operations: not null } => "operations",
+        { Operator: not null } => "operator",
+        _ => "consensus",
+    };
+
+    internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
+
+    internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>
+        ((SeedConfiguration)settings).GivesUpSoon
+            ? base.NetworkOf(settings) with
+            {
+                SilenceLeast = settings.Faults.TimeScale / 4,
+                SilenceMost = settings.Faults.TimeScale,
+            }
+            : base.NetworkOf(settings);
+
+    protected override SeedConfiguration Draw(IDecisions choose) => SeedKinds.Draw(choose);
+
+    protected override void Run(ScenarioRun run, SeedConfiguration settings)
+    {
+        try
+        {
+            if (settings.Operator is { } @operator)
+                new OperatorRun(run, settings, @operator).Run();
+            else
+                new Simulation(run, settings).Run();
+        }
+        finally
+        {
+            Moments.Listener = null;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+namespace RaftKv.Sim;
+
+/// <summary>Says what a violated property demands, and how correct servers achieve it.</summary>
+internal static class PropertyText
+{
+    /// <returns>Null for a property that is not special to RaftKv.</returns>
+    public static string? Of(string property) => property switch
+    {
+        "leader completeness" =>
+            "A new leader must have every committed entry. So a server votes only for a candidate whose last entry "
+            + "has a higher term than its own last entry, or the same term and no lower index. And a leader commits "
+            + "entries of earlier terms only together with one of its own.",
+        "log matching" =>
+            "Two logs with the same entry, by index and term, must agree on everything before it. So a follower "
+            + "takes new entries only if it has the entry before them, with the leader's term.",
+        "state machine safety" or "committed entries are immutable" =>
+            "All servers must apply the same entries. So a follower commits only what it has compared with the "
+            + "leader's log, and a leader commits entries of earlier terms only together with one of its own.",
+        "committed entries are on the disks of a quorum" =>
+            "A majority of the voters must have an entry on disk before it is committed. The leader's own copy "
+            + "counts only after the flush.",
+        "a match index is true" =>
+            "A leader counts an entry for a follower only if that follower has it on disk.",
+        "election safety" or "a leader has the votes of a quorum" or "one vote per term" =>
+            "A term has at most one leader. So a server votes once in a term, and its vote is on disk before it "
+            + "leaves. A candidate needs the votes of a majority in this term.",
+        "a read sees what was committed before it" =>
+            "A read must see every write that was acknowledged before it began. So the leader must confirm that no "
+            + "other server leads. And the server that answers must have applied all entries that were committed "
+            + "when the read began.",
+        "durable state survives" or "recovered state" =>
+            "A power loss must not remove what a server has confirmed. So it flushes entries, votes and the names "
+            + "of files first.",
+        "no unhandled exception" =>
+            "A server stops when it finds something that cannot happen. A damaged or missing file can mean that it "
+            + "confirmed something before the flush, or that its recovery misjudges a torn write.",
+        "applied <= commit" =>
+            "A server applies only committed entries, and its applied index never decreases.",
+        "the last configuration in the log is in force" =>
+            "A server uses the last configuration in its log, even before that is committed. If it removes that entry, "
+            + "the one before it counts again.",
+        "equal states at equal applied index" =>
+            "Servers that have applied the same entries must have the same state, also after a snapshot.",
+        "convergence after the faults" or "progress after the faults" or "progress of a side group" =>
+            "When all faults have ended, the cluster must recover by itself: one leader, equal logs, and an answer "
+            + "for every client.",
+        "a write has one result" =>
+            "A client may send a request several times, but it takes effect once. So a server remembers the last "
+            + "results of each client, also in snapshots, and returns them again.",
+        "reads of the past show a state that was" or "stale reads show a state that was" =>
+            "Such a read may be old, but it must show all keys as they were at one revision.",
+        "stale reads of one server do not go back" =>
+            "A server never shows an older state than before, because it applies entries in order.",
+        "revisions grow" =>
+            "Each write has a higher revision than all writes before it, on all servers.",
+        "a lock has one owner" =>
+            "A lock belongs to one client until that client releases it or its lease ends. So all servers end a lease "
+            + "at the same entry of the log.",
+        "a server that has lost its disk does not vote" =>
+            "It no longer knows how it voted and which entries it confirmed. So it gets no vote until the others "
+            + "have added it as a new member.",
+        "progress while one disk hangs" =>
+            "One disk that hangs must not hold up the cluster. So a leader hands over when its own disk hangs.",
+        "one change at a time" or "no change before an entry of the own term is committed"
+            or "quorums of neighbouring configurations intersect" =>
+            "Every majority before a change of the members must share a server with every majority after it. So a "
+            + "leader completes one change before the next, and first commits an entry of its own term.",
+        "answers are those of the model" or "a method does what it says" or "invalid requests are rejected" =>
+            "A model of the store runs the committed commands in their order. Each answer must have the fields that "
+            + "the model has at a moment between the call and the answer.",
+        "only calls change the store" or "a session ends only when it may" =>
+            "A write runs once, within its session. It must not run at all if its caller was told that it failed.",
+        "a watch reports every change once" or "a watch gets its event in time" =>
+            "A watch reports the committed changes of its range in order. So a server wakes it when such a change or "
+            + "a snapshot arrives, and sends it to another server when there is no leader.",
+        "a lease never ends early" or "a lease ends in time" =>
+            "A lease lives for its time from the last grant or renewal. So the time of the log never runs ahead of the "
+            + "leader's clock, and the leader ends the leases that are due.",
+        "fencing tokens grow" or "a waiter gets its lock in time" =>
+            "Clients get a lock in the order of their keys' revisions, which are their tokens. A client that releases "
+            + "the lock or gives up removes its key, and that wakes the next one.",
+        "the loss of a lock is reported in time" or "a lock is not lost without a reason" =>
+            "An owner renews its lease after a third of its time. It has lost the lock when the lease is gone, or four "
+            + "fifths of the time have passed since it sent the last renewal that was answered.",
+        "shards go where they are sent" =>
+            "A command replaces the map with one that follows from it, and returns when the shards have arrived.",
+        _ => Checks.Promise.Explain(property),
+    };
+}

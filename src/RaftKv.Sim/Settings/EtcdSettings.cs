@@ -1,0 +1,170 @@
+using RaftKv.Etcd;
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
+using static RaftKv.Sim.Swarm;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// The etcd clients of a seed. <see cref="WorkloadSettings"/> has their number, their keys and their pauses.
+/// </summary>
+internal sealed record EtcdSettings
+{
+    /// <summary>With more keys than this, clients also write and delete them by the hundred.</summary>
+    public const int FewKeys = 50;
+
+    public required EtcdLimits Limits { get; init; }
+
+    public required EtcdMix Mix { get; init; }
+
+    /// <summary>The number of responses that a client may leave unread before the server must wait.</summary>
+    public required int Window { get; init; }
+
+    /// <summary>The time between two turns of a long read.</summary>
+    public TimeSpan TurnTime { get; init; }
+
+    /// <summary>Whether the last leases expire, which takes seconds. Otherwise a client revokes them.</summary>
+    public bool AwaitsExpiry { get; init; }
+
+    /// <summary>Whether the clients add, promote and remove members. Then no fault does.</summary>
+    public bool ChangesMembers { get; init; }
+
+    /// <summary>The quota, automatic compaction and alarms; null: none of them.</summary>
+    public SpaceSettings? Space { get; init; }
+
+    /// <summary>Adds these clients to the settings of a cluster. Runs are short, and full of calls.</summary>
+    public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
+    {
+        var keys = choose.Choose("many keys", 40) switch
+        {
+            39 => 1_500,
+            > 35 => 200,
+            _ => Pick(choose, "keys", 2, 4, 10, 30),
+        };
+        var (clients, callers) = (Pick(choose, "clients", 2, 3), Pick(choose, "callers", 2, 3));
+        var duration = cluster.ElectionTimeout * Pick(choose, "duration", 12, 18);
+        var operations = keys > FewKeys ? 60 : Pick(choose, "operations", 120, 240);
+        var mix = EtcdMix.Draw(choose);
+        var changesMembers = mix.Members > 0 && Often(choose, "etcd changes members")
+            && cluster.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, LosesLinksForGood: false };
+        if (choose.Choose("harsh faults", 6) < 5)
+            cluster = Milder(cluster, choose);
+        var drawn = cluster with
+        {
+            Nodes = cluster.Nodes > 3 ? Pick(choose, "nodes", 3, 3, Math.Min(cluster.Nodes, 5)) : cluster.Nodes,
+            SideGroups = 0,
+            Shards = 0,
+            Etcd = new EtcdSettings
+            {
+                Limits = DrawLimits(choose, cluster.ElectionTimeout, keys),
+                Mix = mix,
+                Window = Pick(choose, "window", 1, 3, 1000),
+                TurnTime = TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000)),
+                AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
+                ChangesMembers = changesMembers,
+            },
+            Faults = cluster.Faults with { Duration = duration },
+            // All clocks would skip the time of every lease and token.
+            ClusterFaults = cluster.ClusterFaults with { StandsStill = false },
+            Raft = changesMembers ? cluster.Raft with { PreVoters = -1, QuorumCheckers = -1 } : cluster.Raft,
+            Workload = cluster.Workload with
+            {
+                Clerks = clients,
+                CallersPerClerk = callers,
+                Keys = keys,
+                ThinkTime = duration * (clients * callers) / operations,
+                Mix = cluster.Workload.Mix with { Past = 0, Locks = 0 },
+                StaleReadPercent = 0,
+                ReadProbeEvery = default,
+            },
+            // The model has one set of limits, and no compaction by size.
+            Storage = cluster.Storage with
+            {
+                UnlikeServers = 0,
+                MaxHistoryBytes = 1 << 26,
+                Limits = cluster.Storage.Limits with
+                {
+                    MaxSessions = KvLimits.Default.MaxSessions,
+                    // Each member has sessions, and renews them for as long as it runs.
+                    SessionTimeout = TimeSpan.FromSeconds(Pick(choose, "session time-out", 600, 600, 600, 3)),
+                    // All users are one value.
+                    MaxValueBytes = mix.Users == 0 && Often(choose, "short values") ? 100 : 1 << 20,
+                    MaxScanItems = Pick(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
+                    MaxScanBytes = Pick(choose, "page bytes", 1 << 20, 1 << 20, keys > FewKeys ? 2000 : 20),
+                },
+            },
+        };
+        if (keys <= FewKeys)
+            return SpaceSettings.Draw(
+                choose.Choose("theme", 7) switch { 0 => LongReads(drawn), 1 => LongWaits(drawn), _ => drawn }, choose);
+        // Otherwise the snapshots of many keys, in tiny chunks, would be most of the run.
+        return drawn with
+        {
+            Raft = drawn.Raft with { SnapshotBytesPerSecond = 0 },
+            Storage = drawn.Storage with { SnapshotChunkBytes = 64 * 1024, SnapshotLogPercent = 50 },
+        };
+    }
+
+    /// <summary>Ranges that take many turns, while other clients change and compact their keys.</summary>
+    private static SeedConfiguration LongReads(SeedConfiguration drawn) => drawn with
+    {
+        Etcd = drawn.Etcd! with
+        {
+            Mix = new() { Ranges = 15, Puts = 30, Deletes = 3, Transactions = 8, Compactions = 20, Snapshots = 2 },
+            Limits = drawn.Etcd.Limits with { KeysPerTurn = 1 },
+            TurnTime = drawn.ElectionTimeout / 30,
+        },
+        Workload = drawn.Workload with { Keys = 10 },
+        Storage = drawn.Storage with { Limits = drawn.Storage.Limits with { MaxScanItems = 1 } },
+    };
+
+    /// <summary>Locks and watches that wait while the history is compacted and the leader is lost.</summary>
+    private static SeedConfiguration LongWaits(SeedConfiguration drawn) => drawn with
+    {
+        Etcd = drawn.Etcd! with { Mix = new EtcdMix { Puts = 25, Compactions = 15, Watches = 4, Locks = 12 } },
+        Faults = drawn.Faults with { PartitionEvery = drawn.ElectionTimeout * 5 },
+        ClusterFaults = drawn.ClusterFaults with { TransferEvery = drawn.ElectionTimeout * 4 },
+    };
+
+    /// <summary>Leaves the cluster time to serve between its faults. Without a leader, few calls get far.</summary>
+    private static SeedConfiguration Milder(SeedConfiguration cluster, IDecisions choose)
+    {
+        var (faults, more) = (cluster.Faults, cluster.ClusterFaults);
+        return cluster with
+        {
+            Faults = faults with
+            {
+                CrashEvery = AtLeast(faults.CrashEvery, 10),
+                DiskErrorEvery = AtLeast(faults.DiskErrorEvery, 20),
+                DiskHangEvery = AtLeast(faults.DiskHangEvery, 15),
+                PartitionEvery = AtLeast(faults.PartitionEvery, 8),
+                PauseEvery = AtLeast(faults.PauseEvery, 8),
+            },
+            ClusterFaults = more with
+            {
+                LeaderFaultPercent = Math.Min(more.LeaderFaultPercent, Pick(choose, "leader faults", 0, 0, 10)),
+                TransferEvery = AtLeast(more.TransferEvery, 5),
+                MembershipEvery = AtLeast(more.MembershipEvery, 6),
+            },
+        };
+
+        TimeSpan AtLeast(TimeSpan every, int timeouts) =>
+            every == default ? default : new(Math.Max(every.Ticks, cluster.ElectionTimeout.Ticks * timeouts));
+    }
+
+    private static EtcdLimits DrawLimits(IDecisions choose, TimeSpan electionTimeout, int keys) => new()
+    {
+        CertificatesLogIn = true,
+        SnapshotPageBytes = 512,
+        MaxRequestBytes = Pick(choose, "fragment bytes", 1 << 20, 300, 100),
+        MaxTransactionOperations = keys > FewKeys ? 128 : Pick(choose, "transaction operations", 128, 128, 4),
+        MaxRangeMemoryBytes = Pick(choose, "range memory", int.MaxValue, int.MaxValue, 300),
+        KeysPerTurn = Pick(choose, "keys per turn", 1000, keys > FewKeys ? 20 : 1, keys > FewKeys ? 100 : 3),
+        WatchesPerTurn = Pick(choose, "watches per turn", 200, 1, 2),
+        RevisionsPerTurn = Pick(choose, "revisions per turn", 10_000, 1, 3),
+        BytesPerTurn = Pick(choose, "bytes per turn", 1 << 20, 1, 50),
+        RenewalsAtATime = Pick(choose, "renewals", 256, 1, 2),
+        ProgressInterval = electionTimeout * Pick(choose, "progress interval", 1, 2, 4) / 2,
+        RequestTimeout = electionTimeout * Pick(choose, "request time-out", 2, 5),
+    };
+}

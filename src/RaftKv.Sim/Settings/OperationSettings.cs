@@ -1,0 +1,175 @@
+using System.Text.Json.Serialization;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using static RaftKv.Sim.Swarm;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>The clients of a seed that call every operation of the Clerk.</summary>
+internal sealed record OperationSettings
+{
+    private const int ManyKeys = 2_100;
+
+    public required int Keys { get; init; }
+
+    /// <summary>The mean time between two operations of a client. They overlap.</summary>
+    public required TimeSpan Interval { get; init; }
+
+    /// <summary>The weight of each family of operations. Reads and writes of the present have 10.</summary>
+    public required int Past { get; init; }
+
+    public required int Watches { get; init; }
+    public required int Leases { get; init; }
+    public required int Locks { get; init; }
+    public required int Administration { get; init; }
+
+    /// <summary>Whether nothing fails. Then watches, leases and locks must be on time.</summary>
+    [JsonPropertyName("isCalm")]
+    public bool IsFaultFree { get; init; }
+
+    /// <summary>Whether the clients change the members of the first group.</summary>
+    public bool ChangesMembers { get; init; }
+
+    /// <summary>The number of nodes that found the sharded store. The others join it.</summary>
+    public int ShardFounders { get; init; } = 3;
+
+    /// <summary>Whether the nodes also run a <see cref="TallyService"/>.</summary>
+    public bool HasTally { get; init; }
+
+    /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
+    public bool HasTightServers { get; init; }
+
+    /// <summary>Adds these clients to the settings of a cluster. The run is short and dense.</summary>
+    public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
+    {
+        var (election, isFaultFree) = (cluster.ElectionTimeout, choose.Choose("calm", 4) == 3);
+        var others = choose.Choose("other groups", 10);
+        var (nodes, keys) = (Pick(choose, "nodes", 3, 3, 3, 3, 3, 1, 4, 5), Pick(choose, "keys", 3, 13, 13, 40));
+        var drawn = cluster with
+        {
+            Nodes = nodes,
+            Shards = others < 3 ? Pick(choose, "shards", 1, 2, 3) : 0,
+            SideGroups = others is 3 or 4 ? Pick(choose, "side groups", 1, 1, 2) : 0,
+            Faults = DrawFaults(cluster.Faults with { Duration = election * 15 }, choose, isFaultFree),
+            ClusterFaults = isFaultFree ? new() : DrawFaults(cluster.ClusterFaults, choose, nodes >= 3 && others > 5),
+            // A node that has left a group must not disturb it.
+            Raft = cluster.Raft with { PreVoters = -1, QuorumCheckers = -1, SnapshotBytesPerSecond = 0 },
+            Workload = cluster.Workload with { Clerks = 2 + choose.Choose("clients", 2), ReadProbeEvery = default },
+            Storage = DrawLimits(cluster.Storage, choose),
+            Sizes = SmallSizes.DrawLimits(cluster.Sizes, choose),
+        };
+        drawn = drawn with
+        {
+            Operations = new OperationSettings
+            {
+                Keys = keys,
+                Interval = election / Pick(choose, "operations per time-out", 2, 4),
+                Past = Pick(choose, "past", 0, 1, 4),
+                Watches = Pick(choose, "watches", 0, 2, 5),
+                Leases = Pick(choose, "leases", 0, 3, 8),
+                Locks = Pick(choose, "locks", 0, 1, 3),
+                Administration = Pick(choose, "administration", 0, 1, 1),
+                IsFaultFree = isFaultFree,
+                ChangesMembers = !isFaultFree
+                    && drawn.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 }
+                    && Often(choose, "members"),
+                ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
+                HasTally = others == 5,
+                HasTightServers = !isFaultFree && choose.Choose("tight servers", 4) == 3,
+            },
+        };
+        var hasManyKeys = others > 5 && choose.Choose("many keys", 12) == 11;
+        if (isFaultFree || hasManyKeys)
+            drawn = WithoutBottlenecks(drawn);
+        return hasManyKeys ? WithManyKeys(drawn) : drawn;
+    }
+
+    /// <summary>Applies <see cref="HasTightServers"/>.</summary>
+    public KvServerOptions Configure(KvServerOptions old) => !HasTightServers ? old : old with
+    {
+        Replica = old.Replica with
+        {
+            Raft = old.Replica.Raft with { MaxWaitingReads = 2 },
+            SnapshotEveryBytes = 4_000,
+            TrailingBytes = 300,
+            MaxLogBytes = 500,
+        },
+        Rpc = old.Rpc with
+        {
+            MaxConnections = 6,
+            StallTimeout = old.Replica.Raft.ElectionTimeout * 4,
+            IdleTimeout = old.Replica.Raft.ElectionTimeout * 4,
+        },
+    };
+
+    /// <summary>Keeps half of the faults. With all of them, few operations would succeed.</summary>
+    private static FaultSettings DrawFaults(FaultSettings old, IDecisions choose, bool isFaultFree) => isFaultFree
+        ? new FaultSettings { Duration = old.Duration, TimeScale = old.TimeScale }
+        : old with
+        {
+            Drop = Often(choose, "keep") ? old.Drop : Ratio.Zero,
+            PartitionEvery = Often(choose, "keep") ? old.PartitionEvery : default,
+            PauseEvery = Often(choose, "keep") ? old.PauseEvery : default,
+            DiskErrorEvery = Often(choose, "keep") ? old.DiskErrorEvery : default,
+            DiskHangEvery = Often(choose, "keep") ? old.DiskHangEvery : default,
+        };
+
+    private static ClusterFaultSettings DrawFaults(ClusterFaultSettings old, IDecisions choose, bool mayLoseDisk) =>
+        old with
+        {
+            LeaderFaultPercent = Often(choose, "keep") ? old.LeaderFaultPercent / 2 : 0,
+            MembershipEvery = choose.Choose("keep", 4) == 3 ? old.MembershipEvery : default,
+            // A lost disk could cost another group its quorum.
+            DiskLossAfter = mayLoseDisk ? old.DiskLossAfter : default,
+            StandsStill = false,
+            LosesLinksForGood = false,
+        };
+
+    private static StorageSettings DrawLimits(StorageSettings old, IDecisions choose) => old with
+    {
+        MaxHistoryBytes = Pick(choose, "history bytes", 1 << 26, 1 << 26, 200, 2_000),
+        Limits = old.Limits with
+        {
+            MaxKeyBytes = Pick(choose, "key bytes", 32, 1024),
+            MaxValueBytes = Pick(choose, "value bytes", 30, 1_500, 1 << 20),
+            MaxScanItems = Pick(choose, "page size", 1, 2, 5, 1_000),
+            MaxScanBytes = Pick(choose, "page bytes", 1, 40, 1 << 20, 1 << 20),
+            MaxTransactionOperations = Pick(choose, "operations", 5, 128, 128),
+            MaxTransactionBytes = Pick(choose, "transaction bytes", 80, 1 << 20),
+            MaxStoreBytes = Pick(choose, "quota", 0, 0, 0, 0, 0, 4_000, 8_000),
+            MaxPendingPerSession = Pick(choose, "pending requests", 2, 1024, 1024),
+        },
+    };
+
+    private static SeedConfiguration WithoutBottlenecks(SeedConfiguration old) => old with
+    {
+        Raft = old.Raft with
+        {
+            LowPriority = 0,
+            MaxAppendBytes = 64 * 1024,
+            MaxInflightAppends = 64,
+            MaxInflightBytes = 1 << 20,
+            MaxUncommittedBytes = 1 << 20,
+        },
+        Storage = old.Storage with
+        {
+            Limits = old.Storage.Limits with { MaxSessions = 10_000, SessionTimeout = TimeSpan.FromMinutes(10) },
+        },
+    };
+
+    /// <summary>Exceeds the default pages and nodes. Few operations and snapshots keep the run cheap.</summary>
+    private static SeedConfiguration WithManyKeys(SeedConfiguration old) => old with
+    {
+        Operations = old.Operations! with { Keys = ManyKeys, Interval = old.ElectionTimeout },
+        Storage = old.Storage with
+        {
+            SnapshotEveryEntries = 40,
+            SnapshotChunkBytes = 8 * 1024,
+            SegmentBytes = 64 * 1024,
+            UnlikeServers = 0,
+            ValuesOnDisk = 0,
+            Limits = new KvLimits { MaxTransactionOperations = ManyKeys },
+        },
+    };
+}

@@ -1,0 +1,109 @@
+using System.Text.Json.Serialization;
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
+using RaftKv.Wire;
+using static RaftKv.Sim.Swarm;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>The operator of a seed. It has a world of its own; see <see cref="OperatorRun"/>.</summary>
+internal sealed record OperatorSettings
+{
+    /// <summary>How many things the operator does, one after the other.</summary>
+    public required int Acts { get; init; }
+
+    /// <summary>The newest protocol version of the first nodes. The operator upgrades older ones.</summary>
+    public required int FirstProtocol { get; init; }
+
+    /// <summary>The percentage of commands in which a disk fails or the machine crashes.</summary>
+    [JsonPropertyName("mishapPercent")]
+    public required int CommandFaultPercent { get; init; }
+
+    /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagActs"/>.</summary>
+    public bool UsesEtcdFlags { get; init; }
+
+    /// <summary>Adds an operator to the settings of a cluster.</summary>
+    public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
+    {
+        var shards = Pick(choose, "shards", 0, 0, 0, 2, 3);
+        var newest = ProtocolVersions.Supported.Newest;
+        var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
+        // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
+        var isCalm = Often(choose, "calm");
+        var drawn = cluster with
+        {
+            Operator = new OperatorSettings
+            {
+                Acts = shards > 0 ? 4 : 6,
+                FirstProtocol = choose.Choose("old release", 4) < 3 ? newest
+                    : shards > 0 ? newest - 1 : 1 + choose.Choose("protocol", newest - 1),
+                CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
+            },
+            Nodes = Pick(choose, "nodes", 3, 3, 3, 3, 3, 1),
+            Shards = shards,
+            SideGroups = 0,
+            ClusterFaults = new ClusterFaultSettings { AimedAt = isCalm ? default : DrawMoments(choose) },
+            Faults = DrawFaults(cluster.Faults, isCalm, choose) with { TimeScale = electionTimeout },
+            Workload = cluster.Workload with
+            {
+                Clerks = 2,
+                Keys = Pick(choose, "keys", 3, 8),
+                ThinkTime = TimeSpan.FromMilliseconds(Pick(choose, "think time", 100, 200)),
+            },
+            Raft = cluster.Raft with
+            {
+                HeartbeatInterval = electionTimeout / 3,
+                // Without these two, a removed node disturbs the others.
+                PreVoters = -1,
+                QuorumCheckers = -1,
+                LeaseReads = false,
+                MaxAppendBytes = Math.Max(cluster.Raft.MaxAppendBytes, 1024),
+                MaxInflightBytes = 1 << 20,
+                MaxUncommittedBytes = 1 << 20,
+                SnapshotBytesPerSecond = 0,
+            },
+            Storage = cluster.Storage with
+            {
+                SnapshotEveryEntries = Pick(choose, "snapshot interval", 10, 40, 1_000_000),
+                SnapshotChunkBytes = Pick(choose, "chunk bytes", 500, 2000, 64 * 1024),
+                SegmentBytes = Pick(choose, "segment bytes", 4, 8, 16) * 1024,
+                Limits = new KvLimits(),
+                UnlikeServers = 0,
+                ValuesOnDisk = 0,
+            },
+        };
+        return shards == 0 && choose.Choose("etcd's flags", 4) == 3
+            ? drawn with
+            {
+                Operator = drawn.Operator with { UsesEtcdFlags = true, Acts = 4 },
+                // kubeadm begins with one member.
+                Nodes = Pick(choose, "founders", 3, 3, 1),
+            }
+            : drawn;
+    }
+
+    private static FaultSettings DrawFaults(FaultSettings drawn, bool isCalm, IDecisions choose)
+    {
+        var calm = new FaultSettings
+        {
+            Duration = TimeSpan.FromSeconds(Pick(choose, "duration", 2, 4)),
+            Delivery = drawn.Delivery,
+            Latency = TimeSpan.FromMicroseconds(Pick(choose, "latency", 300, 1000, 3000)),
+            FlushLatency = TimeSpan.FromMicroseconds(Pick(choose, "flush latency", 100, 500, 2000)),
+        };
+        return isCalm ? calm : calm with
+        {
+            Duplicate = drawn.Duplicate,
+            Reorder = drawn.Reorder,
+            Break = drawn.Break,
+            PartitionEvery = Every("partitions"),
+            CrashEvery = Every("crashes"),
+            PowerLossPercent = Pick(choose, "power losses", 50, 100),
+            PauseEvery = Every("pauses"),
+            DiskErrorEvery = Every("disk errors"),
+            FailsFlushes = true,
+        };
+
+        TimeSpan Every(string fault) => TimeSpan.FromMilliseconds(Pick(choose, fault, 0, 0, 400, 1000));
+    }
+}

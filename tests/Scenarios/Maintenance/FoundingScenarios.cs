@@ -1,0 +1,104 @@
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Sim;
+using RaftKv.Storage;
+using Xunit;
+using static RaftKv.Scenarios.Operations.OperatorLab;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>Members with etcd's flags, which say <c>new</c> whatever has happened to their directories.</summary>
+public sealed class FoundingScenarios
+{
+    [Fact]
+    public void A_majority_without_data_does_not_found_again_while_the_last_member_is_still_reading() => Run(lab =>
+    {
+        var nodes = Found(lab, 3);
+        Stop(nodes);
+        nodes[2].OpenDelay = TimeSpan.FromSeconds(1);
+        nodes[2].Start(0, joins: false, []);
+        // It listens when it has read its id.
+        lab.Sleep(2);
+        var refusals = new List<IOException>();
+
+        foreach (var wiped in nodes[..2])
+        {
+            wiped.Directory = "empty";
+            wiped.Start(0, joins: false, [], refusals.Add);
+        }
+
+        lab.Await("the decisions", () => refusals.Count == 2 || nodes[..2].Any(node => node.Node is not null));
+        Assert.Equal(2, refusals.Count(refusal => refusal is MissingStorageException));
+    });
+
+    [Fact]
+    public void A_member_without_data_waits_while_nobody_answers() => Run(lab =>
+    {
+        var nodes = Found(lab, 3);
+        Stop(nodes);
+        IOException? refusal = null;
+        nodes[0].Directory = "empty";
+
+        nodes[0].Start(0, joins: false, [], reason => refusal = reason);
+
+        lab.Sleep(5);
+        Assert.Equal((null, null), (refusal, nodes[0].Node));
+        nodes[1].Serve();
+        lab.Await("the refusal", () => refusal is not null);
+        Assert.Contains("the cluster knows that it has run", refusal!.Message);
+    });
+
+    [Fact]
+    public void A_lone_founder_makes_another_cluster_each_time() => Run(lab =>
+    {
+        var node = Found(lab, 1)[0];
+        var first = node.Server!.Node.Founding;
+        node.Directory = "empty";
+
+        node.Serve();
+
+        Assert.NotEqual(first, node.Server.Node.Founding);
+    });
+
+    [Fact]
+    public void An_interrupted_restore_is_not_replaced_by_an_empty_cluster() => Run(lab =>
+    {
+        var nodes = Found(lab, 1);
+        lab.PutAll(nodes, "saved");
+        lab.Save(nodes);
+        lab.Restore(nodes);
+        nodes[0].Stop();
+        nodes[0].Files.Write(NewStorage.Marker, []);
+
+        Assert.Contains("`snapshot restore` was interrupted", nodes[0].TryServe()?.Message);
+    });
+
+    [Fact]
+    public void An_interrupted_founding_begins_again() => Run(lab =>
+    {
+        var nodes = Found(lab, 1);
+        nodes[0].Stop();
+        nodes[0].Files.Write(NewStorage.Marker, []);
+
+        Assert.Null(nodes[0].TryServe());
+    });
+
+    private static Machine[] Found(OperatorLab lab, int count)
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, count).Select(lab.NewMachine)];
+        var initial = MemberPlan.Founders(nodes.Select(node => (node.Address, ProfileOf(node))), "token");
+        foreach (var node in nodes)
+        {
+            node.Configure = options => options with { Plan = new MemberPlan(ProfileOf(node), initial, IsNew: true) };
+            node.Start(0, joins: false, []);
+        }
+
+        lab.Await("the founding", () => nodes.All(node => node.Server?.Replica.Raft is { } raft
+            && raft.DurableIndex >= raft.ConfigurationIndex && raft.Configuration.Members.All(HasRun)));
+        return nodes;
+
+        static MemberProfile ProfileOf(Machine node) => new(node.Address, UsesTls: false);
+
+        static bool HasRun(Member member) => MemberProfile.Of(member) is { HasRun: true };
+    }
+}

@@ -1,0 +1,207 @@
+using System.Runtime.CompilerServices;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.Hosting.Disk;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Scenarios.Catalogue;
+using RaftKv.Server;
+using RaftKv.Sharding;
+using RaftKv.Sim;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+using Xunit;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>Machines on which an operator founds, backs up, restores and recovers clusters of the same name.</summary>
+internal sealed class OperatorLab
+{
+    public const string Cluster = "raftkv";
+    public const int Keys = 40;
+
+    private readonly string _directory;
+    private int _machines;
+    private int _clients;
+
+    private OperatorLab(ulong seed, string directory) => (World, _directory) = (new SimWorld(seed), directory);
+
+    public SimWorld World { get; }
+
+    /// <summary>A directory that all machines can reach.</summary>
+    public IDisk Backups => new PlainFiles(_directory, isReadOnly: false);
+
+    /// <summary>Runs a scenario over all seeds.</summary>
+    public static void Run(Action<OperatorLab> scenario, [CallerMemberName] string test = "") =>
+        ScenarioSeeds.ForEach(test, seed =>
+        {
+            using var directory = new TemporaryDirectory();
+            scenario(new OperatorLab(seed, directory.Path));
+        });
+
+    public static Configuration MembersOf(IEnumerable<Machine> machines) => new(machines.Select(one => one.Member));
+
+    public static string[] AddressesOf(IEnumerable<Machine> machines) => [.. machines.Select(one => one.Address)];
+
+    public static void Stop(IEnumerable<Machine> machines)
+    {
+        foreach (var machine in machines)
+            machine.Stop();
+    }
+
+    public static void Serve(IEnumerable<Machine> machines)
+    {
+        foreach (var machine in machines)
+            machine.Serve();
+    }
+
+    public static void Init(Machine machine, Configuration founders, int shards = 0) => machine.Run(platform =>
+        RaftNode.FoundAsync(Cluster, machine.Member.Id, founders, machine.Options.Storage, platform.Disk, shards));
+
+    public Machine NewMachine(int id)
+    {
+        var machine = new Machine(World, $"m{++_machines}", id, OptionsOf);
+        machine.Serving += (node, platform) =>
+        {
+            if (node.Shards is null)
+                EtcdUsers.Apply(node.Server, platform);
+        };
+        return machine;
+    }
+
+    /// <summary>Founds a cluster on new machines and starts it.</summary>
+    public Machine[] Found(int nodes, int shards = 0)
+    {
+        Machine[] machines = [.. Enumerable.Range(1, nodes).Select(NewMachine)];
+        foreach (var machine in machines)
+        {
+            Init(machine, MembersOf(machines), shards);
+            machine.Serve(shards);
+        }
+
+        return machines;
+    }
+
+    /// <summary>Starts a new node of a sharded store, and moves shards to it alone.</summary>
+    public Machine Join(Machine[] store, int id, int shards, params int[] moved)
+    {
+        var machine = NewMachine(id);
+        machine.Serve(shards, joins: true, store);
+        Ask(store, async clerk =>
+        {
+            await using var administrator = new ShardAdministrator(clerk);
+            var map = await administrator.JoinAsync([new ShardNode(id, machine.Address)]);
+            for (var shard = 1; shard <= map.Shards.Count; shard++)
+                await administrator.MoveAsync(shard, moved.Contains(shard) ? [id] : [.. store.Select(one => one.Id)]);
+        });
+        // The nodes delete the copies that they no longer need.
+        Sleep(5);
+        return machine;
+    }
+
+    /// <summary>Starts a client on a new host.</summary>
+    /// <returns>Waits for the end of the client.</returns>
+    public Action Begin(IEnumerable<Machine> machines, Func<Clerk, Task> work)
+    {
+        Task? running = null;
+        var options = new ClerkOptions { ClusterId = Cluster, Endpoints = AddressesOf(machines) };
+        var host = World.AddNode($"c{++_clients}", platform => running = work(new Clerk(platform, options)));
+        host.Start();
+        return () =>
+        {
+            Await("the end of a client", () => running is { IsCompleted: true });
+            host.Crash(isPowerLoss: false);
+            running!.GetAwaiter().GetResult();
+        };
+    }
+
+    /// <summary>Runs a client to its end.</summary>
+    public void Ask(IEnumerable<Machine> machines, Func<Clerk, Task> work) => Begin(machines, work)();
+
+    /// <summary>Gives all keys a value.</summary>
+    /// <returns>The highest revision.</returns>
+    public long PutAll(IEnumerable<Machine> machines, string value)
+    {
+        long revision = 0;
+        Ask(machines, async clerk =>
+        {
+            for (var key = 0; key < Keys; key++)
+                revision = Math.Max(revision, await clerk.PutAsync($"key{key}", value));
+        });
+        return revision;
+    }
+
+    /// <summary>Checks that all keys have a value, except those that are lost.</summary>
+    public void CheckAll(IEnumerable<Machine> machines, string value, Func<string, bool>? isLost = null) =>
+        Ask(machines, async clerk =>
+        {
+            foreach (var key in Enumerable.Range(0, Keys).Select(number => $"key{number}"))
+                Assert.Equal(isLost?.Invoke(key) == true ? null : value, await clerk.GetStringAsync(key));
+        });
+
+    public void Save(IEnumerable<Machine> machines) =>
+        Ask(machines, clerk => StoreBackup.SaveAsync(clerk, Backups, "backup"));
+
+    /// <summary>Restores the backup into a new directory of each machine, and starts the new cluster.</summary>
+    public void Restore(Machine[] machines, long bump = StoreBackup.DefaultRevisionBump)
+    {
+        foreach (var machine in machines)
+        {
+            machine.Directory += "2";
+            machine.Run(platform => StoreBackup.RestoreAsync(
+                Backups, "backup", machine.Options, MembersOf(machines), platform.Disk, bump));
+        }
+
+        Serve(machines);
+    }
+
+    /// <summary>Recovers a store on a machine, with copies of the directories of other survivors.</summary>
+    /// <returns>The missing shards.</returns>
+    public IReadOnlyList<int> Recover(Machine machine, long bump, params Machine[] survivors)
+    {
+        IReadOnlyList<int> missing = [];
+        IDisk[] copies = [.. survivors.Select(Copy)];
+        machine.Run(async platform =>
+        {
+            using var recovery = await StoreRecovery.OpenAsync(machine.Options, 0, platform.Disk);
+            foreach (var copy in copies)
+                await recovery.AddSurvivorAsync(copy);
+            missing = recovery.MissingShards;
+            await recovery.CompleteAsync(platform.Entropy, bump);
+        });
+        machine.Serve();
+        return missing;
+    }
+
+    public void Sleep(int seconds) => World.Sleep(TimeSpan.FromSeconds(seconds));
+
+    public void Await(string what, Func<bool> condition) => World.Await(what, condition);
+
+    private static KvServerOptions OptionsOf(Machine machine) => new()
+    {
+        ClusterId = Cluster,
+        Address = machine.Address,
+        Storage = new StorageOptions { SegmentBytes = 64 * 1024, SnapshotChunkBytes = 512 },
+        Replica = new ReplicaOptions
+        {
+            Raft = new RaftOptions { Id = machine.Member.Id },
+            SnapshotEveryEntries = 20,
+            SnapshotLogPercent = 0,
+            TrailingEntries = 5,
+        },
+    };
+
+    private PlainFiles Copy(Machine machine)
+    {
+        var path = Directory.CreateDirectory(Path.Combine(_directory, machine.Address)).FullName;
+        machine.Run(async platform =>
+        {
+            foreach (var name in await platform.Disk.ListAsync())
+                Write(name, await StorageInspection.ReadAsync(platform.Disk, name));
+        });
+        return new PlainFiles(path, isReadOnly: false);
+
+        void Write(string name, byte[] bytes) => File.WriteAllBytes(Path.Combine(path, name), bytes);
+    }
+}
