@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
@@ -18,7 +17,7 @@ internal sealed class EtcdServices : IDisposable
     private readonly Store _store;
     private readonly CommitNotice _commits;
     private readonly OtherMembers _others;
-    private readonly ILogger _audit;
+    private readonly UserRules _rules;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
 
@@ -34,22 +33,23 @@ internal sealed class EtcdServices : IDisposable
         string url = "", PeerUrls? peers = null)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
-        _audit = platform.Logging.CreateLogger("RaftKv.Audit");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
         _commits = new CommitNotice(server);
         _others = new OtherMembers(_store, url);
-        var users = new UserDirectory(ClerkAccess.Apply(server, platform), _store, _others);
-        var leases = new LeaseService(_store);
-        var line = new WaitingLine(_store, leases);
+        _rules = ClerkAccess.Apply(server, platform);
+        var users = new UserDirectory(_rules, _store, _others);
+        var access = new CallAccess(_store);
+        var leases = new LeaseService(_store, access);
+        var line = new WaitingLine(_store, leases, access);
         var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls());
         Methods =
         [
-            .. new KeyService(_store, leases).Methods,
+            .. new KeyService(_store, access).Methods,
             .. new WatchService(_store).Methods,
             .. leases.Methods,
             .. new LockService(_store, line).Methods,
-            .. new ElectionService(_store, line, leases).Methods,
+            .. new ElectionService(_store, line, access).Methods,
             .. cluster.Methods,
             .. new MaintenanceService(_store, cluster).Methods,
             new SnapshotService(_store, log).Method,
@@ -85,7 +85,11 @@ internal sealed class EtcdServices : IDisposable
         using var onLoss = method.IsStream && call.RequiresLeader
             ? call.FailOn(EtcdException.NoLeader, _member.LeaderLost)
             : default;
-        var peer = (call.Action = method.Action) is null ? null : call.Peer;
+        using var onTokensEnded = method.Waits && !string.IsNullOrEmpty(call.Token)
+            ? call.FailOn(Tokens.Invalid, _rules.TokensEnded)
+            : default;
+        call.Action = method.Action;
+        var peer = call.Action is null ? null : call.Peer;
         EtcdException? failure = null;
         try
         {
@@ -101,11 +105,7 @@ internal sealed class EtcdServices : IDisposable
         }
 
         if (peer is not null && call.Action is { } action)
-        {
-            var client = call.User is { } user ? $"{peer} as {user}" : peer;
-            EtcdLog.Administered(_audit, client, action, failure?.Status ?? GrpcStatus.Ok, failure?.Message ?? "");
-        }
-
+            Audit(call, peer, action, failure);
         return failure;
     }
 
@@ -122,5 +122,17 @@ internal sealed class EtcdServices : IDisposable
         _commits.Dispose();
         _others.Dispose();
         _store.Clerk.Dispose();
+    }
+
+    private void Audit(Call call, string peer, string action, EtcdException? failure)
+    {
+        var audit = _store.Server.Node.Audit;
+        var client = call.User is { } user ? $"{peer} as {user}" : peer;
+        if (failure is null)
+            audit.Succeeded(client, action);
+        else if (call.IsUnrestricted)
+            audit.Failed(client, action, $"{failure.Status}", failure.Message);
+        else
+            audit.Denied(client, action, $"{failure.Status}", failure.Message);
     }
 }

@@ -19,6 +19,9 @@ internal sealed class PasswordHasher : IPasswordHasher
     /// <summary>As in ASP.NET Core Identity. It can grow, because each hash has its own.</summary>
     private const int Iterations = 100_000;
 
+    /// <summary>etcd's default.</summary>
+    private const int BcryptCost = 10;
+
     /// <summary>The most passwords to remember.</summary>
     private const int MaxSeen = 10_000;
 
@@ -50,6 +53,15 @@ internal sealed class PasswordHasher : IPasswordHasher
         };
         Remember(hashed, QuickHash(password));
         return hashed;
+    }
+
+    public async Task<ByteString> BcryptAsync(string password, CancellationToken cancellationToken)
+    {
+        var hash = "";
+        await InTurnAsync(
+            () => Task.Run(() => hash = BCrypt.Net.BCrypt.HashPassword(password, BcryptCost), cancellationToken),
+            cancellationToken);
+        return ByteString.CopyFromUtf8(hash);
     }
 
     public async Task<bool> MatchesAsync(

@@ -32,12 +32,16 @@ internal abstract class Call
         {
             var access = LogIn!(this);
             User ??= access?.Name;
+            IsUnrestricted |= access is null or { IsAdministrator: true };
             return access;
         }
     }
 
     /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
     public string? User { get; private set; }
+
+    /// <summary>Whether <see cref="Access"/> has found that the caller may do everything.</summary>
+    public bool IsUnrestricted { get; private set; }
 
     /// <summary>Describes the call in the audit log; <see langword="null"/>: the call is not logged.</summary>
     public string? Action { get; set; }

@@ -11,8 +11,4 @@ internal static partial class EtcdLog
 
     [LoggerMessage(2, LogLevel.Error, "the etcd call {Path} failed")]
     public static partial void CallFailed(ILogger logger, string path, Exception failure);
-
-    [LoggerMessage(3, LogLevel.Information, "{Client}: {Request}: {Outcome} {Detail}")]
-    public static partial void Administered(
-        ILogger logger, string client, string request, GrpcStatus outcome, string detail);
 }

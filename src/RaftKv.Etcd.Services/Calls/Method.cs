@@ -29,7 +29,7 @@ internal sealed record Method(
         Func<TRequest, Call, ValueTask<TResponse>> answer)
         where TRequest : class, IMessage<TRequest>
         where TResponse : IMessage<TResponse> =>
-        Open(path, jsonPaths, parser, (request, call) =>
+        SelfChecking(path, jsonPaths, parser, (request, call) =>
         {
             if (call.Access is { } access)
                 permit(access, request);
@@ -45,7 +45,7 @@ internal sealed record Method(
         Unary(path, jsonPaths, parser, permit, (request, _) => new ValueTask<TResponse>(answer(request)));
 
     /// <summary>Creates a method with one request and one response, which needs no login or checks it itself.</summary>
-    public static Method Open<TRequest, TResponse>(
+    public static Method SelfChecking<TRequest, TResponse>(
         string path, string jsonPaths, MessageParser<TRequest> parser,
         Func<TRequest, Call, ValueTask<TResponse>> answer)
         where TRequest : class, IMessage<TRequest>
@@ -53,8 +53,10 @@ internal sealed record Method(
         new(path, Split(jsonPaths), parser, IsStream: false, async call =>
             call.Write(await answer(await call.ReadAsync(parser) ?? throw NoRequest(), call)));
 
-    /// <summary>Creates a method with one request, which checks the permissions and writes its response.</summary>
-    public static Method Writing<TRequest>(
+    /// <summary>
+    /// Creates a method with one request, which checks the permissions itself and sends its response in chunks.
+    /// </summary>
+    public static Method Chunked<TRequest>(
         string path, string jsonPaths, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)
         where TRequest : class, IMessage<TRequest> =>
         new(path, Split(jsonPaths), parser, IsStream: false, async call =>
@@ -70,7 +72,7 @@ internal sealed record Method(
     }
 
     /// <summary>Permits a request to administrators only.</summary>
-    public static void ForAdministrators<T>(Access access, T request) => access.Administrate();
+    public static void ForAdministrators<T>(Access access, T request) => access.RequireRoot();
 
     private static EtcdException NoRequest() => new(GrpcStatus.Internal, "the call has no request");
 

@@ -13,7 +13,7 @@ internal sealed class AlarmService
     public AlarmService(Store store) => (_store, store.Server.AlarmIdOf) = (store, store.Identity.Of);
 
     public Method Method =>
-        Method.Open("/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, AnswerAsync) with
+        Method.SelfChecking("/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, AnswerAsync) with
         {
             Action = "Changing an alarm",
         };
@@ -30,7 +30,7 @@ internal sealed class AlarmService
         var (lists, raises) = (request.Action == AlarmAction.Get, request.Action == AlarmAction.Activate);
         call.Action = lists ? null : $"{(raises ? "Raising" : "Disarming")} the alarm {request.Alarm}";
         if (call.Access is { } access && !lists)
-            access.Administrate();
+            access.RequireRoot();
         if (!Enum.IsDefined(request.Action) || !Enum.IsDefined(request.Alarm))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "unknown alarm or action");
         // Any linearizable read brings this member up to date. It works with a leader that knows no alarms, too.

@@ -14,7 +14,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
     public IEnumerable<Method> Methods =>
     [
         // Clients need the addresses before they log in.
-        Method.Open(
+        Method.SelfChecking(
             "/etcdserverpb.Cluster/MemberList", "cluster/member/list", MemberListRequest.Parser,
             async (request, call) => await AnswerAsync<MemberListResponse>(
                 request.Linearizable ? await CurrentAsync(call) : Configuration,

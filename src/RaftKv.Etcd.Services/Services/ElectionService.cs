@@ -1,23 +1,24 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>v3electionpb.Election</c>: a lock whose holder tells a value.</summary>
-internal sealed class ElectionService(Store store, WaitingLine line, LeaseService leases)
+internal sealed class ElectionService(Store store, WaitingLine line, CallAccess access)
 {
     public IEnumerable<Method> Methods =>
     [
         Method.Unary("/v3electionpb.Election/Campaign", "election/campaign", CampaignRequest.Parser,
-            (access, request) => WaitingLine.Permit(access, request.Name, request.Lease), CampaignAsync)
+            (caller, request) => WaitingLine.Permit(caller, request.Name, request.Lease), CampaignAsync)
             with { Waits = true },
-        Method.Open("/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
+        Method.SelfChecking("/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
         Method.Unary("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser,
-            (access, request) => WaitingLine.PermitReading(access, request.Name), LeaderAsync),
+            (caller, request) => WaitingLine.PermitReading(caller, request.Name), LeaderAsync),
         Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync),
-        Method.Open("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync),
+        Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync),
     ];
 
     private static KvRequest Put(LeaderKey leader, ByteString value) =>
@@ -56,15 +57,16 @@ internal sealed class ElectionService(Store store, WaitingLine line, LeaseServic
 
     private async ValueTask<ProclaimResponse> ProclaimAsync(ProclaimRequest request, Call call)
     {
-        var leader = Permitted(request.Leader, call);
+        var leader = Checked(request.Leader);
         var revision = await ProclaimAsync(leader, request.Value, call);
         return new ProclaimResponse { Header = store.Header(revision) };
     }
 
     private async ValueTask<ResignResponse> ResignAsync(ResignRequest request, Call call)
     {
-        var leader = Permitted(request.Leader, call);
-        var result = await store.ExecuteAsync(IfSame(leader, Delete(leader)), call.Cancellation);
+        var leader = Checked(request.Leader);
+        var resign = await access.PermitAsync(IfSame(leader, Delete(leader)), call);
+        var result = await store.ExecuteAsync(resign, call.Cancellation);
         return new ResignResponse { Header = store.Header(result.Revision) };
     }
 
@@ -78,8 +80,8 @@ internal sealed class ElectionService(Store store, WaitingLine line, LeaseServic
     {
         if (await call.ReadAsync(LeaderRequest.Parser) is not { } request)
             return;
-        if (call.Access is { } access)
-            WaitingLine.PermitReading(access, request.Name);
+        if (call.Access is { } caller)
+            WaitingLine.PermitReading(caller, request.Name);
         KvItem? told = null;
         while (true)
         {
@@ -106,15 +108,13 @@ internal sealed class ElectionService(Store store, WaitingLine line, LeaseServic
 
     private static KvRequest Delete(LeaderKey leader) => KvRequest.Delete(RangeConversion.ToKey(leader.Key));
 
-    /// <summary>Checks that a request names a key, and that the caller may compare and change it.</summary>
-    private static LeaderKey Permitted(LeaderKey? leader, Call call)
+    /// <summary>Checks that a request names a key.</summary>
+    private static LeaderKey Checked(LeaderKey? leader)
     {
         if (leader is null)
             throw new EtcdException(GrpcStatus.Unknown, "\"leader\" field must be provided");
         if (leader.Key.IsEmpty)
             throw Failures.EmptyKey();
-        call.Access?.Read(leader.Key, ByteString.Empty);
-        call.Access?.Write(leader.Key, ByteString.Empty);
         return leader;
     }
 
@@ -125,7 +125,7 @@ internal sealed class ElectionService(Store store, WaitingLine line, LeaseServic
     /// <returns>The revision.</returns>
     private async ValueTask<long> ProclaimAsync(LeaderKey leader, ByteString value, Call call)
     {
-        var put = await leases.PermitAsync(IfSame(leader, Put(leader, value)), call);
+        var put = await access.PermitAsync(IfSame(leader, Put(leader, value)), call);
         var result = await store.ExecuteAsync(put, call.Cancellation);
         return result.Succeeded ? result.Revision : throw NotLeader();
     }

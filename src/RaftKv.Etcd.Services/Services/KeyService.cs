@@ -1,19 +1,20 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>KV</c>: reads, writes, transactions and compaction.</summary>
 /// <remarks>As in etcd, a malformed request is refused before the caller's permissions are checked.</remarks>
-internal sealed class KeyService(Store store, LeaseService leases)
+internal sealed class KeyService(Store store, CallAccess access)
 {
     public IEnumerable<Method> Methods =>
     [
-        Method.Writing("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, RangeAsync),
-        Method.Open("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
-        Method.Writing("/etcdserverpb.KV/DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
-        Method.Writing("/etcdserverpb.KV/Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
+        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, RangeAsync),
+        Method.SelfChecking("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
+        Method.Chunked("/etcdserverpb.KV/DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
+        Method.Chunked("/etcdserverpb.KV/Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
         Method.Unary("/etcdserverpb.KV/Compact", "kv/compaction", CompactionRequest.Parser, Method.ForAdministrators,
             CompactAsync),
     ];
@@ -25,17 +26,16 @@ internal sealed class KeyService(Store store, LeaseService leases)
     private async Task RangeAsync(RangeRequest request, Call call)
     {
         RangeConversion.Check(request);
-        call.Access?.Read(request.Key, request.RangeEnd);
+        var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
         using var reader = new RangeReader(store, call);
-        var result = await reader.ExecuteAsync(KvRequest.Scan(RangeConversion.ToScan(request)), request.Serializable);
+        var result = await reader.ExecuteAsync(scan, request.Serializable);
         await reader.SendAsync(request, result);
     }
 
     private async ValueTask<PutResponse> PutAsync(PutRequest request, Call call)
     {
         TransactionCheck.Check(request);
-        call.Access?.Write(request);
-        var put = await leases.PermitAsync(TransactionConversion.ToRequest(request), call);
+        var put = await access.PermitAsync(TransactionConversion.ToRequest(request), call);
         try
         {
             var result = await store.ExecuteAsync(put, call.Cancellation);
@@ -52,21 +52,18 @@ internal sealed class KeyService(Store store, LeaseService leases)
     private async Task DeleteAsync(DeleteRangeRequest request, Call call)
     {
         TransactionCheck.Check(request);
-        call.Access?.Write(request);
+        var delete = await access.PermitAsync(TransactionConversion.ToRequest(request), call);
         using var reader = new RangeReader(store, call);
-        var result = await reader.ExecuteAsync(TransactionConversion.ToRequest(request));
+        var result = await reader.ExecuteAsync(delete);
         await reader.SendAsync(TransactionConversion.ToDelete(result, store.Header(result.Revision)), result);
     }
 
     private async Task TransactAsync(TxnRequest request, Call call)
     {
         TransactionCheck.Check(request, store.Limits.MaxTransactionOperations);
-        var needsLogin = call.Token is not null || HasKeys(request);
-        if (needsLogin)
-            call.Access?.Run(request);
         var transaction = KvRequest.Transact(TransactionConversion.ToTransaction(request));
-        if (needsLogin)
-            transaction = await leases.PermitAsync(transaction, call);
+        if (call.Token is not null || HasKeys(request))
+            transaction = await access.PermitAsync(transaction, call);
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(transaction, TransactionConversion.IsSerializable(request));
         await reader.SendAsync(

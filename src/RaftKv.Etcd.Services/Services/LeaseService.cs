@@ -1,12 +1,13 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Lease</c>: keys that end with their owner.</summary>
-internal sealed class LeaseService(Store store)
+internal sealed class LeaseService(Store store, CallAccess access)
 {
     /// <summary>The shortest and the longest time to live in seconds, as in etcd with its default options.</summary>
     private const long MinTtl = 2;
@@ -45,25 +46,6 @@ internal sealed class LeaseService(Store store)
         return (result.Leases![0], result.Revision);
     }
 
-    /// <summary>
-    /// Checks that the caller may write all keys of the leases of a request. Revoking a lease deletes them, and a key
-    /// that is added would keep their owner from revoking it.
-    /// </summary>
-    /// <returns>The request, which makes the same check in one step with its write once all members can.</returns>
-    /// <exception cref="EtcdException">The caller may not.</exception>
-    public async ValueTask<KvRequest> PermitAsync(KvRequest request, Call call)
-    {
-        if (call.Access is not { IsAdministrator: false } access)
-            return request;
-        foreach (var id in request.Leases.Distinct())
-            foreach (var key in KeysOf(await store.ExecuteAsync(KvRequest.ReadLeases(id), call.Cancellation)))
-                access.Write(key, ByteString.Empty);
-        return access.Restrict(request);
-    }
-
-    private static IEnumerable<ByteString> KeysOf(KvResult result) =>
-        result.Leases!.SelectMany(lease => lease.Keys).Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes));
-
     private static long Seconds(TimeSpan time) => (long)time.TotalSeconds;
 
     /// <summary>The result for an id that no lease can have.</summary>
@@ -79,7 +61,7 @@ internal sealed class LeaseService(Store store)
     {
         if (request.ID < 1)
             throw Failures.LeaseNotFound();
-        var revoke = await PermitAsync(KvRequest.RevokeLease(request.ID), call);
+        var revoke = await access.PermitAsync(KvRequest.RevokeLease(request.ID), call);
         var result = await store.ExecuteAsync(revoke, call.Cancellation);
         return result.Succeeded
             ? new LeaseRevokeResponse { Header = store.Header(result.Revision) }
@@ -118,7 +100,7 @@ internal sealed class LeaseService(Store store)
 
     private async Task<LeaseKeepAliveResponse> RenewAsync(long id, Call call)
     {
-        var renew = await PermitAsync(KvRequest.RenewLease(id), call);
+        var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
         var result = id > 0 ? await store.ExecuteAsync(renew, call.Cancellation) : None();
         return new LeaseKeepAliveResponse
         {
@@ -130,9 +112,8 @@ internal sealed class LeaseService(Store store)
 
     private async ValueTask<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Call call)
     {
-        var result = request.ID > 0
-            ? await store.ExecuteAsync(KvRequest.ReadLeases(request.ID), call.Cancellation)
-            : None();
+        var read = KvRequest.ReadLeases(request.ID);
+        var result = request.ID > 0 ? await store.ExecuteAsync(read, call.Cancellation) : None();
         var response = new LeaseTimeToLiveResponse
         {
             Header = store.Header(result.Revision),
@@ -142,21 +123,17 @@ internal sealed class LeaseService(Store store)
         if (result.Leases is not [var lease])
             return response;
         (response.TTL, response.GrantedTTL) = (Seconds(lease.Remaining), Seconds(lease.Ttl));
-        if (request.Keys)
-            response.Keys.AddRange(KeysOf(result));
-        if (call.Access is { } access)
-            foreach (var key in response.Keys)
-                access.Read(key, ByteString.Empty);
+        var shownKeys = request.Keys ? lease.Keys : [];
+        call.Access?.RequireLease(read, shownKeys);
+        response.Keys.AddRange(shownKeys.Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes)));
         return response;
     }
 
     private async ValueTask<LeaseLeasesResponse> ListAsync(LeaseLeasesRequest request, Call call)
     {
-        var result = await store.ExecuteAsync(KvRequest.ReadLeases(), call.Cancellation);
-        if (call.Access is { IsAdministrator: false } access)
-            foreach (var lease in result.Leases!)
-                foreach (var key in KeysOf(await store.ExecuteAsync(KvRequest.ReadLeases(lease.Id), call.Cancellation)))
-                    access.Read(key, ByteString.Empty);
+        var list = KvRequest.ReadLeases();
+        var result = await store.ExecuteAsync(list, call.Cancellation);
+        await access.RequireLeasesAsync(list, result.Leases!.Select(lease => lease.Id), call);
         var response = new LeaseLeasesResponse { Header = store.Header(result.Revision) };
         response.Leases.AddRange(result.Leases!.Select(lease => new LeaseStatus { ID = lease.Id }));
         return response;

@@ -13,7 +13,7 @@ internal sealed class LockService(Store store, WaitingLine line)
         Method.Unary("/v3lockpb.Lock/Lock", "lock/lock", LockRequest.Parser,
             (access, request) => WaitingLine.Permit(access, request.Name, request.Lease), LockAsync)
             with { Waits = true },
-        Method.Open("/v3lockpb.Lock/Unlock", "lock/unlock", UnlockRequest.Parser, UnlockAsync),
+        Method.SelfChecking("/v3lockpb.Lock/Unlock", "lock/unlock", UnlockRequest.Parser, UnlockAsync),
     ];
 
     private async ValueTask<LockResponse> LockAsync(LockRequest request, Call call)
@@ -27,7 +27,7 @@ internal sealed class LockService(Store store, WaitingLine line)
         catch
         {
             // The next one must not wait for a client that has given up.
-            await DeleteAsync(own.Key, CancellationToken.None);
+            await store.ExecuteAsync(Delete(own.Key), CancellationToken.None);
             throw;
         }
     }
@@ -36,11 +36,11 @@ internal sealed class LockService(Store store, WaitingLine line)
     {
         if (request.Key.IsEmpty)
             throw Failures.EmptyKey();
-        call.Access?.Write(request.Key, ByteString.Empty);
-        var result = await DeleteAsync(request.Key, call.Cancellation);
+        var delete = Delete(request.Key);
+        call.Access?.Require(delete);
+        var result = await store.ExecuteAsync(delete, call.Cancellation);
         return new UnlockResponse { Header = store.Header(result.Revision) };
     }
 
-    private ValueTask<KvResult> DeleteAsync(ByteString key, CancellationToken cancellationToken) =>
-        store.ExecuteAsync(KvRequest.Delete(RangeConversion.ToKey(key)), cancellationToken);
+    private static KvRequest Delete(ByteString key) => KvRequest.Delete(RangeConversion.ToKey(key));
 }

@@ -19,7 +19,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
 
     public IEnumerable<Method> Methods =>
     [
-        Method.Open(
+        Method.SelfChecking(
             "/etcdserverpb.Maintenance/Status", "maintenance/status", Protocol.StatusRequest.Parser,
             (_, _) => new ValueTask<StatusResponse>(Describe(store.Server))),
         Method.Unary("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", HashKVRequest.Parser,

@@ -7,22 +7,19 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>Lets the calls of the services <c>Lock</c> and <c>Election</c> wait in a <see cref="LockLine"/>.</summary>
-internal sealed class WaitingLine(Store store, LeaseService leases)
+internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess access)
 {
     /// <summary>The lease for a client that has none, in seconds. Nobody renews it.</summary>
     private const long OwnLeaseTtl = 60;
 
     /// <summary>Checks that a user may read the keys of a name.</summary>
-    public static void PermitReading(Access access, ByteString name) => access.Read(First(name), End(name));
+    public static void PermitReading(Access access, ByteString name) => access.Require(KvRequest.Scan(RangeOf(name)));
 
     /// <summary>Checks that a user may read the keys of a name, and write its own, or all without a lease.</summary>
     public static void Permit(Access access, ByteString name, long lease)
     {
         PermitReading(access, name);
-        if (lease == 0)
-            access.Write(First(name), End(name));
-        else
-            access.Write(ByteString.CopyFrom(KeyOf(name, lease).Span), ByteString.Empty);
+        access.Require(lease == 0 ? KvRequest.DeleteRange(RangeOf(name)) : KvRequest.Delete(KeyOf(name, lease)));
     }
 
     /// <summary>Creates the key of a lease, if it does not exist. A client without a lease gets one.</summary>
@@ -37,7 +34,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases)
             [KvCompare.Of(key, KvTarget.CreateRevision, KvRelation.Equal, 0)],
             [KvRequest.Put(key, value.Memory) with { Lease = lease }],
             [KvRequest.Scan(KvScan.Of(key))]));
-        var result = await store.ExecuteAsync(await leases.PermitAsync(join, call), call.Cancellation);
+        var result = await store.ExecuteAsync(await access.PermitAsync(join, call), call.Cancellation);
         var own = RangeConversion.ToKeyValue(result.Succeeded
             ? new KvItem(key, value.Memory)
             {
@@ -84,9 +81,8 @@ internal sealed class WaitingLine(Store store, LeaseService leases)
         }
     }
 
-    private static ByteString First(ByteString name) => ByteString.CopyFrom([.. name.Span, (byte)'/']);
-
-    private static ByteString End(ByteString name) => ByteString.CopyFrom([.. name.Span, (byte)'/' + 1]);
+    private static KvScan RangeOf(ByteString name) =>
+        new() { Prefix = new KvKey([.. RangeConversion.ToKey(name).Span, (byte)'/']) };
 
     private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(RangeConversion.ToKey(name), lease);
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
@@ -49,7 +50,8 @@ internal sealed class WatchService(Store store)
             return $"etcdserver: {Failures.Compacted}";
         try
         {
-            call.Access?.Read(request.Key, request.RangeEnd);
+            var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
+            call.Access?.Require(KvRequest.Watch(range, request.StartRevision, TimeSpan.Zero));
             return null;
         }
         // A cancelled watch is final. Clients try again only if the whole stream fails.

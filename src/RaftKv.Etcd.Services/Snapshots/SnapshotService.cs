@@ -29,7 +29,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
     private async Task SendAsync(Call call)
     {
         await call.ReadAsync(Protocol.SnapshotRequest.Parser);
-        call.Access?.Administrate();
+        call.Access?.RequireRoot();
         // After a linearizable read, this member has all acknowledged writes. A member without a leader sends what it
         // has, as in etcd: that is how the data of a cluster without a majority is saved.
         var isCurrent = call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader;
@@ -51,7 +51,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
             store.Server.Node.NoteBackup();
         if (export.LacksKeys)
             LogLostKeys(log);
-        if (users.Users.Count(UserRows.LosesPassword) is > 0 and var count)
+        if (users.Users.Count(user => UserRows.LosesPassword(user.Password)) is > 0 and var count)
             LogLostPasswords(log, count);
     }
 
@@ -109,8 +109,9 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
 
     [LoggerMessage(
         LogLevel.Warning,
-        "the etcd snapshot lacks the passwords of {Count} users, because etcd cannot check their hashes. Set them "
-        + "again after a restore, or back up with 'raftkv snapshot save'")]
+        "the etcd snapshot lacks the passwords of {Count} users, who have not logged in since the upgrade or whose "
+        + "passwords have more than 72 bytes. 'raftkv snapshot verify' names them. Set their passwords again, or back "
+        + "up with 'raftkv snapshot save'")]
     private static partial void LogLostPasswords(ILogger logger, int count);
 
     [LoggerMessage(

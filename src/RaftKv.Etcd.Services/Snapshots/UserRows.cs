@@ -14,7 +14,7 @@ internal static class UserRows
     public static IEnumerable<UserRow> Of(IEnumerable<User> users) => users.Select(user => new UserRow
     {
         Name = ByteString.CopyFromUtf8(user.Name),
-        Password = user.Password is { IsBcrypt: true } password ? password.Hash : ByteString.Empty,
+        Password = BcryptOf(user.Password),
         Roles = { user.Roles.Select(ByteString.CopyFromUtf8).OrderBy(InOrder) },
         Options = new UserAddOptions { NoPassword = user.Password is null },
     }).OrderBy(row => InOrder(row.Name));
@@ -26,8 +26,9 @@ internal static class UserRows
         Permissions = { role.Permissions.OrderBy(permission => InOrder(permission.Key)) },
     }).OrderBy(row => InOrder(row.Name));
 
-    /// <summary>Whether a user has a password that etcd cannot check.</summary>
-    public static bool LosesPassword(User user) => user.Password is { IsBcrypt: false, Salt.IsEmpty: false };
+    /// <summary>Whether a password has no hash that etcd can check.</summary>
+    public static bool LosesPassword(Password? password) =>
+        password is { IsBcrypt: false, Salt.IsEmpty: false, ExportHash.IsEmpty: true };
 
     /// <exception cref="InvalidDataException">The row is damaged, or RaftKv cannot have the user.</exception>
     public static User ToUser(BoltElement element)
@@ -60,6 +61,13 @@ internal static class UserRows
             });
         return new Role { Name = NameOf(row.Name, element), Permissions = { merged } };
     }
+
+    private static ByteString BcryptOf(Password? password) => password switch
+    {
+        null => ByteString.Empty,
+        { IsBcrypt: true } => password.Hash,
+        _ => password.ExportHash,
+    };
 
     private static KvKey InOrder(ByteString bytes) => new(bytes.Span);
 

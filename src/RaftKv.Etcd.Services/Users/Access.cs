@@ -1,70 +1,84 @@
-using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using PermissionType = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
 namespace RaftKv.Etcd.Users;
 
-/// <summary>The permissions of one user. Each method throws if they are not enough.</summary>
+/// <summary>
+/// The permissions of one user. Both protocols convert a call to a <see cref="KvRequest"/> and ask here, so they decide
+/// alike. Each <c>Require</c> throws an <see cref="EtcdException"/> if the permissions are not enough.
+/// </summary>
 internal sealed class Access(UserStore store, User user)
 {
     /// <summary>The role that may do everything, and the user that must have it.</summary>
     public const string Root = "root";
+
+    private static readonly KvKey _lowestKey = new([0]);
 
     /// <summary>The name of the user.</summary>
     public string Name => user.Name;
 
     public bool IsAdministrator => user.Roles.Contains(Root);
 
-    public void Administrate()
+    public static EtcdException Denied() => EtcdException.Of(GrpcStatus.PermissionDenied, "permission denied");
+
+    public void RequireRoot()
     {
         if (!IsAdministrator)
             throw Denied();
     }
 
-    public void Read(ByteString key, ByteString end) => Require(PermissionType.Read, Bounds(key, end));
-
-    public void Read(KvScan range) => Require(PermissionType.Read, (range.First, range.End));
-
-    public void Write(ByteString key, ByteString end) => Require(PermissionType.Write, Bounds(key, end));
-
-    public void Write(KvScan range) => Require(PermissionType.Write, (range.First, range.End));
-
-    public void Write(PutRequest put)
+    /// <summary>Checks the keys that a request names. An operation without a rule here is denied.</summary>
+    public void Require(KvRequest request)
     {
-        Write(put.Key, ByteString.Empty);
-        if (put.PrevKv)
-            Read(put.Key, ByteString.Empty);
-    }
-
-    public void Write(DeleteRangeRequest delete)
-    {
-        Write(delete.Key, delete.RangeEnd);
-        if (delete.PrevKv)
-            Read(delete.Key, delete.RangeEnd);
-    }
-
-    public void Run(TxnRequest transaction)
-    {
-        foreach (var compare in transaction.Compare)
-            Read(compare.Key, compare.RangeEnd);
-        foreach (var operation in transaction.Success.Concat(transaction.Failure))
+        if (InternalKeys.AreReachedBy(request))
+            RequireRoot();
+        switch (request.Operation)
         {
-            if (operation.RequestRange is { } range)
-                Read(range.Key, range.RangeEnd);
-            else if (operation.RequestPut is { } put)
-                Write(put);
-            else if (operation.RequestDeleteRange is { } delete)
-                Write(delete);
-            else if (operation.RequestTxn is { } nested)
-                Run(nested);
-            else if (operation.RequestCase != RequestOp.RequestOneofCase.None)
+            case KvOperation.Get:
+                Require(PermissionType.Read, KvScan.Of(request.Key));
+                break;
+            case KvOperation.Scan or KvOperation.Watch:
+                Require(PermissionType.Read, request.Range!);
+                break;
+            case KvOperation.Put or KvOperation.Append or KvOperation.Delete or KvOperation.CompareAndSwap:
+                RequireWrite(request, KvScan.Of(request.Key));
+                break;
+            case KvOperation.DeleteRange:
+                RequireWrite(request, request.Range!);
+                break;
+            case KvOperation.Transaction:
+                Require(request.Transaction!);
+                break;
+            case KvOperation.Compact:
+                RequireRoot();
+                break;
+            // These name no key.
+            case KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.GrantLease
+                or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases:
+                break;
+            default:
                 throw Denied();
         }
     }
 
-    /// <summary>Adds the ranges that the user may not write to a request with leases.</summary>
+    /// <summary>
+    /// Checks the keys of a lease that a request uses. A reader learns their names. A renewal keeps them, a revocation
+    /// deletes them, and a key that is added could keep their owner from revoking the lease.
+    /// </summary>
+    public void RequireLease(KvRequest request, IEnumerable<KvKey> keysOfLease)
+    {
+        var needed = request.IsReadOnly ? PermissionType.Read : PermissionType.Write;
+        foreach (var key in keysOfLease)
+            Require(needed, KvScan.Of(key));
+    }
+
+    /// <summary>
+    /// Adds the ranges that the user may not write to a request with leases, because their keys can change before the
+    /// request is applied.
+    /// </summary>
     public KvRequest Restrict(KvRequest request)
     {
         if (IsAdministrator || !request.Leases.Any())
@@ -85,19 +99,40 @@ internal sealed class Access(UserStore store, User user)
         return request with { Forbidden = [.. gaps.Take(KvLimits.HighestTransactionOperations)] };
     }
 
-    public static EtcdException Denied() => EtcdException.Of(GrpcStatus.PermissionDenied, "permission denied");
+    private static KvScan RangeOf(Permission permission)
+    {
+        var first = new KvKey(permission.Key.Span);
+        return permission.RangeEnd.Span switch
+        {
+            [] => KvScan.Of(first),
+            [0] => new KvScan { From = first },
+            var end => new KvScan { From = first, To = new KvKey(end) },
+        };
+    }
 
-    /// <summary>A range as it is written, with the reserved keys in it.</summary>
-    private static (KvKey From, KvKey? To) Bounds(ByteString key, ByteString end) => (
-        new KvKey(key.Span), end.Span is [0] ? null : new KvKey(end.IsEmpty ? [.. key.Span, 0] : end.Span));
+    private void Require(KvTransaction transaction)
+    {
+        foreach (var compare in transaction.Compares)
+            Require(PermissionType.Read, compare.Range ?? KvScan.Of(compare.Key));
+        foreach (var part in transaction.Then.Concat(transaction.Else))
+            Require(part);
+    }
+
+    private void RequireWrite(KvRequest write, KvScan range)
+    {
+        Require(PermissionType.Write, range);
+        if (write.ReturnPrevious || write.Operation == KvOperation.CompareAndSwap)
+            Require(PermissionType.Read, range);
+    }
 
     /// <summary>Checks that the user's permissions cover a range together.</summary>
-    private void Require(PermissionType needed, (KvKey From, KvKey? To) wanted)
+    private void Require(PermissionType needed, KvScan wanted)
     {
         if (IsAdministrator)
             return;
-        // No key is empty, so a permission from the key 0 on covers a Clerk's scan from the beginning.
-        var (reached, last) = (wanted.From.Length == 0 ? new KvKey([0]) : wanted.From, wanted.To);
+        // No key is empty, so a permission from the lowest key on covers a scan from the beginning.
+        var reached = wanted.First.Length == 0 ? _lowestKey : wanted.First;
+        var end = wanted.End;
         foreach (var range in Granted(needed))
         {
             if (range.From > reached)
@@ -107,16 +142,17 @@ internal sealed class Access(UserStore store, User user)
             if (range.To <= reached)
                 continue;
             reached = range.To;
-            if (last is not null && reached >= last)
+            if (end is not null && reached >= end)
                 return;
         }
 
         throw Denied();
     }
 
-    private IEnumerable<(KvKey From, KvKey? To)> Granted(PermissionType needed) =>
-        store.Roles.Where(role => user.Roles.Contains(role.Name)).SelectMany(role => role.Permissions)
-            .Where(permission => permission.PermType == needed || permission.PermType == PermissionType.Readwrite)
-            .Select(permission => Bounds(permission.Key, permission.RangeEnd))
-            .OrderBy(range => range.From);
+    private IEnumerable<KvScan> Granted(PermissionType needed) => store.Roles
+        .Where(role => user.Roles.Contains(role.Name))
+        .SelectMany(role => role.Permissions)
+        .Where(permission => permission.PermType == needed || permission.PermType == PermissionType.Readwrite)
+        .Select(RangeOf)
+        .OrderBy(range => range.From);
 }

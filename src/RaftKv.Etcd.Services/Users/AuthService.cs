@@ -9,10 +9,12 @@ namespace RaftKv.Etcd.Users;
 /// <summary>The service <c>Auth</c>: users, roles and permissions.</summary>
 internal sealed class AuthService(Store store, UserDirectory directory, IPasswordHasher hasher)
 {
+    private readonly ExportHashes _exportHashes = new(store, directory, hasher);
+
     public IEnumerable<Method> Methods =>
     [
-        Method.Open("/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
-        Method.Open("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, (request, call) =>
+        Method.SelfChecking("/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
+        Method.SelfChecking("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, (request, call) =>
         {
             // No login is needed, but a client must learn that its token has ended.
             if (call.Token is not null)
@@ -129,10 +131,10 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         where TRequest : class, IMessage<TRequest>
         where TResponse : IMessage<TResponse>
     {
-        var method = Method.Open($"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, (request, call) =>
+        var method = Method.SelfChecking($"/etcdserverpb.Auth/{name}", $"auth/{jsonPath}", parser, (request, call) =>
         {
             call.Action = name + UserChangeText.Of(request);
-            call.Access?.Administrate();
+            call.Access?.RequireRoot();
             return answer(request, call);
         });
         return method with { Action = name };
@@ -145,6 +147,8 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         if (!root.Roles.Contains(Access.Root))
             throw Unmet("root user does not have root role");
         users.Enabled = true;
+        // Until now, every client could read the secret.
+        users.Secret = ByteString.Empty;
         // etcd does not count this change.
         users.Revision--;
     }
@@ -169,7 +173,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     private static void AdministrateUnless(bool isOwn, Access access)
     {
         if (!isOwn)
-            access.Administrate();
+            access.RequireRoot();
     }
 
     private static User FindUser(UserStore users, string name) =>
@@ -201,9 +205,11 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         if (found is { Password: null })
             throw NoPassword();
         var matches = await hasher.MatchesAsync(request.Password, found?.Password, call.Cancellation);
+        if (matches)
+            await _exportHashes.AddAsync(found!.Password, request.Password, call.Cancellation);
         // Other calls go on while the password is hashed.
         if (!directory.Current.Enabled
-            || !Equals(found?.Password, directory.Current.Users.FirstOrDefault(IsCaller)?.Password))
+            || found?.Password.Hash != directory.Current.Users.FirstOrDefault(IsCaller)?.Password?.Hash)
             return await LogInAsync(request, call);
         if (!matches)
             throw EtcdException.Of(
@@ -227,7 +233,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         {
             // etcd ignores the hash here, which gives the user the empty password.
             user.Password = request is not { Password: "", HashedPassword: not "" }
-                ? await hasher.HashAsync(request.Password, call.Cancellation)
+                ? await _exportHashes.HashAsync(request.Password, call.Cancellation)
                 : BcryptHashes.Decode(request.HashedPassword) is { } hash && BcryptHashes.IsValid(hash)
                 ? BcryptHashes.ToPassword(hash)
                 : throw EtcdException.Of(
@@ -248,7 +254,8 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         AuthUserChangePasswordRequest request, Call call)
     {
         // As in etcd, a request with neither a password nor a hash locks the user out.
-        var password = request.Password.Length > 0 ? await hasher.HashAsync(request.Password, call.Cancellation)
+        var password = request.Password.Length > 0
+            ? await _exportHashes.HashAsync(request.Password, call.Cancellation)
             : BcryptHashes.Decode(request.HashedPassword) is { } hash ? BcryptHashes.ToPassword(hash)
             : null;
         var header = await ChangeAsync(call, users =>
@@ -278,7 +285,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     private async Task<ResponseHeader> ChangeAsync(Call call, Func<UserStore, bool> change)
     {
         // The login may have ended while a password was hashed.
-        call.Access?.Administrate();
+        call.Access?.RequireRoot();
         return store.Header(await directory.ChangeAsync(change, call.Cancellation));
     }
 }

@@ -24,23 +24,22 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
 
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request) =>
-        Permits(client, access => Check(access, request, KeysOf));
+        Permits(client, access => Require(access, request));
 
     /// <inheritdoc/>
-    public bool? PermitsAdministration(string? client) => Permits(client, access => access.Administrate());
+    public bool? PermitsAdministration(string? client) => Permits(client, access => access.RequireRoot());
 
     bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
         key == UserRules.Key && StoredUsers.IsValid(value);
 
     KvRequest IClientAccess.Restrict(string? client, KvRequest request) =>
-        request.Operation != KvOperation.KeepLease && Rules.Current is { Enabled: true } users
-        && users.Users.FirstOrDefault(user => user.Name == client) is { } found
+        Rules.Current is { Enabled: true } users && users.Users.FirstOrDefault(user => user.Name == client) is { } found
             ? new Access(users, found).Restrict(request)
             : request;
 
     string IClientAccess.WhyDenied(string? client, bool administers) => client switch
     {
-        null => "permission denied: a client without a certificate is no user",
+        null => "permission denied: a client needs a certificate with the name of its user as the common name (CN)",
         _ when !Rules.Current!.Users.Any(user => user.Name == client) =>
             $"permission denied: the certificate names '{client}', and there is no such user",
         _ => $"permission denied for the user '{client}'{(administers ? $": this needs the role {Access.Root}" : "")}",
@@ -65,59 +64,26 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
         }
     }
 
-    /// <summary>Throws unless the user may make the request. An operation without a rule here is denied.</summary>
-    internal static void Check(Access access, KvRequest request, Func<long, IEnumerable<KvKey>> keysOfLease)
+    /// <summary>
+    /// Takes the keys of leases from this server's state. If that lags, a write fails its check in the log, and a read
+    /// is checked again before it is answered.
+    /// </summary>
+    private void Require(Access access, KvRequest request)
     {
-        switch (request.Operation)
-        {
-            case KvOperation.Get:
-                access.Read(KvScan.Of(request.Key));
-                break;
-            case KvOperation.Put or KvOperation.Append or KvOperation.Delete or KvOperation.CompareAndSwap:
-                access.Write(KvScan.Of(request.Key));
-                if (request.ReturnPrevious || request.Operation == KvOperation.CompareAndSwap)
-                    access.Read(KvScan.Of(request.Key));
-                // A key that is added to a lease could keep the owner of its other keys from revoking it.
-                if (request.Lease > 0 && !access.IsAdministrator)
-                    Check(access, KvRequest.RevokeLease(request.Lease), keysOfLease);
-                break;
-            case KvOperation.Scan or KvOperation.Watch:
-                access.Read(request.Range!);
-                break;
-            case KvOperation.DeleteRange:
-                access.Write(request.Range!);
-                if (request.ReturnPrevious)
-                    access.Read(request.Range!);
-                break;
-            case KvOperation.Transaction:
-                foreach (var compare in request.Transaction!.Compares)
-                    access.Read(compare.Range ?? KvScan.Of(compare.Key));
-                foreach (var operation in request.Transaction.Then.Concat(request.Transaction.Else))
-                    Check(access, operation, keysOfLease);
-                break;
-            case KvOperation.RevokeLease or KvOperation.ReadLeases when request.Lease != 0:
-                // The keys end with the lease, and a reader learns their names.
-                foreach (var key in keysOfLease(request.Lease))
-                {
-                    if (request.Operation == KvOperation.RevokeLease)
-                        access.Write(KvScan.Of(key));
-                    else
-                        access.Read(KvScan.Of(key));
-                }
-
-                break;
-            case KvOperation.Compact:
-                access.Administrate();
-                break;
-            // These name no key, so every user may use them.
-            case KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.GrantLease
-                or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases:
-                break;
-            default:
-                throw Access.Denied();
-        }
+        access.Require(request);
+        if (access.IsAdministrator)
+            return;
+        foreach (var id in LeasesOf(request))
+            access.RequireLease(request, ReadLeases(id).SelectMany(lease => lease.Keys));
     }
 
-    private IEnumerable<KvKey> KeysOf(long lease) =>
-        server.StateMachine.Query(KvRequest.ReadLeases(lease)).Leases?.SelectMany(found => found.Keys) ?? [];
+    private IEnumerable<long> LeasesOf(KvRequest request) => request switch
+    {
+        { Operation: not KvOperation.ReadLeases } => request.Leases.Distinct(),
+        { Lease: 0 } => ReadLeases(0).Select(lease => lease.Id),
+        _ => [request.Lease],
+    };
+
+    private IReadOnlyList<KvLease> ReadLeases(long id) =>
+        server.StateMachine.Query(KvRequest.ReadLeases(id)).Leases ?? [];
 }

@@ -2,17 +2,20 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 
 namespace RaftKv.Etcd.Users;
 
 /// <summary>
 /// Tokens of the form <c>NAME.EXPIRY.SIGNATURE</c>. Every member accepts them, because the cluster stores the secret
-/// that signs them. A token ends with the user, and when the password changes.
+/// that signs them. A token ends with the user, with its password, and with that secret.
 /// </summary>
 internal static class Tokens
 {
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(1);
+
+    public static EtcdException Invalid() => EtcdException.Of(GrpcStatus.Unauthenticated, "invalid auth token");
 
     public static string Create(UserStore store, User user, TimeProvider time)
     {

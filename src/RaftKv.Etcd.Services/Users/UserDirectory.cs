@@ -40,7 +40,7 @@ internal sealed class UserDirectory
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         return Tokens.Find(users, token, call.LoggedInAt ??= _store.Platform.Time.GetUtcNow()) is { } user
             ? new Access(users, user)
-            : throw EtcdException.Of(GrpcStatus.Unauthenticated, "invalid auth token");
+            : throw Tokens.Invalid();
     }
 
     /// <summary>Changes the users. Completes when all members that respond know the change.</summary>

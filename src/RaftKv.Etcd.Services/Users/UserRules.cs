@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
@@ -10,6 +11,7 @@ namespace RaftKv.Etcd.Users;
 /// The users and roles as this member knows them. They are one value of the replicated store, behind a key that clients
 /// cannot write.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 internal sealed partial class UserRules
 {
     /// <summary>The key.</summary>
@@ -28,6 +30,7 @@ internal sealed partial class UserRules
     private readonly NodePlatform _platform;
     private byte[] _bytes = [];
     private UserStore? _current;
+    private CancellationTokenSource _tokens = new();
 
     /// <summary>Reads the users, and again whenever they change. Call it on the node's loop.</summary>
     /// <param name="server">This member's server.</param>
@@ -60,6 +63,9 @@ internal sealed partial class UserRules
     /// </summary>
     public UserStore? Current => _current;
 
+    /// <summary>Cancelled when root replaces the secret that signs the present tokens.</summary>
+    public CancellationToken TokensEnded => _tokens.Token;
+
     private static KvCommand Command(KvRequest request, ClientId client = default) =>
         new(request, client, new RequestId(1), new RequestId(1));
 
@@ -78,7 +84,19 @@ internal sealed partial class UserRules
         if (_current is not null && bytes.Span.SequenceEqual(_bytes))
             return;
         _bytes = bytes.ToArray();
+        var before = _current;
         _current = StoredUsers.Parse(_bytes) ?? InsteadOfUnreadable(machine);
+        if (before is { Enabled: true } && _current.Enabled && before.Secret != _current.Secret)
+            EndTokens();
+    }
+
+    private void EndTokens()
+    {
+        var ended = _tokens;
+        _tokens = new CancellationTokenSource();
+        LogTokensEnded(_platform.Logging.CreateLogger(AuditLog.Category));
+        // The calls must not go on in the middle of the entry that is being applied.
+        _platform.Loop.Post(_ => ended.Cancel(), null);
     }
 
     /// <summary>Keeps the earlier users in force. If they are unknown, nobody has any permission.</summary>
@@ -111,6 +129,9 @@ internal sealed partial class UserRules
             await _server.ExecuteAsync(Command(swap, session.Client));
         }
     }
+
+    [LoggerMessage(LogLevel.Information, "all tokens have ended, because their secret was replaced")]
+    private static partial void LogTokensEnded(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "a client has overwritten the users with other data; the earlier users stay")]
     private static partial void LogOverwritten(ILogger logger);

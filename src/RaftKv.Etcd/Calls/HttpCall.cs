@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
 
@@ -61,8 +61,8 @@ internal abstract class HttpCall : IDisposable
     public abstract bool RequiresLeader { get; }
 
     /// <summary>The name in the connection's certificate, whatever the protocol.</summary>
-    protected string? CertifiedName => _features.Get<ITlsConnectionFeature>()?.ClientCertificate
-        ?.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+    protected string? CertifiedName =>
+        _features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } shown ? CommonName.Of(shown) : null;
 
     /// <summary>Waits for a request, and reads those that have arrived with it, too.</summary>
     /// <param name="parser">The parser of the requests.</param>

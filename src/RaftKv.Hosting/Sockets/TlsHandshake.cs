@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using RaftKv.Rpc;
 
 namespace RaftKv.Hosting.Sockets;
 
@@ -86,8 +87,7 @@ internal sealed class TlsHandshake(Certificates certificates)
             return false;
         }
 
-        var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-        Peer = new TlsPeer(verdict.IsMember, Printable(name))
+        Peer = new TlsPeer(verdict.IsMember, CommonName.Of(certificate))
         {
             NamesMember = certificates.Options.HasMemberAt is { } hasMemberAt
                 ? NamesMember(certificate.RawData, hasMemberAt)

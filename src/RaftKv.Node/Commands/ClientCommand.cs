@@ -30,6 +30,7 @@ internal static class ClientCommand
         MemberCommand.CreateList(options),
         MemberCommand.Create(options),
         TransferCommand.Create(options),
+        EndTokensCommand.Create(options),
         ShardsCommand.Create(options),
         DemoCommand.Create(options),
     };

@@ -1,8 +1,13 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Server;
 
 namespace RaftKv.Node.Http;
 
-/// <summary>The node's last log messages, for its status page. Any thread may add and read them.</summary>
+/// <summary>
+/// The node's last log messages, for its status page. That page needs no login, so it gets nothing from the audit log.
+/// Any thread may add and read them.
+/// </summary>
 internal sealed class RecentEvents : ILoggerProvider
 {
     private const int Most = 100;
@@ -19,7 +24,8 @@ internal sealed class RecentEvents : ILoggerProvider
     }
 
     /// <inheritdoc/>
-    public ILogger CreateLogger(string categoryName) => new Logger(this);
+    public ILogger CreateLogger(string categoryName) =>
+        categoryName == AuditLog.Category ? NullLogger.Instance : new Logger(this);
 
     /// <inheritdoc/>
     public void Dispose()

@@ -103,8 +103,10 @@ internal static class StoreBackup
     /// <summary>Reads every byte of a backup, and describes its content.</summary>
     /// <param name="disk">The directory of the file.</param>
     /// <param name="name">The name of the file.</param>
+    /// <param name="inspect">Looks at the content of each part.</param>
     /// <exception cref="IOException">The file cannot be read or is damaged.</exception>
-    public static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(IDisk disk, string name)
+    public static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(
+        IDisk disk, string name, Action<KvStateMachine>? inspect = null)
     {
         using var backup = await BackupFile.OpenAsync(disk, name);
         var parts = new List<VerifiedPart>();
@@ -112,6 +114,7 @@ internal static class StoreBackup
         {
             var store = new KvStateMachine(new KvOptions());
             var members = await ClusterBackup.ReadAsync(file, store);
+            inspect?.Invoke(store);
             parts.Add(new(shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
         }
 
@@ -132,11 +135,12 @@ internal static class StoreBackup
     /// How far the revision moves ahead. The history before it counts as compacted. 0 keeps both; then revisions and
     /// fencing tokens that clients have seen since the backup occur again.
     /// </param>
+    /// <param name="edit">Changes the content of each part. Members with and without it refuse each other.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="IOException">A disk fails, the disk has data, or the backup is damaged.</exception>
     public static async Task RestoreAsync(
         IDisk source, string name, KvServerOptions options, Configuration founders, IDisk disk,
-        long revisionBump = DefaultRevisionBump)
+        long revisionBump = DefaultRevisionBump, Action<KvStateMachine>? edit = null)
     {
         StoreRestart.RequireBump(revisionBump);
         using var backup = await BackupFile.OpenAsync(source, name);
@@ -144,7 +148,8 @@ internal static class StoreBackup
             throw new ArgumentException(
                 $"The backup has shards, so the ids of nodes must be below {ReplicaId.Limit}, unlike "
                 + $"{founders.HighestId.Value}.");
-        var founding = ClusterBackup.FoundingOf(founders, backup.Parts.Select(part => part.Snapshot), revisionBump);
+        var founding = ClusterBackup.FoundingOf(
+            founders, backup.Parts.Select(part => part.Snapshot), revisionBump, isEdited: edit is not null);
         var owner = new StorageIdentity(options.ClusterId, options.Replica.Raft.Id);
         await NewStorage.CreateAsync(disk, options.Storage, owner, backup.Shards, async storage =>
         {
@@ -153,8 +158,11 @@ internal static class StoreBackup
             foreach (var (shard, file) in backup.Parts)
             {
                 var old = await ReplicaRestore.ReadConfigurationAsync(file);
-                await BeginAsync(
-                    shard, file.Id, old.HighestId, revisionBump, store => ClusterBackup.ReadAsync(file, store));
+                await BeginAsync(shard, file.Id, old.HighestId, revisionBump, async store =>
+                {
+                    await ClusterBackup.ReadAsync(file, store);
+                    edit?.Invoke(store);
+                });
             }
 
             await storage.FlushAsync();

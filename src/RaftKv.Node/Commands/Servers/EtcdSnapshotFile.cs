@@ -27,13 +27,18 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
     public Task VerifyAsync() => LoadAsync(new KvOptions(), (_, _) => Task.CompletedTask);
 
     /// <summary>Makes a node's data directory. It reads the whole file before it writes.</summary>
-    public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump) =>
+    public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump, bool disablesAuth) =>
         DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) =>
         {
             var server = options.ToServerOptions(createScratchFile: machine.CreateScratchFile);
-            return LoadAsync(
-                server.KeyValue,
-                (store, hash) => StoreImport.FoundAsync(store, hash, server, founders, disk, revisionBump));
+            return LoadAsync(server.KeyValue, (store, hash) =>
+            {
+                if (disablesAuth)
+                    RestoredUsers.DisableAuthentication(store);
+                // Members that differ in this must refuse each other.
+                byte[] source = disablesAuth ? [.. hash, 1] : hash;
+                return StoreImport.FoundAsync(store, source, server, founders, disk, revisionBump);
+            });
         });
 
     private static ValueTask<IDiskFile> OpenAsync(string path) => PlainFiles.Of(path, out var name).OpenAsync(name);
@@ -60,14 +65,12 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
 
     private string Describe(KvStateMachine store)
     {
-        var value = store.Read(UserRules.Key);
-        var users = StoredUsers.Parse(value.GetValueOrDefault().Span)!;
-        var (keys, state) = (store.KeyCount - (value is null ? 0 : 1), users.Enabled ? "on" : "off");
+        var keys = store.KeyCount - (store.Read(UserRules.Key) is null ? 0 : 1);
         return string.Create(CultureInfo.InvariantCulture, $"""
             {path} is a snapshot of etcd:
               content   {keys} keys at revision {store.Revision}, {store.LeaseCount} leases
               history   from revision {store.OldestRevision}, {store.HistoryBytes} bytes
-              users     {users.Users.Count} users, {users.Roles.Count} roles, authentication is {state}
+            {string.Join(Environment.NewLine, UsersInBackup.Describe(store))}
             """);
     }
 }

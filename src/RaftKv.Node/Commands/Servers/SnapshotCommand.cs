@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
@@ -87,7 +88,8 @@ internal static class SnapshotCommand
         {
             Description = "Accepted as in etcdutl. A bump always compacts the history.",
         });
-        flags.AddTo(command, [bump, compacts, skipHash, .. ofEtcd.All]);
+        var disableAuth = UsersInBackup.DisableOption();
+        flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofEtcd.All]);
         command.SetAction(async (parsed, _) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
@@ -97,20 +99,24 @@ internal static class SnapshotCommand
             var by = isOfEtcd && parsed.GetResult(bump) is not { Implicit: false } ? 0 : parsed.GetValue(bump);
             if (by == 0 && parsed.GetValue(compacts))
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
+            var disablesAuth = parsed.GetValue(disableAuth);
             if (isOfEtcd)
             {
                 RequireFit(options, founders, shards: 0);
                 await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
-                    .RestoreAsync(options, founders, by);
+                    .RestoreAsync(options, founders, by, disablesAuth);
             }
             else
             {
                 RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
                 await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
                     PlainFiles.Of(backup, out var name), name,
-                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by));
+                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
+                    disablesAuth ? RestoredUsers.DisableAuthentication : null));
             }
 
+            if (disablesAuth)
+                await output.WriteLineAsync("Authentication is off: every client may do everything until `auth enable`.");
             await output.WriteLineAsync(
                 $"{options.DataDirectory} holds this state for node {options.Id} of a new cluster. Run the same "
                 + "command for each of its Members before you start them.");
@@ -165,10 +171,17 @@ internal static class SnapshotCommand
 
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
     {
-        var parts = await StoreBackup.VerifyAsync(PlainFiles.Of(path, out var name), name);
+        var users = new List<string>();
+        var parts = await StoreBackup.VerifyAsync(PlainFiles.Of(path, out var name), name, store =>
+        {
+            if (store.Read(UserRules.Key) is not null)
+                users.AddRange(UsersInBackup.Describe(store));
+        });
         await output.WriteLineAsync($"{path} is whole:");
         foreach (var part in parts)
             await output.WriteLineAsync(Describe(part));
+        foreach (var line in users)
+            await output.WriteLineAsync(line);
         return parts;
     }
 

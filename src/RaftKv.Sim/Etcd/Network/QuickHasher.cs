@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
@@ -17,10 +19,21 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
         return new Password { Salt = drawn, Iterations = 1, Hash = Hash(drawn, password) };
     }
 
+    public Task<ByteString> BcryptAsync(string password, CancellationToken cancellationToken) =>
+        Task.FromResult(InFormOfBcrypt(password));
+
     public async Task<bool> MatchesAsync(string password, Password? expected, CancellationToken cancellationToken)
     {
         await Task.Delay(_duration, platform.Time, cancellationToken);
-        return expected is not null && expected.Hash == Hash(expected.Salt, password);
+        return expected is not null
+            && expected.Hash == (expected.IsBcrypt ? InFormOfBcrypt(password) : Hash(expected.Salt, password));
+    }
+
+    /// <summary>A text that an import takes for a bcrypt hash.</summary>
+    public static ByteString InFormOfBcrypt(string password)
+    {
+        var digits = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(password)));
+        return ByteString.CopyFromUtf8($"$2a$04${digits[..53]}");
     }
 
     /// <summary>Like a real hash, it is never empty. An empty one stands for a password that nothing matches.</summary>

@@ -12,9 +12,36 @@ namespace RaftKv.Server;
 /// </remarks>
 internal static class InternalKeys
 {
+    /// <summary>Tells a user why a request that reaches these keys is denied.</summary>
+    public const string OnlyForRoot =
+        @"keys that begin with '\0raftkv/' need the role root; begin a range at the key '\x01'";
+
     private const string Reserved = @"keys that begin with '\0raftkv/' belong to the cluster itself";
 
-    private static readonly KvScan _all = new() { Prefix = new(KvKey.InternalPrefix) };
+    /// <summary>The range of all internal keys.</summary>
+    public static KvScan All { get; } = new() { Prefix = new(KvKey.InternalPrefix) };
+
+    /// <summary>The first key after them.</summary>
+    public static KvKey End { get; } = All.End!;
+
+    /// <summary>Whether a range may contain an internal key.</summary>
+    public static bool Overlaps(KvScan range) => range.First < End && (range.End is not { } end || end > All.First);
+
+    /// <summary>Whether a range can contain internal keys only.</summary>
+    public static bool Encloses(KvScan range) => range.First.IsInternal && range.End is { } end && end <= End;
+
+    /// <summary>
+    /// Whether a request could read or change an internal key. A wider scan or watch does not, because
+    /// <see cref="InternalKeyFilter"/> leaves them out. A wider compare does: a series of them reveals a value.
+    /// </summary>
+    public static bool AreReachedBy(KvRequest request) => request switch
+    {
+        { Operation: KvOperation.Transaction, Transaction: { } transaction } => transaction.Compares.Any(AreReachedBy)
+            || transaction.Then.Any(AreReachedBy) || transaction.Else.Any(AreReachedBy),
+        { Operation: KvOperation.Scan or KvOperation.Watch, Range: { } range } => Encloses(range),
+        { Operation: KvOperation.DeleteRange, Range: { } range } => Overlaps(range),
+        _ => request.Key.IsInternal,
+    };
 
     /// <summary>Why a request must be rejected; <see langword="null"/> if it may run.</summary>
     /// <param name="request">A request within the limits.</param>
@@ -39,6 +66,9 @@ internal static class InternalKeys
         return isAllowed ? null : $"{Reserved}; choose another key";
     }
 
+    private static bool AreReachedBy(KvCompare compare) =>
+        compare.Key.IsInternal || (compare.Range is { } range && Overlaps(range));
+
     private static string? Problem(IReadOnlyList<KvRequest> parts, KvStateMachine store, IClientAccess? owner)
     {
         for (var i = 0; i < parts.Count; i++)
@@ -52,9 +82,9 @@ internal static class InternalKeys
 
     private static bool DeletesValidValue(KvScan range, KvStateMachine store, IClientAccess? owner)
     {
-        if (owner is null || range.First >= _all.End!)
+        if (owner is null || !Overlaps(range))
             return false;
-        var present = store.Query(KvRequest.Scan(_all)).Page?.Items ?? [];
+        var present = store.Query(KvRequest.Scan(All)).Page?.Items ?? [];
         return present.Any(item => range.Contains(item.Key.Span) && IsValid(owner, item.Key, item.Value));
     }
 

@@ -140,7 +140,7 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Lets clients reach this store under the number of another group, too.</summary>
     internal void ServeAs(GroupId group) =>
-        Node.Rpc.Register(new Route(ServiceId.KeyValue, group), new Service(this));
+        Node.Rpc.Register(new Route(ServiceId.KeyValue, group), new KvService(this));
 
     /// <summary>Executes a command like one from a Clerk, for a caller on the server's own loop.</summary>
     public async ValueTask<KvReply> ExecuteAsync(KvCommand command)
@@ -206,7 +206,8 @@ public sealed class KvServer : IDisposable
             Node.Dispose();
     }
 
-    private ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client)
+    /// <summary>Executes a command whose permissions are checked.</summary>
+    internal ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client)
     {
         if (command.Operation == KvOperation.Watch)
             return WatchAsync(command.Request, client);
@@ -347,36 +348,4 @@ public sealed class KvServer : IDisposable
         Sessions = StateMachine.SessionCount,
         MaxSessions = _options.Limits.MaxSessions,
     };
-
-    private sealed class Service(KvServer server) : IRpcService
-    {
-        public void OnRequest(in Frame request, RpcReply reply)
-        {
-            if (CommandCodec.TryRead(
-                request.Body, server._options.Limits.MaxTransactionOperations, out var command, out var problem))
-                Answer(command, reply);
-            else
-                // Every server would reject this command, so the client must not try the next one.
-                reply.Send(new KvReply(KvStatus.Rejected, problem));
-        }
-
-        // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-        private async void Answer(KvCommand command, RpcReply reply)
-        {
-            reply.IsRead = command.Request.IsReadOnly;
-            KvReply? refusal = null;
-            if (server.Node.Access is { } access && !reply.IsToMember)
-            {
-                refusal = access.Refusal(
-                    access.Permits(reply.ClientName, command.Request), reply.ClientName, administers: false);
-                if (refusal is null && command.Request.Leases.Any())
-                    command = command with { Request = access.Restrict(reply.ClientName, command.Request) };
-            }
-
-            var answer = refusal ?? await server.ExecuteAsync(command, reply);
-            server.Operations.Add(command.Operation, answer.Status);
-            reply.Send(answer);
-            command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
-        }
-    }
 }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -10,12 +9,11 @@ namespace RaftKv.Server;
 /// <summary>
 /// Status, transfers of leadership and changes of membership for every group, whatever it replicates.
 /// </summary>
-internal sealed partial class AdministrationService(
+internal sealed class AdministrationService(
     RaftNode node, NodePlatform platform, RpcIdentity self, RpcOptions options)
     : IRpcService
 {
     private readonly NewMemberCheck _newMembers = new(platform, self, options);
-    private readonly ILogger _audit = platform.Logging.CreateLogger("RaftKv.Audit");
     private (string Client, string Request)? _lastBusy;
 
     public void OnRequest(in Frame request, RpcReply reply)
@@ -33,11 +31,9 @@ internal sealed partial class AdministrationService(
     {
         var client = reply.Client;
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
-        var answer = request switch
+        var refusal = isRestricted ? RefusalOf(reply) : null;
+        var answer = refusal ?? request switch
         {
-            _ when isRestricted && node.Access is { } access && !reply.IsToMember
-                && access.Refusal(access.PermitsAdministration(reply.ClientName), reply.ClientName, administers: true)
-                    is { } refusal => refusal,
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
             MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
             StatusRequest => new KvReply(KvStatus.Ok) { Server = Status(replica) },
@@ -46,17 +42,30 @@ internal sealed partial class AdministrationService(
         };
         // A server that does not lead refers the client to the leader, who logs the request.
         if (isRestricted && request is not SnapshotRequest { IsFirst: false } && answer.Status != KvStatus.NotLeader)
-            Audit(client, request, answer);
+            Audit(client, $"{request}", answer, isDenied: refusal is not null);
         reply.Send(answer);
     }
 
+    private KvReply? RefusalOf(RpcReply caller)
+    {
+        if (node.Access is not { } access || caller.IsToMember)
+            return null;
+        return access.Refusal(access.PermitsAdministration(caller.ClientName), caller.ClientName, administers: true);
+    }
+
     /// <summary>Logs a request, but not the repetitions with which a client waits while the answer is Busy.</summary>
-    private void Audit(string client, AdministrationRequest request, KvReply answer)
+    private void Audit(string client, string request, KvReply answer, bool isDenied)
     {
         var before = _lastBusy;
-        _lastBusy = answer.Status == KvStatus.Busy ? (client, $"{request}") : null;
-        if (_lastBusy is null || _lastBusy != before)
-            LogAdministered(_audit, client, request, answer.Status, answer.Detail ?? "");
+        _lastBusy = answer.Status == KvStatus.Busy ? (client, request) : null;
+        if (_lastBusy is not null && _lastBusy == before)
+            return;
+        if (answer.Status == KvStatus.Ok)
+            node.Audit.Succeeded(client, request);
+        else if (isDenied)
+            node.Audit.Denied(client, request, $"{answer.Status}", answer.Detail ?? "");
+        else
+            node.Audit.Failed(client, request, $"{answer.Status}", answer.Detail ?? "");
     }
 
     private async Task<KvReply> TransferAsync(IReplica replica, NodeId successor) =>
@@ -166,8 +175,4 @@ internal sealed partial class AdministrationService(
             ],
         });
     }
-
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Client}: {Request}: {Outcome} {Detail}")]
-    private static partial void LogAdministered(
-        ILogger logger, string client, AdministrationRequest request, KvStatus outcome, string detail);
 }

@@ -57,6 +57,7 @@ public sealed class RaftNode : IDisposable
             Welcomed = RefusedServers.Forget,
         };
         Health = new NodeHealth(this);
+        Audit = new AuditLog(platform);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
         Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
     }
@@ -96,6 +97,8 @@ public sealed class RaftNode : IDisposable
         _disk.SnapshotFlushes = seconds is null ? null : (seconds, Time);
 
     internal NodeHealth Health { get; }
+
+    internal AuditLog Audit { get; }
 
     /// <summary>Servers that tried to connect but belong to another cluster.</summary>
     internal RefusedServers RefusedServers { get; }

@@ -133,7 +133,8 @@ public static class ClusterBackup
     /// The fingerprint of a restored cluster. It depends on the arguments only, so all members get the same. The
     /// checksum of a backup covers the old cluster's fingerprint.
     /// </summary>
-    internal static ulong FoundingOf(Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump)
+    internal static ulong FoundingOf(
+        Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump, bool isEdited = false)
     {
         var hash = new XxHash3();
         hash.Append(ConfigurationCodec.Encode(founders));
@@ -146,6 +147,8 @@ public static class ClusterBackup
             hash.Append(bytes);
         }
 
+        if (isEdited)
+            hash.Append("edited"u8);
         return Configuration.RestoredFounding(hash.GetCurrentHashAsUInt64());
     }
 

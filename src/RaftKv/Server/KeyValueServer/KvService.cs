@@ -1,0 +1,68 @@
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>The store at the node's port: decodes a request, checks the caller's permissions, and answers.</summary>
+internal sealed class KvService(KvServer server) : IRpcService
+{
+    private readonly InternalKeyFilter _filter = new(server.StateMachine);
+
+    public void OnRequest(in Frame request, RpcReply reply)
+    {
+        if (CommandCodec.TryRead(request.Body, server.Limits.MaxTransactionOperations, out var command, out var problem))
+            Answer(command, reply);
+        else
+            // Every server would reject this command, so the client must not try the next one.
+            reply.Send(new KvReply(KvStatus.Rejected, problem));
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void Answer(KvCommand command, RpcReply reply)
+    {
+        var request = command.Request;
+        reply.IsRead = request.IsReadOnly;
+        var answer = RefusalOf(request, reply) ?? await server.ExecuteAsync(Prepare(command, reply), reply);
+        if (answer.Status == KvStatus.Ok)
+            answer = Review(request, answer, reply);
+        server.Operations.Add(command.Operation, answer.Status);
+        reply.Send(answer);
+        command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
+    }
+
+    /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
+    private IClientAccess? AccessOf(RpcReply caller) => caller.IsToMember ? null : server.Node.Access;
+
+    private KvReply? RefusalOf(KvRequest request, RpcReply caller)
+    {
+        if ((request.IsOfEtcd || request.Operation == KvOperation.Alarm) && !caller.IsToMember)
+            return new KvReply(KvStatus.Rejected, "only the etcd API of a member may send this request");
+        if (AccessOf(caller) is not { } access)
+            return null;
+        var isPermitted = access.Permits(caller.ClientName, request);
+        var refusal = access.Refusal(isPermitted, caller.ClientName, administers: false);
+        if (isPermitted == false && InternalKeys.AreReachedBy(request))
+            return new KvReply(KvStatus.Rejected, $"{refusal!.Detail}: {InternalKeys.OnlyForRoot}");
+        return refusal;
+    }
+
+    private KvCommand Prepare(KvCommand command, RpcReply caller)
+    {
+        var request = _filter.Widen(command.Request);
+        if (AccessOf(caller) is { } access && request.Leases.Any())
+            request = access.Restrict(caller.ClientName, request);
+        return ReferenceEquals(request, command.Request) ? command : command with { Request = request };
+    }
+
+    /// <summary>Takes out of an answer what the caller may not see.</summary>
+    private KvReply Review(KvRequest request, KvReply answer, RpcReply caller)
+    {
+        // A lease may have got further keys while the read waited for the commit index.
+        if (request.Operation == KvOperation.ReadLeases)
+            return RefusalOf(request, caller) ?? answer;
+        if (InternalKeyFilter.AppliesTo(request))
+            return answer with { Result = _filter.Filter(request, answer.Result) };
+        return answer;
+    }
+}
