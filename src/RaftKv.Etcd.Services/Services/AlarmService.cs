@@ -13,7 +13,8 @@ internal sealed class AlarmService
     public AlarmService(Store store) => (_store, store.Server.AlarmIdOf) = (store, store.Identity.Of);
 
     public Method Method =>
-        Method.SelfChecking("/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, AnswerAsync) with
+        Method.SelfChecking(
+            "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", AlarmRequest.Parser, AnswerAsync) with
         {
             Action = "Changing an alarm",
         };

@@ -14,7 +14,8 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
         Method.Unary("/v3electionpb.Election/Campaign", "election/campaign", CampaignRequest.Parser,
             (caller, request) => WaitingLine.Permit(caller, request.Name, request.Lease), CampaignAsync)
             with { Waits = true },
-        Method.SelfChecking("/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
+        Method.SelfChecking(
+            "/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
         Method.Unary("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser,
             (caller, request) => WaitingLine.PermitReading(caller, request.Name), LeaderAsync),
         Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync),

@@ -13,7 +13,8 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
 
     public IEnumerable<Method> Methods =>
     [
-        Method.SelfChecking("/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
+        Method.SelfChecking(
+            "/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
         Method.SelfChecking("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, (request, call) =>
         {
             // No login is needed, but a client must learn that its token has ended.

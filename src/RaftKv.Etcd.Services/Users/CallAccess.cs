@@ -4,7 +4,9 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Users;
 
-/// <summary>Applies <see cref="Access"/> to callers of the etcd API, as <see cref="ClerkAccess"/> does to Clerks.</summary>
+/// <summary>
+/// Applies <see cref="Access"/> to callers of the etcd API, as <see cref="ClerkAccess"/> does to Clerks.
+/// </summary>
 internal sealed class CallAccess(Store store)
 {
     /// <summary>Checks that the caller may make a request.</summary>

@@ -39,6 +39,10 @@ internal sealed class NodeMetrics : IDisposable
                 ? [new Measurement<double>(at.ToUnixTimeSeconds())]
                 : Array.Empty<Measurement<double>>(),
             description: "When the first certificate that the node needs expires, in seconds since 1970.");
+        _meter.CreateObservableGauge(
+            "raftkv_build_info",
+            () => new Measurement<double>(1, new KeyValuePair<string, object?>("version", Release.Version)),
+            description: "Always 1. The label says which release the node runs.");
         Gauge("process_max_fds", "Files that the process may open.", () => FileHandles.Limit);
         if (Directory.Exists(OpenFiles))
             Gauge("process_open_fds", "Files that are open.", () => Directory.GetFileSystemEntries(OpenFiles).Length);

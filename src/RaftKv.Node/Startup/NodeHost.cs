@@ -87,6 +87,7 @@ internal sealed class NodeHost : IDisposable
         using var events = new RecentEvents();
         using var logging = NodeLogging.Create(options, events);
         var log = logging.CreateLogger("RaftKv.Node");
+        NodeLog.Starting(log, Release.Version);
         if (options.AnonymousClientsWarning() is { } open)
             NodeLog.Certificate(log, LogLevel.Warning, open);
         foreach (var remark in settings?.Remarks ?? [])

@@ -9,6 +9,9 @@ internal static partial class NodeLog
     [LoggerMessage(1, LogLevel.Information, "{Node} of cluster {Cluster} serves at {Address}")]
     public static partial void Serving(ILogger logger, NodeId node, string cluster, string address);
 
+    [LoggerMessage(LogLevel.Information, "RaftKv {Release} starts")]
+    public static partial void Starting(ILogger logger, string release);
+
     [LoggerMessage(2, LogLevel.Information, "stopped as asked")]
     public static partial void Stopped(ILogger logger);
 

@@ -61,6 +61,9 @@ public sealed record ServerStatus(
     /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The release that the server runs, such as 0.3.0. It is empty for the releases before that.</summary>
+    public string Release { get; init; } = "";
+
     /// <summary>The status of a server that has no replica yet.</summary>
     internal static ServerStatus Blank(NodeId id) => new(
         id, Role.Follower, Term.Zero, NodeId.None, LogIndex.Zero, LogIndex.Zero, Configuration.Empty, LogIndex.Zero);

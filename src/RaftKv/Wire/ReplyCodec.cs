@@ -192,6 +192,7 @@ internal static class ReplyCodec
         MaxSessions = server.MaxSessions,
         Faults = { server.Faults },
         Warnings = { server.Warnings },
+        Release = server.Release,
     };
 
     /// <returns>The problem with the status; <see langword="null"/> if there is none.</returns>
@@ -231,6 +232,7 @@ internal static class ReplyCodec
             MaxSessions = message.MaxSessions,
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
+            Release = message.Release,
         };
         return null;
     }

@@ -2,6 +2,7 @@ using System.Text;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
@@ -105,6 +106,26 @@ public sealed class StoredDataTests : IDisposable
         await AssertHistoryAndLeaseAsync(clerk);
     });
 
+    [Fact]
+    public void The_shards_of_fdd79b6_open() => Run(async platform =>
+    {
+        const string Address = "127.0.0.1:30390";
+        var files = ReleasedData.Unpack("fdd79b6-shards");
+        var options = new StoreNodeOptions(OptionsOf(1, Address), "data", fault => Assert.Fail($"{fault}"));
+        var disk = DiskOf(platform, files.CopyTo("data/", new SimVolume()));
+        await StoreNode.StartAsync(options, platform with { Disk = disk });
+        await using var clerk = Connect(platform, Address);
+        Assert.Equal(ReleasedData.Rows(files["expected.txt"]), await ScanAsync(clerk));
+    });
+
+    private static KvServerOptions OptionsOf(int id, string address) => new()
+    {
+        ClusterId = "raftkv",
+        Address = address,
+        Storage = _storage,
+        Replica = new ReplicaOptions { Raft = new RaftOptions { Id = new NodeId(id) } },
+    };
+
     private static async Task AssertHistoryAndLeaseAsync(Clerk clerk)
     {
         for (var version = 0; version < 3; version++)
@@ -134,15 +155,7 @@ public sealed class StoredDataTests : IDisposable
         new(platform, new ClerkOptions { ClusterId = "raftkv", Endpoints = addresses });
 
     private Task<KvServer> StartAsync(NodePlatform platform, SimVolume volume, int id, string address) =>
-        KvServer.StartAsync(
-            new KvServerOptions
-            {
-                ClusterId = "raftkv",
-                Address = address,
-                Storage = _storage,
-                Replica = new ReplicaOptions { Raft = new RaftOptions { Id = new NodeId(id) } },
-            },
-            platform with { Disk = DiskOf(platform, volume), Logging = _log });
+        KvServer.StartAsync(OptionsOf(id, address), platform with { Disk = DiskOf(platform, volume), Logging = _log });
 
     private SimDisk DiskOf(NodePlatform platform, SimVolume volume) =>
         new(_world.Scheduler, (SimLoop)platform.Loop, volume, _world.Choose);

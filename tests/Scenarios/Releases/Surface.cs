@@ -41,7 +41,8 @@ internal static partial class Surface
                 .. pages.Select(path => $"route http GET {path}"),
                 .. (await ReadEtcdRoutesAsync()).Select(route => $"route etcd {route}"),
                 .. MetricType().Matches(metrics).Select(type => $"metric {type.Groups[1].Value}"),
-                .. MetricWithLabels().Matches(metrics).Select(sample => $"metric {sample.Value}"),
+                .. MetricWithLabels().Matches(metrics).Select(sample => $"metric {sample.Value}")
+                    .Where(line => !line.Contains($"\"{Release.Version}\"", StringComparison.Ordinal)),
             ],
             StringComparer.Ordinal);
     }

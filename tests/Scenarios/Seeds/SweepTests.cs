@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Seeds;
 /// </summary>
 public sealed class SweepTests
 {
-    private const string DefaultSeeds = "1..1500";
+    private const string DefaultSeeds = "1..3000";
 
     [Fact]
     public void No_seed_violates_a_property()

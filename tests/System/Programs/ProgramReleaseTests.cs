@@ -27,6 +27,19 @@ public sealed class ProgramReleaseTests
     }
 
     [Fact]
+    public void A_saved_schedule_of_a_system_replays()
+    {
+        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("system.json"), ClusterScenario.Instance);
+        var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
+
+        var result = (file.Schedule with { Scenario = scenario }).Run();
+
+        Assert.Equal(file.Violates, result.Property);
+        if (Environment.Version == new Version(10, 0, 12))
+            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+    }
+
+    [Fact]
     public void A_test_binary_of_the_release_finds_the_same_seed() =>
         Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));
 }

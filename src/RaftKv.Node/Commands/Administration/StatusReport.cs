@@ -9,7 +9,7 @@ namespace RaftKv.Node.Commands;
 internal sealed class StatusReport : ClusterStatus
 {
     private static readonly string[] _header =
-        ["NODE", "ADDRESS", "ROLE", "TERM", "COMMIT", "APPLIED", "LEADER", "LAG"];
+        ["NODE", "ADDRESS", "ROLE", "TERM", "COMMIT", "APPLIED", "LEADER", "LAG", "RELEASE"];
 
     /// <summary>
     /// A header and a row for each server, by id. Servers that did not answer come last, with a shorter row.
@@ -67,6 +67,7 @@ internal sealed class StatusReport : ClusterStatus
         [
             Text(server.Id.Value), answer.Address, RoleOf(server), Text(server.Term.Value), Text(server.Commit.Value),
             Text(server.Applied.Value), server.Leader == NodeId.None ? "-" : Text(server.Leader.Value), lag,
+            server.Release.Length > 0 ? server.Release : "older",
         ];
     }
 

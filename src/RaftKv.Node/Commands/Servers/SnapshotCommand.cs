@@ -116,7 +116,8 @@ internal static class SnapshotCommand
             }
 
             if (disablesAuth)
-                await output.WriteLineAsync("Authentication is off: every client may do everything until `auth enable`.");
+                await output.WriteLineAsync(
+                    "Authentication is off: every client may do everything until `auth enable`.");
             await output.WriteLineAsync(
                 $"{options.DataDirectory} holds this state for node {options.Id} of a new cluster. Run the same "
                 + "command for each of its Members before you start them.");

@@ -25,8 +25,8 @@ internal static class UsersInBackup
             $"  users     {users.Users.Count} users, {users.Roles.Count} roles, authentication is {state}");
 
         var lockedOut = RestoredUsers.LockedOut(users).ToList();
-        foreach (var user in lockedOut)
-            yield return $"  warning   the user {((KvKey)user.Name).Quoted()} cannot log in: the file lacks its password";
+        foreach (var name in lockedOut.Select(user => (KvKey)user.Name))
+            yield return $"  warning   the user {name.Quoted()} cannot log in: the file lacks its password";
         if (lockedOut.Count == 0)
             yield break;
         if (users.Enabled && lockedOut.Any(user => user.Roles.Contains(Access.Root)))

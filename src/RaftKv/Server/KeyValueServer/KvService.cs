@@ -11,7 +11,8 @@ internal sealed class KvService(KvServer server) : IRpcService
 
     public void OnRequest(in Frame request, RpcReply reply)
     {
-        if (CommandCodec.TryRead(request.Body, server.Limits.MaxTransactionOperations, out var command, out var problem))
+        var maxOperations = server.Limits.MaxTransactionOperations;
+        if (CommandCodec.TryRead(request.Body, maxOperations, out var command, out var problem))
             Answer(command, reply);
         else
             // Every server would reject this command, so the client must not try the next one.

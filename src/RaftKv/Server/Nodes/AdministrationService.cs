@@ -147,7 +147,13 @@ internal sealed class AdministrationService(
         var (read, all) = node.StartProgress;
         return new KvReply(KvStatus.Ok)
         {
-            Server = ServerStatus.Blank(self.Node) with { IsStarting = true, StartBytesRead = read, StartBytes = all },
+            Server = ServerStatus.Blank(self.Node) with
+            {
+                IsStarting = true,
+                StartBytesRead = read,
+                StartBytes = all,
+                Release = Release.Version,
+            },
         };
     }
 
@@ -156,7 +162,10 @@ internal sealed class AdministrationService(
         var raft = replica.Raft;
         var status = new ServerStatus(
             raft.Id, raft.Role, raft.Term, raft.Leader, raft.CommitIndex, replica.Applied, raft.Configuration,
-            raft.ConfigurationIndex);
+            raft.ConfigurationIndex)
+        {
+            Release = Release.Version,
+        };
         // The core of a stopped replica keeps its last role, and its state may be half changed.
         if (replica.Fault is { } fault)
             return status with { Role = Role.Follower, Leader = NodeId.None, Faults = [fault] };

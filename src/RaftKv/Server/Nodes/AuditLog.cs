@@ -36,7 +36,8 @@ internal sealed partial class AuditLog(NodePlatform platform)
     [LoggerMessage(Level = LogLevel.Information, Message = "{Client}: {Request}: {Outcome} {Detail}")]
     private static partial void LogCall(ILogger logger, string client, string request, string outcome, string detail);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Count} refused calls were not logged, because they came too fast")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "{Count} refused calls were not logged, because they came too fast")]
     private static partial void LogSkipped(ILogger logger, long count);
 
     private void Add(RateLimit limit, string client, string request, string outcome, string detail)

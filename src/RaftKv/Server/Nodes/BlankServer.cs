@@ -40,10 +40,13 @@ internal sealed class BlankServer : IRpcService, IDisposable
     public static TimeSpan TimeToListen(KvServerOptions options) =>
         options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
 
+    private ServerStatus Status =>
+        ServerStatus.Blank(_id) with { IsStarting = HasSeenCluster, Release = Release.Version };
+
     /// <inheritdoc/>
     public void OnRequest(in Frame request, RpcReply reply) => reply.Send(
         AdministrationCodec.TryRead(request.Body, out var asked, out _) && asked is StatusRequest
-            ? new KvReply(KvStatus.Ok) { Server = ServerStatus.Blank(_id) with { IsStarting = HasSeenCluster } }
+            ? new KvReply(KvStatus.Ok) { Server = Status }
             : new KvReply(KvStatus.NotLeader));
 
     /// <inheritdoc/>

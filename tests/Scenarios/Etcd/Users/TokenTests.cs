@@ -1,0 +1,58 @@
+using RaftKv.Client;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using Xunit;
+using static RaftKv.Scenarios.Etcd.UsersLab;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>A secret that has leaked can be replaced.</summary>
+public sealed class TokenTests
+{
+    private static readonly WatchRequest _watch = new() { CreateRequest = new() { Key = Bytes("k") } };
+    private static readonly RangeRequest _get = new() { Key = Bytes("k") };
+
+    [Fact]
+    public void Root_ends_all_tokens_and_their_streams() => Run(async lab =>
+    {
+        var token = await lab.LogInAsync("root", RootPassword);
+        var byToken = lab.RunAsync(_watch, new ScriptedCall(_watch, token: token));
+        var byCertificate = lab.RunAsync(_watch, new ScriptedCall(_watch, certificate: "root"));
+        await lab.AddUserAsync("eve");
+        Assert.False(byToken.IsCompleted);
+        await using var root = await lab.ConnectAsync("root");
+
+        Assert.True(await TokenSecret.ReplaceAsync(root, lab.Platform.Entropy, default));
+
+        Assert.Equal(GrpcStatus.Unauthenticated, (await byToken)?.Status);
+        Assert.False(byCertificate.IsCompleted);
+        Assert.Equal(
+            GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
+        var next = await lab.LogInAsync("root", RootPassword);
+        Assert.Null(await lab.RunAsync(_get, new ScriptedCall(_get, token: next)));
+    });
+
+    [Fact]
+    public void No_other_user_ends_them() => Run(async lab =>
+    {
+        var all =
+            new Permission { PermType = Permission.Types.Type.Readwrite, Key = Bytes("\0"), RangeEnd = Bytes("\0") };
+        await lab.AddUserAsync("eve", all);
+        await using var eve = await lab.ConnectAsync("eve");
+
+        await Assert.ThrowsAsync<KvRejectedException>(
+            () => TokenSecret.ReplaceAsync(eve, lab.Platform.Entropy, default));
+    });
+
+    [Fact]
+    public void A_secret_that_everybody_could_read_signs_no_token() => Run(async lab =>
+    {
+        await lab.AsRootAsync(new AuthDisableRequest());
+        var readable = RestoredUsers.Of(lab.Server.StateMachine).Secret;
+
+        await lab.AsRootAsync(new AuthEnableRequest());
+
+        Assert.NotEqual(readable, RestoredUsers.Of(lab.Server.StateMachine).Secret);
+    });
+}

@@ -1,0 +1,121 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Node.Commands;
+using RaftKv.Scenarios.Node;
+using RaftKv.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Releases;
+
+/// <summary>Real nodes start on the directories and backups that fdd79b6 wrote.</summary>
+public sealed class ThirdReleaseNodeTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int _port = LoopbackPorts.First(3);
+    private readonly HttpClient _http = new();
+
+    private string Address => $"127.0.0.1:{_port}";
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task The_member_of_etcd_opens_with_its_history_lease_and_user()
+    {
+        var files = Unpack("fdd79b6-etcd");
+        var clientUrl = $"http://127.0.0.1:{_port + 1}";
+        using var node = new ProgramProcess(
+            "etcd", "--name", "a", "--data-dir", _directory.File("data"), "--listen-peer-urls", $"http://{Address}",
+            "--initial-advertise-peer-urls", "http://127.0.0.1:30380", "--listen-client-urls", clientUrl,
+            "--advertise-client-urls", clientUrl);
+        await node.PrintsAsync("serves at");
+
+        var all = await PostAsync("kv/range", """{"key":"AQ==","range_end":"AA=="}""");
+        Assert.Equal(ReleasedData.Rows(files["expected.txt"]), all["kvs"]!.AsArray().Select(Row));
+        var past = await PostAsync("kv/range", """{"key":"aGlzdG9yeQ==","revision":402}""");
+        Assert.Equal("history\tversion0", Row(past["kvs"]![0]));
+        var lease = await PostAsync("lease/timetolive", """{"ID":"4660","keys":true}""");
+        Assert.Equal("leased", Text(lease["keys"]![0]));
+        await PostAsync("auth/enable", "{}");
+        await PostAsync("auth/authenticate", """{"name":"root","password":"secret"}""");
+
+        static string Row(JsonNode? pair) => $"{Text(pair!["key"])}\t{Text(pair["value"])}";
+    }
+
+    [Fact]
+    public async Task The_backup_is_restored_and_the_node_names_its_release()
+    {
+        var backup = ReleasedData.PathOf("fdd79b6.backup");
+        await RunAsync(["snapshot", "restore", backup, .. NodeFlags()]);
+        using var node = new ProgramProcess(["serve", .. NodeFlags(), "--http-port", $"{_port + 2}"]);
+        await node.PrintsAsync("serves at");
+
+        await AssertKeysAsync(await File.ReadAllBytesAsync($"{backup}.expected.txt"));
+        Assert.Contains($"RaftKv {Release.Version} starts", node.Output, StringComparison.Ordinal);
+        Assert.Matches(
+            $@"RELEASE\s+1 .* {Release.Version}\n", await RunAsync(["client", "status", "--endpoints", Address]));
+        Assert.Contains(
+            $"raftkv_build_info{{version=\"{Release.Version}\"}} 1",
+            await _http.GetStringAsync(new Uri($"http://127.0.0.1:{_port + 2}/metrics")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_backup_of_shards_is_restored()
+    {
+        var files = Unpack("fdd79b6-shards");
+        Directory.Delete(_directory.File("data"), recursive: true);
+        await RunAsync(["snapshot", "restore", _directory.File("shards.backup"), .. NodeFlags()]);
+        using var node = new ProgramProcess(["serve", .. NodeFlags()]);
+        await node.PrintsAsync("serves at");
+
+        await AssertKeysAsync(files["expected.txt"]);
+    }
+
+    private static string Text(JsonNode? base64) =>
+        Encoding.UTF8.GetString(Convert.FromBase64String((string?)base64 ?? ""));
+
+    private static async Task<string> RunAsync(string[] arguments)
+    {
+        using var output = new StringWriter();
+        Assert.True(await NodeCommandLine.RunAsync(arguments, output, output) == 0, $"{output}");
+        return $"{output}";
+    }
+
+    private string[] NodeFlags() =>
+        ["--id", "1", "--member", $"1={Address}", "--data-directory", _directory.File("data")];
+
+    private Dictionary<string, byte[]> Unpack(string archive)
+    {
+        var files = ReleasedData.Unpack(archive);
+        Directory.CreateDirectory(_directory.File("data"));
+        foreach (var (path, bytes) in files)
+            File.WriteAllBytes(_directory.File(path), bytes);
+        return files;
+    }
+
+    private async Task AssertKeysAsync(byte[] expected)
+    {
+        await using var clerk = RaftKvClient.Connect(
+            RaftKvClient.Options(Address) with { OperationTimeout = TimeSpan.FromMinutes(2) });
+        var page = await clerk.ScanAsync(new KvScan());
+        Assert.Null(page.Next);
+        Assert.Equal(
+            ReleasedData.Rows(expected),
+                page.Items.Select(item => $"{item.Key}\t{Encoding.UTF8.GetString(item.Value.Span)}"));
+    }
+
+    private async Task<JsonNode> PostAsync(string path, string json)
+    {
+        using var body = new StringContent(json);
+        using var response = await _http.PostAsync(new Uri($"http://127.0.0.1:{_port + 1}/v3/{path}"), body);
+        var text = await response.Content.ReadAsStringAsync();
+        Assert.True(response.StatusCode == HttpStatusCode.OK, text);
+        return JsonNode.Parse(text)!;
+    }
+}
