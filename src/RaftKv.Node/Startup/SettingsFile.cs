@@ -9,6 +9,9 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class SettingsFile
 {
+    /// <summary>Far more than all options need. A longer file was given by mistake.</summary>
+    private const int MaxCharacters = 1024 * 1024;
+
     /// <param name="file">The file.</param>
     /// <param name="name">How messages about the whole file name it.</param>
     /// <param name="origin">How messages about one value name it.</param>
@@ -39,7 +42,11 @@ internal static class SettingsFile
     /// <summary>Refuses other encodings. Their letters would silently become others, also in paths.</summary>
     private static string Text(string file)
     {
-        var text = File.ReadAllText(file);
+        using var reader = File.OpenText(file);
+        var letters = new char[MaxCharacters + 1];
+        var text = new string(letters, 0, reader.ReadBlock(letters));
+        if (text.Length > MaxCharacters)
+            throw new FormatException($"the file has more than {MaxCharacters} characters. Is it the right one?");
         if (text.AsSpan().IndexOfAny('\uFFFD', '\0') is >= 0 and var wrong)
             throw new FormatException(
                 $"line {text.AsSpan(0, wrong).Count('\n') + 1} is not UTF-8. Save the file as UTF-8.");

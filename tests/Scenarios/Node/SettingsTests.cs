@@ -43,6 +43,13 @@ public sealed class SettingsTests : IDisposable
         Assert.Equal(expected, NodeOptionsLoader.ToJson(NodeOptionsLoader.FromJson(file)));
     }
 
+    [Fact]
+    public void A_large_file_is_refused_without_reading_all_of_it()
+    {
+        var file = Write(Plain + new string(' ', 2 << 20));
+        Assert.Contains("more than", Assert.Throws<UsageException>(() => NodeOptionsLoader.Load(file, [])).Message);
+    }
+
     [Theory]
     [InlineData(Plain, "iso-8859-1", "line 2 is not UTF-8")]
     [InlineData(" \n", "utf-8", "the file is empty")]
