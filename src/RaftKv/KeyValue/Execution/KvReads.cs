@@ -1,0 +1,161 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>Reads the keys and values for the result of a request, and limits their size.</summary>
+/// <remarks>
+/// A <i>whole</i> result contains all that was asked for, and a request that reads too much is refused. A <i>paged</i>
+/// result ends when it is full, and the caller reads the rest from its own replica (see <see cref="KvViews"/>). Results
+/// are paged under <see cref="KvLimits.HasEtcdRules"/>, unless an operator has limited transactions.
+/// </remarks>
+internal sealed class KvReads(KvState state, KvRun run)
+{
+    /// <summary>
+    /// The extra bytes that each read key counts under <see cref="KvLimits.HasEtcdRules"/>, so that a result with
+    /// many short keys fits into a message. All members must agree.
+    /// </summary>
+    private const int EtcdItemBytes = 80;
+
+    private bool _isPaged;
+
+    // What a whole result has read so far, and what a paged result has room for.
+    private long _readBytes;
+    private long _roomBytes;
+
+    private int MaxBytes => run.Limits.MaxTransactionBytes;
+
+    private int ItemBytes => run.Limits.HasEtcdRules ? EtcdItemBytes : 0;
+
+    /// <summary>Begins the result of the next request.</summary>
+    public void Begin()
+    {
+        _isPaged = run.Limits.HasEtcdRules && MaxBytes == KvLimits.HighestEtcdBytes;
+        _readBytes = 0;
+        _roomBytes = state.Sizes.ResultBytes;
+    }
+
+    /// <summary>Refuses the request if it has read too much.</summary>
+    public void CheckSize()
+    {
+        if (_readBytes > MaxBytes)
+            run.Refuse(KvReason.ReadsTooMuch, _readBytes, MaxBytes);
+    }
+
+    /// <summary>Reads a value within a transaction; <see langword="null"/> if the key is absent.</summary>
+    public ReadOnlyMemory<byte>? Get(KvKey key)
+    {
+        var entry = state.Store.Find(key);
+        return entry is not null && Admit(entry) ? entry.Value : default(ReadOnlyMemory<byte>?);
+    }
+
+    /// <summary>Reads a key before it changes; <see langword="null"/> if the request does not ask for it.</summary>
+    public KvPage? Previous(KvRequest request, KvEntry? entry)
+    {
+        if (!request.ReturnPrevious)
+            return null;
+        if (_isPaged)
+            return ReadPaged(KvScan.Of(request.Key));
+        if (entry is null || !Admit(entry))
+            return new KvPage([], null);
+        return new KvPage([state.ItemOf(entry)], null) { Count = 1 };
+    }
+
+    /// <summary>Reads the keys of a range before they are deleted.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="count">The number of its keys. A single key may have any size.</param>
+    public KvPage Previous(KvScan range, long count)
+    {
+        if (_isPaged)
+            return ReadPaged(range);
+        var items = new List<KvItem>();
+        foreach (var entry in state.Store.InKeyOrder(range.First))
+        {
+            if (run.IsRefused || !range.Reaches(entry.Key))
+                break;
+            _readBytes += entry.Key.Length + entry.Length + ItemBytes;
+            if (count > 1)
+                CheckSize();
+            items.Add(state.ItemOf(entry));
+        }
+
+        return new KvPage(items, null);
+    }
+
+    /// <summary>Reads the first page of a scan that is a request of its own.</summary>
+    public KvPage ScanAlone(KvScan range)
+    {
+        var page = Read(new KvScanner(state), range, run.Limits.MaxScanItems, run.Limits.MaxScanBytes);
+        return WithRest(range, page);
+    }
+
+    /// <summary>Reads a range within a transaction.</summary>
+    public KvPage Scan(KvScan range)
+    {
+        if (_isPaged || (run.Limits.HasEtcdRules && range.Revision != 0))
+            return ReadPaged(range);
+        var mostBytes = (int)Math.Max(1, MaxBytes - _readBytes);
+        var page = Read(new KvScanner(state, isReplicated: true), range, KvLimits.HighestScanItems, mostBytes);
+        foreach (var item in page.Items)
+            _readBytes += item.Key.Length + item.Value.Length + ItemBytes;
+        // A transaction cannot be continued, so its scans must be complete.
+        if (!IsComplete(range, page))
+            run.Refuse(KvReason.ReadsTooMuch, MaxBytes + 1L, MaxBytes);
+        return page;
+    }
+
+    private static bool IsComplete(KvScan range, KvPage page) =>
+        page.Next is null || (range.Limit > 0 && page.Items.Count == range.Limit);
+
+    /// <summary>Counts a value.</summary>
+    /// <returns>
+    /// Whether to read it. If earlier operations have read too much, the transaction will be refused at its end, and
+    /// further values from the disk would only fill the memory.
+    /// </returns>
+    private bool Admit(KvEntry entry)
+    {
+        var hadRoom = _readBytes <= MaxBytes;
+        _readBytes += entry.Length;
+        return hadRoom;
+    }
+
+    /// <summary>
+    /// Reads as much of a range as the result has room for. It has none for the past, where a page ends at different
+    /// keys on different replicas.
+    /// </summary>
+    private KvPage ReadPaged(KvScan range)
+    {
+        var scanner = new KvScanner(state);
+        var page = _roomBytes > 0 && range.Revision == 0
+            ? Read(scanner, range, (int)(_roomBytes / EtcdItemBytes) + 1, (int)_roomBytes)
+            : ReadNothing(scanner, range);
+        foreach (var item in page.Items)
+            _roomBytes -= item.Key.Length + item.Value.Length + EtcdItemBytes;
+        return WithRest(range, page);
+    }
+
+    private KvPage Read(KvScanner scanner, KvScan range, int mostItems, int mostBytes)
+    {
+        var refusal = run.Refusal;
+        var page = scanner.Read(range, mostItems, mostBytes, ref refusal);
+        run.Refuse(refusal);
+        return page;
+    }
+
+    private KvPage ReadNothing(KvScanner scanner, KvScan range)
+    {
+        var refusal = run.Refusal;
+        var page = scanner.ReadNothing(range, ref refusal);
+        run.Refuse(refusal);
+        return page;
+    }
+
+    /// <summary>Adds a view of the keys that follow a page, if the caller wants views.</summary>
+    private KvPage WithRest(KvScan range, KvPage page)
+    {
+        if (run.Views is null || IsComplete(range, page))
+            return page;
+        if (!state.HasHistory)
+            run.Refuse(KvReason.NoHistory);
+        if (run.IsRefused)
+            return page;
+        return page with { Rest = run.Views.Open(state, range with { From = page.Next! }) };
+    }
+}
