@@ -53,7 +53,7 @@ internal sealed record Sizes
     /// <summary>The history has the whole value of a key again after so many Appends in a row; at most 254.</summary>
     public int AppendsInRow { get; init; } = 254;
 
-    /// <summary>The most records of compacted history that one command frees.</summary>
+    /// <summary>The records of compacted history that each command frees, beside those for its writes.</summary>
     public int DroppedRecords { get; init; } = 16;
 
     /// <summary>The most keys or changes that one read of the history looks at, so that no turn is long.</summary>

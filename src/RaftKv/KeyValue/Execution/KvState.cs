@@ -18,7 +18,13 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// </summary>
     private const int ChangedPart = 4;
 
+    /// <summary>
+    /// A write adds a record, and the deletion of its key may add another. Freeing three outruns any workload.
+    /// </summary>
+    private const int DroppedPerWrite = 3;
+
     private FrozenEntries? _cut;
+    private long _untidyWrites;
     private long _entriesBytes;
 
     // The first records of the history that the next cut of changes needs, and that the open one needs.
@@ -65,6 +71,9 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public bool IsClosed { get; private set; }
 
     public bool HasHistory => BeganAt > 0;
+
+    /// <summary>Called when compacted records are left for <see cref="DropCompacted"/>.</summary>
+    public Action? RecordsReleased { get; set; }
 
     /// <summary>The revision of the last snapshot.</summary>
     public long SnapshotRevision { get; private set; }
@@ -121,6 +130,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public void Write(KvKey key, KvEntry? entry, ReadOnlySpan<byte> value, KvChange change, long lease)
     {
         _cut?.BeforeWrite(key, entry);
+        _untidyWrites++;
         var last = entry is not null ? entry.LastRecord : Deleted.Count > 0 ? Deleted.Remove(key)?.LastRecord ?? 0 : 0;
         var record = History.Add(Revision + 1, key, entry, last, change);
         var (created, version) = entry is null ? (Revision + 1, 1)
@@ -209,9 +219,11 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         History.Compact(revision);
     }
 
-    /// <summary>Ends a command: forgets what is no longer part of the history, a little at a time.</summary>
+    /// <summary>Ends a command: frees compacted records, in proportion to the command's writes.</summary>
     public void TidyHistory()
     {
+        var records = Sizes.DroppedRecords + (DroppedPerWrite * _untidyWrites);
+        _untidyWrites = 0;
         if (!HasHistory)
         {
             History.Clear();
@@ -221,12 +233,25 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         var maxChangedBytes = Math.Max(Sizes.FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
         if (KnowsChanges && History.BytesFrom(_firstChange) > maxChangedBytes)
             MarkChanges(long.MaxValue);
-        for (var i = 0; i < Sizes.DroppedRecords && History.Drop() is var number and not 0; i++)
+        DropCompacted(records);
+    }
+
+    /// <summary>Frees compacted records, and the deleted keys that they end. No command may be in progress.</summary>
+    public void DropCompacted(long mostRecords)
+    {
+        for (var dropped = 0L; dropped < mostRecords; dropped++)
         {
-            if (History.IsDelete(number) && new KvKey(History.Read(number).KeyBytes) is var key
-                && Deleted.Find(key)?.LastRecord == number)
+            var number = History.Drop();
+            if (number == 0)
+                return;
+            if (!History.IsDelete(number))
+                continue;
+            var key = new KvKey(History.Read(number).KeyBytes);
+            if (Deleted.Find(key)?.LastRecord == number)
                 Deleted.Remove(key);
         }
+
+        RecordsReleased?.Invoke();
     }
 
     /// <summary>A present key.</summary>
@@ -331,6 +356,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         History.Kept = Math.Min(first, _firstInCut);
         foreach (var pin in _pins)
             History.Kept = Math.Min(History.Kept, pin);
+        if (History.CanDrop)
+            RecordsReleased?.Invoke();
     }
 
     private KvItem? Before(long number, KvKey key, KvEntry? entry) =>

@@ -118,6 +118,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// </summary>
     internal Func<long, long>? ShowChanges { get; set; }
 
+    /// <summary>See <see cref="KvState.RecordsReleased"/>.</summary>
+    internal Action? RecordsReleased { get; set; }
+
     /// <summary>The writes whose callers are inside this node and want views.</summary>
     internal Dictionary<(ClientId, RequestId), KvViews> Awaited { get; } = [];
 
@@ -137,7 +140,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         if (_applying is null)
         {
-            (_applying, _unseen) = (KvCommandCodec.Decode(command), _state.History.End);
+            _applying = KvCommandCodec.Decode(command);
+            _unseen = _state.History.End;
             _result = Begin(index, _applying);
         }
         else if (_execution.IsPaused)
@@ -146,15 +150,26 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         }
 
         result = _result;
-        if (_execution.IsPaused)
+        if (_execution.IsPaused || !TryShowChanges())
             return false;
-        if (HasHistory && ShowChanges is { } show && _unseen < History.End && (_unseen = show(_unseen)) < History.End)
-            return false;
-        (var applied, _applying, _result) = (_applying, null, default);
+        var applied = _applying;
+        _applying = null;
+        _result = default;
         Applied?.Invoke(index, applied, result);
         _state.TidyHistory();
         MeasureHistory();
         return true;
+    }
+
+    /// <summary>Shows the watches the next slice of the command's changes.</summary>
+    /// <returns>Whether they have seen all of them.</returns>
+    private bool TryShowChanges()
+    {
+        if (!HasHistory || ShowChanges is null)
+            return true;
+        if (_unseen < History.End)
+            _unseen = ShowChanges(_unseen);
+        return _unseen >= History.End;
     }
 
     /// <summary>
@@ -334,8 +349,14 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     }
 
     [MemberNotNull(nameof(_state), nameof(_execution), nameof(_reads))]
-    private void Enter(KvState state) =>
-        (_state, _execution, _reads, _applying) = (state, new KvExecution(state), new KvExecution(state), null);
+    private void Enter(KvState state)
+    {
+        _state = state;
+        _execution = new KvExecution(state);
+        _reads = new KvExecution(state);
+        _applying = null;
+        state.RecordsReleased = () => RecordsReleased?.Invoke();
+    }
 
     /// <summary>
     /// Why a request must not run if its result may contain large values; <see langword="null"/> if it may.

@@ -37,6 +37,19 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
 
     public Span<byte> Free => _bytes.AsSpan(Used);
 
+    /// <summary>Reads so many records of each block, from a place in the first one on.</summary>
+    public static IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)> Walk(
+        (HistoryBlock Block, int Count)[] blocks, int place)
+    {
+        foreach (var (block, count) in blocks)
+        {
+            var bytes = block.Peek();
+            for (; place < count; place++)
+                yield return (block.Record(place, bytes), block.Links(place).Previous);
+            place = 0;
+        }
+    }
+
     public int OffsetOf(int place) => _offsets[place];
 
     public ReadOnlyMemory<byte> Record(int place) => Record(place, _movable?.Read() ?? _bytes);

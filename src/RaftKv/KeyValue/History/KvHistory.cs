@@ -51,6 +51,9 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <summary>The bytes of the records that belong to the state.</summary>
     public long Bytes => BytesFrom(Start);
 
+    /// <summary>Whether <see cref="Drop"/> has work.</summary>
+    public bool CanDrop => _first < Math.Min(Start, Kept);
+
     private HistoryBlock Last => _blocks[^1];
 
     /// <summary>The number of records from one on.</summary>
@@ -295,7 +298,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         while (_firstBlock < _first >> PlaceBits)
             DropBlock();
 
-        return _first < Math.Min(Start, Kept) ? _first++ : 0;
+        return CanDrop ? _first++ : 0;
     }
 
     /// <summary>
@@ -305,19 +308,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)> Cut(long from)
     {
         var first = (int)((from >> PlaceBits) - _firstBlock);
-        return Walk([.. _blocks.Skip(first).Select(block => (block, block.Count))], PlaceOf(from));
-
-        static IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)> Walk(
-            (HistoryBlock Block, int Count)[] blocks, int place)
-        {
-            foreach (var (block, count) in blocks)
-            {
-                var bytes = block.Peek();
-                for (; place < count; place++)
-                    yield return (block.Record(place, bytes), block.Links(place).Previous);
-                place = 0;
-            }
-        }
+        return HistoryBlock.Walk([.. _blocks.Skip(first).Select(block => (block, block.Count))], PlaceOf(from));
     }
 
     private static int PlaceOf(long number) => (int)(number & ((1 << PlaceBits) - 1));

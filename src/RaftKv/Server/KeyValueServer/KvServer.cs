@@ -38,6 +38,10 @@ public sealed class KvServer : IDisposable
         Turns = new TurnBudget(node.Loop);
         _space = new SpaceGuard(this);
         _chores = new LeaderChores(this, options, electionTimeout / 3);
+        var cleaner = new HistoryCleaner(this);
+        machine.RecordsReleased = cleaner.Schedule;
+        machine.Restored += cleaner.Schedule;
+        cleaner.Schedule();
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;

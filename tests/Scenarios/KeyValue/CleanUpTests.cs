@@ -1,0 +1,54 @@
+using RaftKv.KeyValue;
+using Xunit;
+using static RaftKv.Scenarios.KeyValue.KvCommands;
+
+namespace RaftKv.Scenarios.KeyValue;
+
+/// <summary>Compacted history is freed faster than clients add to it, and completely when they stop.</summary>
+public sealed class CleanUpTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Commands_free_records_faster_than_they_add_them(bool deletes)
+    {
+        var rig = new KvRig(new KvOptions(), clients: 1, Of(KvRequest.BeginHistory));
+        var number = 0UL;
+        for (var round = 0; round < 50; round++)
+        {
+            var revision = Run(LoneServer.Puts(deletes ? $"{round}/" : "k", 100, 10)).Revision;
+            if (deletes)
+                Run(KvRequest.DeleteRange(new KvScan()));
+            Run(KvRequest.Compact(revision));
+        }
+
+        Assert.InRange(rig.Machine.State.Deleted.Count, 0, 200);
+        var left = 0;
+        while (rig.Machine.History.Drop() != 0)
+            left++;
+        Assert.InRange(left, 0, 200);
+
+        KvResult Run(KvRequest request) => rig.Apply(Of(request, number: ++number, first: number));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_idle_server_frees_all_compacted_records(bool hasReader) => LoneServer.Run(same => same, async store =>
+    {
+        for (var round = 0; round < 50; round++)
+            await store.ExecuteAsync(LoneServer.Puts($"{round}/", 100, 10));
+        var reader = hasReader ? new KvView(store.State, new KvScan()) : null;
+        await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
+        var last = await store.ExecuteAsync(KvRequest.Put("k", default));
+        await store.ExecuteAsync(KvRequest.Compact(last.Revision));
+        await store.IdleAsync(TimeSpan.FromSeconds(1));
+        Assert.Equal(hasReader ? 5_000 : 0, store.State.Deleted.Count);
+
+        reader?.Dispose();
+        await store.IdleAsync(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(0, store.State.Deleted.Count);
+        Assert.False(store.State.History.CanDrop);
+    });
+}
