@@ -37,12 +37,7 @@ internal sealed class DamageActs(Site site)
             isNamed || (refusal is null && replica is not { IsRepaired: true }),
             $"`inspect` does not name the damage in {file} on {node.Address}: {description}");
         if (refusal is null)
-        {
-            if (replica is { IsRepaired: true })
-                site.Situations.Reach(Situation.DamagedLogRepaired);
             return true;
-        }
-
         Promise.Repair.Require(!canRepair, $"{node.Address} does not repair itself: {refusal.Message}");
         intact.CopyTo(node.Files);
         replica?.IsRepaired = false;
@@ -98,11 +93,7 @@ internal sealed class DamageActs(Site site)
     private void Announce(Machine node, string damage)
     {
         site.Say($"starts {node.Address} again, but {damage}");
-        foreach (var group in site.Cluster.Groups)
-        {
-            foreach (var replica in group.ReplicasOf(node.Id))
-                replica.DamagedAt = group.Applied;
-        }
+        site.Cluster.NoteDamage(node);
     }
 
     /// <summary>The lines of <c>inspect</c> about a file.</summary>

@@ -3,7 +3,6 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Member = RaftKv.Etcd.Protocol.Member;
 
 namespace RaftKv.Sim.Operator;
@@ -51,12 +50,12 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
             site.Say($"upgrades {node.Address} from protocol {site.Protocol}, and gives it etcd's flags");
             site.Settle();
             node.Stop();
-            site.Upgrade(node);
+            Site.Upgrade(node);
             Start(node, new Flags([.. Nodes], IsNew: site.Often("state")));
             site.Health.AwaitReady(node);
         }
 
-        site.Protocol = ProtocolVersions.Supported.Newest;
+        site.UpgradeAll();
         Nodes.ForEach(AwaitKnown);
     }
 

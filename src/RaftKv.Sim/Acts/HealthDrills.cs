@@ -4,7 +4,7 @@ using RaftKv.Sim.Checks;
 namespace RaftKv.Sim.Operator;
 
 /// <summary>One fault at a time in a calm cluster. The check that the manual names for it must fail.</summary>
-internal sealed class HealthDrills(Site site, SiteClients clients)
+internal sealed class HealthDrills(Site site)
 {
     private HealthWatch Health => site.Health;
 
@@ -14,7 +14,7 @@ internal sealed class HealthDrills(Site site, SiteClients clients)
         var cluster = site.Cluster;
         var node = site.Pick(cluster.Nodes.Where(KnownCluster.IsVoter).ToArray());
         var hasPeers = node.Server!.Replica.Raft.Configuration.Voters.Count > 1;
-        clients.IsQuiet = true;
+        Health.IsQuiet = true;
         switch (site.Choose.Choose("drill", 5))
         {
             case 0 when hasPeers:
@@ -35,7 +35,7 @@ internal sealed class HealthDrills(Site site, SiteClients clients)
                 break;
         }
 
-        clients.IsQuiet = false;
+        Health.IsQuiet = false;
         return true;
     }
 

@@ -1,6 +1,8 @@
 using RaftKv.Maintenance;
+using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Operator;
@@ -16,10 +18,17 @@ internal sealed class HealthWatch
         _site = site;
         Host = site.World.AddNode("monitor", _ => { });
         Host.Start();
+        Monitor = new RepeatedOperation(site.World, 1, "readyz", Host, TimeSpan.FromMilliseconds(500), MonitorAsync);
     }
 
     /// <summary>The host that asks.</summary>
     public SimNode Host { get; }
+
+    /// <summary>Asks any node now and then, as a load balancer does.</summary>
+    public RepeatedOperation Monitor { get; }
+
+    /// <summary>Whether nobody but the operator asks for health. A node remembers its answer for a second.</summary>
+    public bool IsQuiet { get; set; }
 
     /// <summary>Asks a node of the cluster. If it is ready, it must have all that was committed a second ago.</summary>
     public async Task<HealthReport> ProbeAsync(Machine machine)
@@ -78,6 +87,13 @@ internal sealed class HealthWatch
     }
 
     private static bool Votes(KvServer server) => server.Replica.Raft.Configuration.IsVoter(server.Replica.Raft.Id);
+
+    private async Task MonitorAsync(NodePlatform platform, IDecisions choose)
+    {
+        var machine = _site.Machines[choose.Choose("node", _site.Machines.Count)];
+        if (_site.Cluster.Nodes.Contains(machine) && machine != _site.Lent && !IsQuiet)
+            await ProbeAsync(machine);
+    }
 
     private HealthProbe ProbeOf(Machine machine)
     {

@@ -8,7 +8,7 @@ using RaftKv.Sim.Checks;
 namespace RaftKv.Sim.Operator;
 
 /// <summary><c>recover</c>, from some of the nodes, after the others are lost.</summary>
-internal sealed class RecoveryActs(Site site, SiteClients clients, BackupActs backups)
+internal sealed class RecoveryActs(Site site, BackupActs backups)
 {
     private const long Bump = StoreBackup.DefaultRevisionBump;
 
@@ -135,8 +135,7 @@ internal sealed class RecoveryActs(Site site, SiteClients clients, BackupActs ba
 
     private void Begin(KnownCluster old, Machine node, Findings found, long bump)
     {
-        var cluster = site.Cluster = site.NewCluster($"the cluster of act {site.Act?.Number}", old.Shards);
-        clients.LoseWrites(keepsRevisions: bump > 0);
+        var cluster = site.ReplaceCluster(old.Shards, keepsRevisions: bump > 0);
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);

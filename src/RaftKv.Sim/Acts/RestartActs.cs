@@ -41,7 +41,7 @@ internal sealed class RestartActs(Site site)
             site.Settle();
             var (isFounder, hasShards) = (KnownCluster.IsVoter(node), KnownCluster.ServersOf(node).Count() > 1);
             Shutdown(node);
-            site.Upgrade(node);
+            Site.Upgrade(node);
             // Earlier releases have not stored the number of shards.
             node.Files.Delete(LayoutFile.Name);
             Site.Assign(node, cluster);
@@ -56,7 +56,7 @@ internal sealed class RestartActs(Site site)
             site.Health.AwaitReady(node);
         }
 
-        site.Protocol = newest;
+        site.UpgradeAll();
         site.Insist("the beginning of the history", () => cluster.Groups[^1].HasHistory);
         return true;
     }

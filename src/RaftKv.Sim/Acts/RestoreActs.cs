@@ -8,7 +8,7 @@ using RaftKv.Storage;
 namespace RaftKv.Sim.Operator;
 
 /// <summary><c>snapshot restore</c>, of any backup, on any machines.</summary>
-internal sealed class RestoreActs(Site site, SiteClients clients, BackupActs backups)
+internal sealed class RestoreActs(Site site, BackupActs backups)
 {
     private const long Bump = StoreBackup.DefaultRevisionBump;
     private const string Source = "backups";
@@ -33,8 +33,7 @@ internal sealed class RestoreActs(Site site, SiteClients clients, BackupActs bac
             + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
         var mapVersion = Succession.StopAll(site, backups);
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
-        var cluster = site.Cluster = site.NewCluster($"the cluster of act {site.Act?.Number}", backup.Shards);
-        clients.LoseWrites(keepsRevisions: isSameStore);
+        var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
             cluster.Groups[part.Shard].FirstState = new FirstState(step, bump, part.Members.HighestId);
         var keepsIds = site.Often("ids");

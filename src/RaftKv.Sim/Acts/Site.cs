@@ -1,48 +1,50 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
-using RaftKv.Etcd.Users;
 using RaftKv.Platform;
-using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
 namespace RaftKv.Sim.Operator;
 
-/// <summary>The machines of an operator, the cluster that its clients use, and the steps that all acts share.</summary>
+/// <summary>The operator's own machines, and the steps that all acts share.</summary>
 internal sealed class Site
 {
-    private const int MachineCount = 5;
-
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(30);
 
-    private readonly ScenarioRun _run;
-    private readonly Dictionary<ulong, KnownCluster> _clusters = [];
-    private readonly Dictionary<Machine, int> _protocols = [];
+    private readonly SimCluster _cluster;
+    private readonly SeedFaults _faults;
     private int _lastId = 9;
     private int _directories;
 
-    public Site(ScenarioRun run, SeedConfiguration configuration, OperatorSettings settings)
+    public Site(
+        SimWorld world, SimCluster cluster, SeedConfiguration configuration, ClerkWorkload clients, SeedFaults faults)
     {
-        (_run, Configuration, World, Protocol) = (run, configuration, run.World, settings.FirstProtocol);
-        Machines = [.. Enumerable.Range(1, MachineCount).Select(id => NewMachine($"n{id}", id))];
-        (Desk, Vault, Stranger) = (NewMachine("operator", 1), NewMachine("backups", 1), NewMachine("stranger", 9));
+        _cluster = cluster;
+        _faults = faults;
+        World = world;
+        Configuration = configuration;
+        Clients = clients;
+        Desk = NewMachine("operator", 1);
+        Vault = NewMachine("backups", 1);
+        Stranger = NewMachine("stranger", 9);
         Health = new HealthWatch(this);
-        CommandFaults = new CommandFaults(World, settings.CommandFaultPercent);
-        Cluster = NewCluster("the first cluster", configuration.Shards);
-        Choose = World.Decisions.Stream(Concern.Membership);
+        CommandFaults = new CommandFaults(world, configuration.Operator!.CommandFaultPercent);
+        Choose = world.Decisions.Stream(Concern.Membership);
     }
 
     public SimWorld World { get; }
 
     public SeedConfiguration Configuration { get; }
 
-    /// <summary>The machines for nodes. The general faults hit these.</summary>
-    public IReadOnlyList<Machine> Machines { get; }
+    public ClerkWorkload Clients { get; }
+
+    /// <inheritdoc cref="SimCluster.Machines"/>
+    public IReadOnlyList<Machine> Machines => _cluster.Machines;
 
     /// <summary>The machine for the operator's own client.</summary>
     public Machine Desk { get; }
@@ -57,16 +59,16 @@ internal sealed class Site
 
     public CommandFaults CommandFaults { get; }
 
-    public Situations Situations { get; } = new();
+    public Situations Situations => _cluster.Situations;
 
-    /// <summary>The cluster that the clients use.</summary>
-    public KnownCluster Cluster { get; set; }
+    /// <inheritdoc cref="SimCluster.Current"/>
+    public KnownCluster Cluster => _cluster.Current;
 
     /// <summary>The directories that nodes of earlier clusters have left.</summary>
     public List<(Machine Machine, string Directory, int Id, KnownCluster Cluster)> Retired { get; } = [];
 
-    /// <summary>The machine on which a node of another cluster runs; null: none.</summary>
-    public Machine? Lent { get; set; }
+    /// <inheritdoc cref="SimCluster.Lent"/>
+    public Machine? Lent => _cluster.Lent;
 
     /// <summary>The addresses of the cluster's nodes.</summary>
     public IReadOnlyList<string> Endpoints =>
@@ -78,8 +80,8 @@ internal sealed class Site
     /// <summary>The present act.</summary>
     public Incident? Act { get; set; }
 
-    /// <summary>The newest protocol version of the machines that have not been upgraded one by one.</summary>
-    public int Protocol { get; set; }
+    /// <summary>The newest protocol version that all machines speak.</summary>
+    public int Protocol => Machines.Min(machine => machine.Protocol);
 
     /// <summary>Whether the general faults go on.</summary>
     public bool HasFaults { get; private set; }
@@ -95,7 +97,24 @@ internal sealed class Site
     /// <summary>The name of an empty directory.</summary>
     public string NewDirectory() => $"data{++_directories}";
 
-    public KnownCluster NewCluster(string name, int shards) => new(World, name, shards, _clusters);
+    public KnownCluster NewCluster(string name, int shards) => _cluster.NewCluster(name, shards);
+
+    /// <summary>Gives the clients a new cluster, which has no nodes yet. The old one has stopped.</summary>
+    /// <param name="shards">The number of its shards.</param>
+    /// <param name="keepsRevisions">False if the operator lets revisions occur again. Then the clients restart.</param>
+    public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
+    {
+        _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
+        Clients.FollowNewCluster(keepsRevisions);
+        return Cluster;
+    }
+
+    /// <summary>Takes a machine's address from the clients, or with null gives it back.</summary>
+    public void Lend(Machine? machine)
+    {
+        _cluster.Lent = machine;
+        Clients.Reconnect();
+    }
 
     public bool Often(string site) => Swarm.Often(Choose, site);
 
@@ -116,14 +135,23 @@ internal sealed class Site
     }
 
     /// <summary>Installs the newest release on a machine.</summary>
-    public void Upgrade(Machine machine) => _protocols[machine] = ProtocolVersions.Supported.Newest;
+    public static void Upgrade(Machine machine) => machine.Protocol = ProtocolVersions.Supported.Newest;
+
+    /// <summary>Installs the newest release on all machines.</summary>
+    public void UpgradeAll()
+    {
+        foreach (var machine in Machines.Append(Stranger))
+            Upgrade(machine);
+    }
 
     /// <summary>Starts the general faults. They end after the seed's duration, or earlier for an act.</summary>
     public void BeginFaults()
     {
-        var (faults, moments) = (Configuration.Faults, Configuration.ClusterFaults.AimedAt);
-        HasFaults = faults is not { IsCalm: true, Reorder.Numerator: 0 } || moments != Moment.None;
-        _run.Inject([.. _run.GeneralFaults(_run.Servers), .. AimedFaults.At(moments, World, _run.Servers, faults)]);
+        // Strangers and read probes disturb no act.
+        var aimed = Configuration.ClusterFaults with { StrangerEvery = default };
+        HasFaults = Configuration.Faults is not { IsCalm: true, Reorder.Numerator: 0 }
+            || aimed != new ClusterFaultSettings();
+        _faults.Begin();
         World.After(Configuration.Faults.Duration, EndFaults);
     }
 
@@ -138,9 +166,17 @@ internal sealed class Site
     public void Settle()
     {
         var applied = Cluster.Groups.Select(group => group.Applied).ToArray();
-        Insist("the wait for leaders", () => Enumerable.Range(0, applied.Length).All(
-            group => (LastProblem = Unsettled(group, applied[group]) ?? "").Length == 0));
+        InsistOnNoProblem("the wait for leaders", () => applied
+            .Select((index, group) => Unsettled(group, index)).FirstOrDefault(problem => problem is not null));
     }
+
+    /// <summary>Repeats a check until it finds no problem.</summary>
+    public void InsistOnNoProblem(string what, Func<string?> findProblem) => Insist(what, () =>
+    {
+        var problem = findProblem();
+        LastProblem = problem ?? "";
+        return problem is null;
+    });
 
     /// <summary>Repeats an attempt until it succeeds.</summary>
     public void Insist(string what, Func<bool> attempt)
@@ -183,6 +219,7 @@ internal sealed class Site
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,
         MaxBackoff = ElectionTimeout,
+        Observer = new ForeignCalls(() => Clients.Store),
     });
 
     /// <summary>Lets the next node on a machine start with the usual options, as a part of a cluster.</summary>
@@ -233,7 +270,10 @@ internal sealed class Site
             catch (IOException failure)
             {
                 machine.Host.DiskFaults.Repair();
-                return (refusal = InjectedFaultException.HasCaused(failure) ? null : failure) is not null;
+                if (InjectedFaultException.HasCaused(failure))
+                    return false;
+                refusal = failure;
+                return true;
             }
         });
         return refusal;
@@ -263,29 +303,18 @@ internal sealed class Site
 
     private Machine NewMachine(string address, int id)
     {
-        var machine = new Machine(World, address, id, OptionsOf);
-        machine.Host.DiskFaults.MeanLatency = Configuration.Faults.FlushLatency;
-        machine.Serving += (node, platform) =>
-        {
-            if (node.Shards is null)
-                ClerkAccess.Apply(node.Server, platform);
-        };
+        var machine = _cluster.NewMachine(address, id);
         machine.Stop();
         return machine;
     }
 
-    private KvServerOptions OptionsOf(Machine machine) =>
-        ServerOptions.Of(Configuration, machine.Member, FirstStart.Refused, memory: null) with
-        {
-            Versions = new ProtocolVersions(1, _protocols.GetValueOrDefault(machine, Protocol)),
-        };
-
     private void EndFaults()
     {
+        _faults.Stop();
         if (!HasFaults)
             return;
         HasFaults = false;
-        _run.Repair(_run.Servers);
+        _faults.Repair();
         // Connections that have lost bytes would be silent for seconds.
         foreach (var link in World.Network.Links)
             World.Network.BreakConnections(link.From, link.To);

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Operator;
 /// Another cluster of the same name: one whose members have the addresses of our nodes, one that takes an address of
 /// ours, or a node from before a restore. <see cref="KnownGroup"/> notices whatever passes between them.
 /// </summary>
-internal sealed class StrangerActs(Site site, SiteClients clients, BackupActs backups, DamageActs damage)
+internal sealed class StrangerActs(Site site, BackupActs backups, DamageActs damage)
 {
     public bool Meet()
     {
@@ -115,13 +115,11 @@ internal sealed class StrangerActs(Site site, SiteClients clients, BackupActs ba
         site.Say($"runs {stranger} at the address of {machine.Address}");
         var own = (machine.Directory, machine.Id);
         machine.Stop();
-        site.Lent = machine;
-        clients.Restart();
+        site.Lend(machine);
         meanwhile();
         machine.Stop();
         (machine.Directory, machine.Id) = own;
-        site.Lent = null;
-        clients.Restart();
+        site.Lend(null);
         site.Say($"ends {stranger} on {machine.Address}");
         foreach (var node in site.Cluster.Nodes.OrderBy(node => node != machine).Where(node => node.Node is null))
             site.Serve(node);

@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.Sim.Checks;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Operator;
 
@@ -17,7 +16,11 @@ internal static class Succession
         site.Retired.AddRange(
             nodes.Where(KnownCluster.IsVoter).Select(node => (node, node.Directory, node.Id, site.Cluster)));
         nodes.ForEach(node => node.Stop());
-        site.Protocol = ProtocolVersions.Supported.Newest;
+        site.UpgradeAll();
+        // Each answer that the clients get from now on must come from the next cluster.
+        foreach (var link in site.World.Network.Links)
+            site.World.Network.BreakConnections(link.From, link.To);
+        site.World.Sleep(site.ElectionTimeout / 4);
         return version;
     }
 

@@ -1,8 +1,7 @@
 namespace RaftKv.Sim.Workload;
 
 /// <summary>
-/// The clients of a seed, with the checks of what they saw. The constructor adds their hosts to the world. They begin
-/// no operation after <see cref="FaultSettings.Duration"/>.
+/// The clients of a seed, with the checks of what they saw. The constructor adds their hosts to the world.
 /// </summary>
 internal interface IWorkload
 {
@@ -17,6 +16,9 @@ internal interface IWorkload
 
     /// <summary>Starts the hosts of the clients.</summary>
     void Start();
+
+    /// <summary>Lets the clients finish what they do, and begin nothing new.</summary>
+    void Stop();
 
     /// <summary>
     /// Starts a new client that writes once and reads everything. The other clients have ended by then.

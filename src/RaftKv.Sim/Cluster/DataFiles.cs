@@ -7,13 +7,9 @@ namespace RaftKv.Sim;
 /// <param name="directory">The name of the directory.</param>
 internal sealed class DataFiles(SimVolume volume, string directory)
 {
-    private readonly string _prefix = directory + "-";
+    private readonly string _prefix = Subdirectory.PrefixOf(directory);
 
-    public IReadOnlyList<string> Names =>
-    [
-        .. volume.Files.Keys.Where(name => name.StartsWith(_prefix, StringComparison.Ordinal))
-            .Select(name => name[_prefix.Length..]),
-    ];
+    public IReadOnlyList<string> Names => Subdirectory.NamesIn(_prefix, volume.Files.Keys);
 
     public byte[] Read(string name)
     {

@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
@@ -22,10 +23,12 @@ internal sealed class KnownCluster
     /// <param name="name">The name in messages.</param>
     /// <param name="shards">The number of shards; 0: none.</param>
     /// <param name="all">The clusters of the run by their fingerprints.</param>
-    public KnownCluster(SimWorld world, string name, int shards, Dictionary<ulong, KnownCluster> all)
+    /// <param name="situations">The situations of the run.</param>
+    public KnownCluster(
+        SimWorld world, string name, int shards, Dictionary<ulong, KnownCluster> all, Situations situations)
     {
         (_name, Shards, _all) = (name, shards, all);
-        Groups = [.. Enumerable.Range(0, shards + 1).Select(number => new KnownGroup(world, this, number))];
+        Groups = [.. Enumerable.Range(0, shards + 1).Select(id => new KnownGroup(world, this, new(id), situations))];
     }
 
     public int Shards { get; }
@@ -79,6 +82,22 @@ internal sealed class KnownCluster
         };
     }
 
+    /// <summary>Whether a server of each shard knows the nodes of a map as its voters, and no other member.</summary>
+    public bool HaveShardsArrived(ShardMap map) => Stores.All(shard => ReplicasOf(shard).Any(
+        replica => replica.Raft.Configuration.Members
+            .Select(member => member.Role == MemberRole.Voter ? ReplicaId.NodeOf(member.Id).Value : 0).Order()
+            .SequenceEqual(map.Shards[shard - 1])));
+
+    /// <summary>Tells the checks that the files of a node are damaged, so that it may ask for a repair.</summary>
+    public void NoteDamage(Machine machine)
+    {
+        foreach (var group in Groups)
+        {
+            foreach (var replica in group.ReplicasOf(machine.Id))
+                replica.DamagedAt = group.Applied;
+        }
+    }
+
     /// <summary>Tells the checks that a node has lost its data.</summary>
     public void Forget(Machine machine)
     {
@@ -104,14 +123,14 @@ internal sealed class KnownCluster
     public void RequireReadable(string replica, in LogEntry entry)
     {
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
-            && members.HasNotes && Nodes.Exists(node => node.Options.Versions.Newest < ProtocolVersions.WithNotes))
+            && members.HasNotes && Nodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
             throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
         var version = entry.Data.Span[0];
         if (version >= EtcdCommand
-            ? Nodes.Exists(node => node.Options.Versions.Newest < ProtocolVersions.WithEtcdRules && IsVoter(node))
-            : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Options.Versions.Newest == 1)
+            ? Nodes.Exists(node => node.Protocol < ProtocolVersions.WithEtcdRules && IsVoter(node))
+            : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)
                 && KvCommand.Decode(entry.Data).Request.NeedsHistory)
             throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");
     }

@@ -8,16 +8,32 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>
-/// What has happened in one group of one cluster. Each term, leader and entry of a replica must come from this group.
+/// What has happened in one group of one cluster. Its replicas are held to Raft's properties after every turn, and each
+/// of their terms, leaders and entries must come from this group.
 /// </summary>
-internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, int number)
+internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId id, Situations situations)
 {
     private readonly Dictionary<(LogIndex, Term), LogStep> _steps = [];
-    private readonly Dictionary<LogIndex, (string By, ReplicaState State, TimeSpan At)> _applied = [];
+    private readonly Dictionary<LogIndex, TimeSpan> _appliedAt = [];
     private readonly HashSet<(Term, NodeId)> _candidates = [];
     private readonly Dictionary<NodeId, Watch> _replicas = [];
+    private readonly RequestResults _results = new(situations);
+    private readonly Scheduler _scheduler = world.Scheduler;
     private LogStep? _origin;
     private LogIndex? _first;
+
+    /// <summary>Occurs on every server for every command that it applies, also for a second time.</summary>
+    public event Action<LogIndex, KvCommand, KvResult>? CommandApplied;
+
+    /// <summary>Occurs when the first server has started with the <see cref="FirstState"/>.</summary>
+    public event Action<LogStep>? Inherited;
+
+    public GroupId Id => id;
+
+    public ClusterChecks Checks { get; } = new(nodes: 0, situations);
+
+    /// <summary>Whether a replica has stopped because it has violated a property.</summary>
+    public bool HasFailed { get; private set; }
 
     /// <summary>The state with which the group must begin; null if it begins empty.</summary>
     public FirstState? FirstState { get; set; }
@@ -40,47 +56,72 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, int numbe
     public LogStep? StepAt(LogIndex index, Term term) => _steps.GetValueOrDefault((index, term)) ?? _origin;
 
     /// <summary>When the first replica has applied an entry; null if none has.</summary>
-    public TimeSpan? AppliedAt(LogIndex index) => _applied.TryGetValue(index, out var first) ? first.At : null;
+    public TimeSpan? AppliedAt(LogIndex index) => _appliedAt.TryGetValue(index, out var at) ? at : null;
 
     /// <summary>The replicas of a node, as they were after their last turn.</summary>
     public IEnumerable<Watch> ReplicasOf(int node) => _replicas
         .Where(replica => ReplicaId.NodeOf(replica.Key).Value == node).Select(replica => replica.Value);
 
+    /// <summary>Whether a server belongs to this group, and not to that of another cluster.</summary>
+    public bool Has(KvServer server) => _replicas.GetValueOrDefault(server.Replica.Raft.Id)?.Server == server;
+
     /// <summary>Tells the checks that a node has lost its data.</summary>
     public void Forget(int node)
     {
-        foreach (var id in _replicas.Keys.Where(id => ReplicaId.NodeOf(id).Value == node).ToArray())
-            _replicas.Remove(id);
+        foreach (var replica in _replicas.Keys.Where(each => ReplicaId.NodeOf(each).Value == node).ToArray())
+        {
+            _replicas.Remove(replica);
+            Checks.DiskLost(replica);
+        }
     }
 
     private void Started(Watch watch, KvServer server)
     {
         var raft = server.Replica.Raft;
+        server.Replica.Failed += failure => HasFailed |= failure is InvariantViolationException;
+        server.StateMachine.Applied += OnApplied;
         if (_first is null)
-            (_first, HighestTerm) = (raft.Snapshot.Index, raft.Term > HighestTerm ? raft.Term : HighestTerm);
+            Begin(raft);
         if (FirstState is not null && raft.Snapshot.Index == _first && raft.LastIndex == _first)
-            _origin = FirstState.Check(watch.Name, server);
-        if (_replicas.TryGetValue(raft.Id, out var earlier))
-            RequireKept(earlier, raft);
-        _replicas[raft.Id] = watch;
-        Compare(watch, raft.Snapshot.Index, server.StateMachine);
-    }
-
-    private static void RequireKept(Watch earlier, Raft raft)
-    {
-        if (earlier is { DamagedAt: { } damagedAt, IsRepaired: true })
+            Inherit(FirstState.Check(watch.Name, server));
+        var earlier = _replicas.GetValueOrDefault(raft.Id);
+        if (earlier is null)
+        {
+            Checks.BeginsWith(raft.Id, raft.Snapshot);
+        }
+        else if (earlier.IsRepaired)
         {
             Promise.Repair.Require(
-                raft.Snapshot.Index > damagedAt,
+                raft.Snapshot.Index > earlier.DamagedAt,
                 $"{earlier.Name} is repaired with snapshot {raft.Snapshot}, which has no entry from after the damage");
+            Checks.Repaired(raft.Id, raft.Snapshot);
         }
-        else if (raft.LastIndex < earlier.Durable.Index || raft.Term < earlier.DurableTerm)
-        {
-            throw new InvariantViolationException(
-                earlier.DamagedAt is null ? "durable state survives" : Promise.Repair.Name,
-                $"{earlier.Name} starts in term {raft.Term} with entries up to {raft.LastIndex}, but had term "
-                + $"{earlier.DurableTerm} and entry {earlier.Durable.Index} on its disk");
-        }
+
+        _replicas[raft.Id] = watch;
+        Advance(raft.Snapshot.Index, server);
+    }
+
+    private void Begin(Raft first)
+    {
+        _first = first.Snapshot.Index;
+        if (first.Term > HighestTerm)
+            HighestTerm = first.Term;
+        if (first.Snapshot != SnapshotId.None)
+            Checks.BeginAt(first.Snapshot, first.Configuration);
+    }
+
+    private void Inherit(LogStep origin)
+    {
+        if (_origin is not null)
+            return;
+        _origin = origin;
+        Inherited?.Invoke(origin);
+    }
+
+    private void OnApplied(LogIndex index, KvCommand command, KvResult result)
+    {
+        _results.Applied(index, command, result);
+        CommandApplied?.Invoke(index, command, result);
     }
 
     private void Observe(string name, Raft raft)
@@ -112,84 +153,85 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, int numbe
         }
     }
 
-    private void Compare(Watch watch, LogIndex index, KvStateMachine store)
+    /// <summary>Notes the state of the first server that reaches an index.</summary>
+    private void Advance(LogIndex index, KvServer server)
     {
-        // A blank replica has not got the first state yet.
-        if (index == LogIndex.Zero)
+        if (index <= Applied)
             return;
-        var state = ReplicaState.Of(store);
-        if (_applied.TryAdd(index, (watch.Name, state, world.Now)))
-        {
-            if (index <= Applied)
-                return;
-            (Applied, Revision, HasHistory) = (index, store.Revision, store.HasHistory);
-            Members = watch.Server!.Replica.Raft.ConfigurationAt(index);
-        }
-        else if (_applied[index] is var (first, expected, _) && state != expected)
-        {
-            throw new InvariantViolationException("equal states at equal applied index",
-                $"{watch.Name} and {first} have applied index {index}, but differ in {state.DifferenceFrom(expected)}");
-        }
+        Applied = index;
+        _appliedAt[index] = world.Now;
+        Revision = server.StateMachine.Revision;
+        HasHistory = server.StateMachine.HasHistory;
+        Members = server.Replica.Raft.ConfigurationAt(index);
     }
 
-    private string NameOf(string address) => number == 0 ? address : $"shard {number} on {address}";
-
     /// <summary>Observes one incarnation of a replica.</summary>
-    internal sealed class Watch(KnownGroup group, string address, KvStateMachine store) : ReplicaObserver
+    internal sealed class Watch : ReplicaChecks
     {
+        private readonly KnownGroup _group;
         private (Role, Term, NodeId, LogIndex, Term) _seen;
 
-        public string Name { get; } = group.NameOf(address);
+        public Watch(KnownGroup group, string address, KvStateMachine store)
+            : base(group.Checks, group._scheduler, () => ReplicaState.Of(store))
+        {
+            _group = group;
+            Group = group.Id;
+            Name = Group == GroupId.First ? address : $"{Group} on {address}";
+        }
+
+        public string Name { get; }
 
         public KvServer? Server { get; private set; }
 
         /// <summary>The last entry on the replica's disk.</summary>
         public (Term Term, LogIndex Index) Durable { get; private set; }
 
-        public Term DurableTerm { get; private set; }
-
-        /// <summary>The last applied index of the group when the operator damaged the replica's files.</summary>
+        /// <summary>The last applied index of the group when the replica's files were damaged.</summary>
         public LogIndex? DamagedAt { get; set; }
 
         /// <summary>Whether a later incarnation has begun to repair the damage.</summary>
         public bool IsRepaired { get; set; }
 
-        public void Started(KvServer server)
+        public override void Started(KvServer server)
         {
             Server = server;
-            group.Started(this, server);
-            TurnEnded();
+            _group.Started(this, server);
+            base.Started(server);
         }
 
-        public override void Sending(in Message message) => Observe(Server!.Replica.Raft);
+        public override void Sending(in Message message)
+        {
+            Observe();
+            base.Sending(message);
+        }
 
         public override void Applied(in LogEntry entry)
         {
-            Observe(Server!.Replica.Raft);
-            group.Compare(this, entry.Index, store);
+            Observe();
+            base.Applied(entry);
+            _group.Advance(entry.Index, Server!);
         }
-
-        public override void Restored(SnapshotId snapshot) => group.Compare(this, snapshot.Index, store);
 
         public override void TurnEnded()
         {
             if (Server?.Replica.Raft is not { } raft)
                 return;
-            Observe(raft);
+            Observe();
+            base.TurnEnded();
             // The entries before the base are in a snapshot that is still on its way to the disk.
             Durable = raft.DurableIndex >= raft.Log.BaseIndex
                 ? (raft.Log.TermAt(raft.DurableIndex), raft.DurableIndex)
                 : default;
-            DurableTerm = raft.DurableHardState.Term;
         }
 
-        private void Observe(Raft raft)
+        private void Observe()
         {
+            var raft = Server!.Replica.Raft;
             var now = (raft.Role, raft.Term, raft.Leader, raft.LastIndex, raft.Log.LastTerm);
             if (now == _seen)
                 return;
             _seen = now;
-            group.Observe(Name, raft);
+            _group.Observe(Name, raft);
         }
     }
 }

@@ -1,27 +1,26 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim;
 
 /// <summary>
-/// A host on which an operator runs a node or a command, one at a time. A node starts again after a crash or an error
-/// of its disk, as under systemd. A command does not.
+/// A host that runs a node or an operator's command, one at a time. The node starts as in the real program. It starts
+/// again after a crash or an error of its disk, as under systemd. A command does not.
 /// </summary>
 internal sealed class Machine
 {
-    private static readonly TimeSpan _restartPause = TimeSpan.FromMilliseconds(200);
-
     private readonly SimWorld _world;
     private readonly Func<Machine, KvServerOptions> _options;
     private Action<NodePlatform>? _service;
     private (StoreNode Node, NodeLoop Loop)? _serving;
-    private Action<IOException>? _refused;
 
     public Machine(SimWorld world, string address, int id, Func<Machine, KvServerOptions> options)
     {
@@ -32,6 +31,7 @@ internal sealed class Machine
             Ended(Host.Platform!.Loop, failure);
             return true;
         };
+        Host.DiskFaults.Reported = RequireExit;
     }
 
     /// <summary>Raised on the node's loop when it has read its data.</summary>
@@ -44,7 +44,21 @@ internal sealed class Machine
     public int Id { get; set; }
 
     /// <summary>The name of the data directory. A new name is an empty directory.</summary>
-    public string Directory { get; set; } = "data";
+    public string Directory { get; set; } = Subdirectory.Root;
+
+    public SimStorage Disk => (SimStorage)Host.Storage;
+
+    /// <summary>The newest protocol version of the installed release.</summary>
+    public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
+
+    /// <summary>What the node does with an empty directory. Once a founder has run, it must find its data.</summary>
+    public FirstStart FirstStart { get; set; } = FirstStart.Refused;
+
+    /// <summary>Gets the reason if the node refuses to start; null: a refusal fails the run.</summary>
+    public Action<IOException>? Refused { get; set; }
+
+    /// <summary>The time after which a node that has exited starts again.</summary>
+    public TimeSpan RestartPause { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a starting node waits for each file, while it listens already.</summary>
     public TimeSpan OpenDelay { get; set; }
@@ -73,13 +87,13 @@ internal sealed class Machine
     /// <summary>The files in the data directory.</summary>
     public DataFiles Files => FilesIn(Directory);
 
-    public DataFiles FilesIn(string directory) => new(((SimStorage)Host.Storage).Volume, directory);
+    public DataFiles FilesIn(string directory) => new(Disk.Volume, directory);
 
     /// <summary>A directory, for the process that runs now.</summary>
     public IDisk Open(string directory)
     {
         var platform = Host.Platform!;
-        return new Subdirectory(platform.Disk, directory + "-", () =>
+        return new Subdirectory(platform.Disk, directory, () =>
             OpenDelay > TimeSpan.Zero && _service is not null && Node is null
                 ? Task.Delay(OpenDelay, platform.Time)
                 : Task.CompletedTask);
@@ -114,15 +128,26 @@ internal sealed class Machine
     public bool Post(Func<KvServer, Task> action) =>
         Server is { } server && Post($"the action on {Address}", () => action(server))();
 
-    /// <summary>Starts the node as <c>serve</c> does.</summary>
+    /// <summary>Lets each start of the host run the node, as <c>serve</c> does.</summary>
+    /// <param name="shards">The option for the number of shards.</param>
+    /// <param name="firstStart">See <see cref="FirstStart"/>.</param>
+    /// <param name="others">The machines that the options name as members, at the time of each start.</param>
+    public void Install(int shards, FirstStart firstStart, IReadOnlyList<Machine> others)
+    {
+        FirstStart = firstStart;
+        _service = platform => ServeAsync(platform, shards, others);
+    }
+
+    /// <summary>Stops what runs, and starts the node.</summary>
     /// <param name="shards">The option for the number of shards.</param>
     /// <param name="joins">Whether the directory may be empty.</param>
     /// <param name="others">The machines that the options name as members, at the time of each start.</param>
-    /// <param name="refused">Gets the reason if the node refuses to start; null: that fails the run.</param>
+    /// <param name="refused">See <see cref="Refused"/>.</param>
     public void Start(int shards, bool joins, IReadOnlyList<Machine> others, Action<IOException>? refused = null)
     {
         Stop();
-        (_service, _refused) = (platform => ServeAsync(platform, shards, joins, others), refused);
+        Install(shards, joins ? FirstStart.Joins : FirstStart.Refused, others);
+        Refused = refused;
         Host.Crash(isPowerLoss: false);
         Host.Start();
     }
@@ -134,7 +159,7 @@ internal sealed class Machine
         IOException? refusal = null;
         Start(shards, joins, others, reason => refusal = reason);
         _world.Await($"the start of {Address}", () => refusal is not null || Node is not null);
-        _refused = null;
+        Refused = null;
         if (refusal is not null)
             Stop();
         return refusal;
@@ -155,6 +180,25 @@ internal sealed class Machine
         Host.Start();
     }
 
+    /// <summary>Ends the process with an error. It starts again after a pause, with a repaired disk.</summary>
+    public void Exit(string reason)
+    {
+        var generation = Host.Generation;
+        _world.Scheduler.Record((SimLoop)Host.Platform!.Loop, TraceKind.Exit, 1, 0, $"ends: {reason}");
+        _world.After(TimeSpan.Zero, () =>
+        {
+            if (Host.Generation == generation)
+                Host.Crash(isPowerLoss: false);
+        });
+        _world.After(RestartPause, () =>
+        {
+            if (Host.Generation != generation)
+                return;
+            Host.DiskFaults.Repair();
+            Host.Start();
+        });
+    }
+
     private Func<bool> Post(string what, Func<Task> action)
     {
         Task? running = null;
@@ -168,12 +212,13 @@ internal sealed class Machine
             running.GetAwaiter().GetResult();
             return true;
         };
+        Host.DiskFaults.Reported = RequireExit;
     }
 
-    private async void ServeAsync(NodePlatform platform, int shards, bool joins, IReadOnlyList<Machine> others)
+    private async void ServeAsync(NodePlatform platform, int shards, IReadOnlyList<Machine> others)
     {
         var server = Options;
-        var replica = server.Replica with { FirstStart = joins ? FirstStart.Joins : FirstStart.Refused };
+        var replica = server.Replica with { FirstStart = FirstStart };
         var options = new StoreNodeOptions(
             server with { Replica = replica }, Directory, failure => Ended(platform.Loop, failure))
         {
@@ -185,12 +230,16 @@ internal sealed class Machine
             options = Configure(options);
             platform = platform with { Network = Network(platform.Network, options) };
             var node = await StoreNode.StartAsync(options, platform);
+            if (platform.Loop.IsStopped)
+                return;
+            if (FirstStart.Configuration is not null)
+                FirstStart = FirstStart.Refused;
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);
         }
-        catch (IOException refusal) when (!IsPassing(refusal) && _refused is not null)
+        catch (IOException refusal) when (!IsPassing(refusal) && Refused is not null)
         {
-            _refused(refusal);
+            Refused(refusal);
         }
     }
 
@@ -203,25 +252,32 @@ internal sealed class Machine
     {
         if (loop.IsStopped)
             return;
-        if (!IsPassing(failure))
-        {
+        if (IsPassing(failure))
+            Exit(failure.Message);
+        else
             _world.Scheduler.Fail((SimLoop)loop, failure);
-            return;
-        }
+    }
 
-        var generation = Host.Generation;
-        _world.Scheduler.Record((SimLoop)loop, TraceKind.Exit, 1, 0, $"ends: {failure.Message}");
-        _world.After(TimeSpan.Zero, () =>
+    /// <summary>Fails the run if the node goes on after its disk has reported an error.</summary>
+    private void RequireExit()
+    {
+        if (_service is null)
+            return;
+        var loop = Host.Platform!.Loop;
+        var deadline = Options.Replica.Raft.ElectionTimeout;
+        _world.After(deadline, () =>
         {
-            if (Host.Generation == generation)
-                Host.Crash(isPowerLoss: false);
-        });
-        _world.After(_restartPause, () =>
-        {
-            if (Host.Generation != generation)
+            if (loop.IsStopped)
                 return;
-            Host.DiskFaults.Repair();
-            Host.Start();
+            if (Host.IsPaused)
+            {
+                RequireExit();
+                return;
+            }
+
+            _world.Scheduler.Fail(null, new InvariantViolationException(
+                "a server stops when its disk fails",
+                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported an error"));
         });
     }
 }

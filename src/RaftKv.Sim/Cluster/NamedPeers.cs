@@ -3,25 +3,35 @@ using RaftKv.Platform;
 
 namespace RaftKv.Sim;
 
-/// <summary>
-/// A network with one CA for members and clients. Each machine for nodes has a server certificate with its name, and
-/// may act as a member only while the receiver knows a member at that address.
-/// </summary>
-internal sealed class NamedPeers(INetwork network, MemberAddresses members, Func<string, bool> isServer) : INetwork
+/// <summary>A network on which each peer has a certificate.</summary>
+/// <param name="network">The network without certificates.</param>
+/// <param name="mayBeServer">Whether the host with an address may act as a member now.</param>
+/// <param name="nameOf">The name in the certificate of a host; null: certificates have none.</param>
+internal sealed class NamedPeers(INetwork network, Func<string, bool> mayBeServer, Func<string, string>? nameOf = null)
+    : INetwork
 {
+    /// <summary>
+    /// One CA serves members and clients. Each machine for nodes has a server certificate with its name, and may act as
+    /// a member only while the receiver knows a member at that address.
+    /// </summary>
+    public NamedPeers(INetwork network, MemberAddresses members, Func<string, bool> isServer)
+        : this(network, address => isServer(address) && members.Any(address.Equals))
+    {
+    }
+
     public IDisposable Listen(string address, Action<IConnection> accept) => network.Listen(
-        address,
-        connection => accept(new Accepted(
-            connection, () => isServer(connection.RemoteAddress) && members.Any(connection.RemoteAddress.Equals))));
+        address, connection => accept(new Accepted(connection, mayBeServer, nameOf?.Invoke(connection.RemoteAddress))));
 
     public ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken) =>
         network.ConnectAsync(address, cancellationToken);
 
-    private sealed class Accepted(IConnection connection, Func<bool> namesMember) : IConnection
+    private sealed class Accepted(IConnection connection, Func<string, bool> mayBeServer, string? name) : IConnection
     {
         public string RemoteAddress => connection.RemoteAddress;
 
-        public bool MayBeServer => field = field || namesMember();
+        public bool MayBeServer => field = field || mayBeServer(RemoteAddress);
+
+        public string? PeerName => name;
 
         public int UnsentBytes => connection.UnsentBytes;
 

@@ -3,7 +3,6 @@ using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim;
 
@@ -16,9 +15,6 @@ internal static class ServerOptions
             ClusterId = SimCluster.ClusterId,
             Address = member.Address,
             NodesReturn = configuration.Shards > 0,
-            Versions = (configuration.Raft.OlderServers >> member.Id.Value & 1) == 1
-            ? ProtocolVersions.Supported with { Newest = ProtocolVersions.WithTraces }
-            : ProtocolVersions.Supported,
             Replica = new ReplicaOptions
             {
                 Raft = new RaftOptions

@@ -2,27 +2,39 @@ using RaftKv.Platform;
 
 namespace RaftKv.Sim;
 
-/// <summary>One of several directories on a disk.</summary>
+/// <summary>One of several directories on a disk. The names of its files have a prefix, except in the root.</summary>
 /// <param name="disk">The disk.</param>
-/// <param name="prefix">The beginning of the names of the directory's files.</param>
+/// <param name="directory">The name of the directory.</param>
 /// <param name="beforeOpen">Delays the opening of a file.</param>
-internal sealed class Subdirectory(IDisk disk, string prefix, Func<Task> beforeOpen) : IDisk
+internal sealed class Subdirectory(IDisk disk, string directory, Func<Task> beforeOpen) : IDisk
 {
-    public async ValueTask<IReadOnlyList<string>> ListAsync() =>
+    public const string Root = "data";
+
+    private const char Separator = '+';
+
+    private readonly string _prefix = PrefixOf(directory);
+
+    public static string PrefixOf(string directory) => directory == Root ? "" : directory + Separator;
+
+    /// <summary>The names in the directory with a prefix, from the names on the whole disk.</summary>
+    public static string[] NamesIn(string prefix, IEnumerable<string> names) =>
     [
-        .. (await disk.ListAsync()).Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(name => name[prefix.Length..]),
+        .. names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(name => name[prefix.Length..])
+            .Where(name => !name.Contains(Separator, StringComparison.Ordinal)),
     ];
+
+    public async ValueTask<IReadOnlyList<string>> ListAsync() => NamesIn(_prefix, await disk.ListAsync());
 
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         await beforeOpen();
-        return await disk.OpenAsync(prefix + name);
+        return await disk.OpenAsync(_prefix + name);
     }
 
-    public ValueTask RenameAsync(string from, string to) => disk.RenameAsync(prefix + from, prefix + to);
+    public ValueTask RenameAsync(string from, string to) => disk.RenameAsync(_prefix + from, _prefix + to);
 
-    public ValueTask DeleteAsync(string name) => disk.DeleteAsync(prefix + name);
+    public ValueTask DeleteAsync(string name) => disk.DeleteAsync(_prefix + name);
 
     public ValueTask FlushDirectoryAsync() => disk.FlushDirectoryAsync();
 }

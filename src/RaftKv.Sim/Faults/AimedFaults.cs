@@ -7,18 +7,19 @@ namespace RaftKv.Sim.Faults;
 /// Aims faults at one of the moments that the code names. Independent faults rarely meet a rare operation. The fault
 /// usually hits the server that has reached the moment, at once or within a round trip.
 /// </summary>
-internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, Moment moment)
+internal sealed class AimedFaults(SimWorld world, SimCluster cluster, FaultSettings settings, Moment moment)
     : FaultInjector(world, Concern.Crash, lane: FirstLane + (int)long.Log2((long)moment))
 {
     private const int FirstLane = 100;
 
+    private readonly IReadOnlyList<SimNode> _servers = cluster.Hosts;
     private long _nextTicks;
 
     /// <summary>Returns the faults for some moments.</summary>
     public static IEnumerable<FaultInjector> At(
-        Moment moments, SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
+        Moment moments, SimWorld world, SimCluster cluster, FaultSettings settings) =>
         Enum.GetValues<Moment>().Where(each => (each & moments) != Moment.None)
-            .Select(each => new AimedFaults(world, servers, settings, each));
+            .Select(each => new AimedFaults(world, cluster, settings, each));
 
     public override void Start() => Moments.Listener += OnMoment;
 
@@ -33,8 +34,8 @@ internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers
         var here = World.Scheduler.Current?.Index;
         Begin(() =>
         {
-            var other = servers[Choose.Choose("victim", servers.Count)];
-            var own = servers.FirstOrDefault(server => server.Index == here);
+            var other = _servers[Choose.Choose("victim", _servers.Count)];
+            var own = _servers.FirstOrDefault(server => server.Index == here);
             var victim = own is not null && Choose.Choose("here", 4) > 0 ? own : other;
             var roundTrip = (settings.Latency * 2) + settings.FlushLatency;
             Later(Choose.Exponential("delay", roundTrip * Choose.Choose("at once", 2)), () => Strike(victim));
@@ -44,7 +45,8 @@ internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers
     private void Strike(SimNode victim)
     {
         // Other faults take majorities away. These show more when the cluster goes on.
-        if (!victim.IsRunning || servers.Count(server => !server.IsRunning || server.IsPaused) > servers.Count / 2)
+        var unavailable = _servers.Count(server => !server.IsRunning || server.IsPaused);
+        if (!victim.IsRunning || unavailable > _servers.Count / 2)
             return;
         World.Scheduler.Record(null, TraceKind.Fault, victim.Index, (long)moment, $"aimed at the moment {moment}");
         var mean = Choose.Choose("short", 4) == 3 ? settings.Latency : settings.TimeScale * 2;
@@ -56,8 +58,8 @@ internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers
                     World.Network.BreakConnections(victim.Index, other.Index);
                 break;
             case 1:
-                SetLinks(victim, isUp: false);
-                Later(length, () => SetLinks(victim, isUp: true));
+                cluster.SetLinks(victim, isUp: false);
+                Later(length, () => cluster.SetLinks(victim, isUp: true));
                 break;
             case 2:
                 victim.Pause();
@@ -72,17 +74,5 @@ internal sealed class AimedFaults(SimWorld world, IReadOnlyList<SimNode> servers
                 });
                 break;
         }
-    }
-
-    private void SetLinks(SimNode server, bool isUp)
-    {
-        foreach (var other in servers.Where(host => host != server))
-        {
-            World.Network.Link(server.Index, other.Index).IsUp = isUp;
-            World.Network.Link(other.Index, server.Index).IsUp = isUp;
-        }
-
-        World.Scheduler.Record(
-            null, TraceKind.CutOff, server.Index, isUp ? 1 : 0, $"{server} is {(isUp ? "back" : "cut off")}");
     }
 }

@@ -15,8 +15,8 @@ internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfig
     {
         base.Start();
         if (configuration.ClusterFaults.StretchesEveryLease)
-            cluster.Checks.Elected += leader =>
-                Begin(() => Later(TimeSpan.Zero, () => StretchLeaseOf(cluster.Hosts[leader.Value - 1])));
+            cluster.Elected += leader =>
+                Begin(() => Later(TimeSpan.Zero, () => StretchLeaseOf(leader.Host)));
     }
 
     /// <summary>Draws the speed of a clock, in per cent of true time.</summary>
@@ -34,7 +34,7 @@ internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfig
                 clock.SetRate(Rate(), 100);
                 break;
             case < 3 when configuration.Raft.LeaseReads && cluster.Leader(Choose) is { } leader:
-                StretchLeaseOf(cluster.Hosts[leader.Replica.Raft.Id.Value - 1]);
+                StretchLeaseOf(leader.Host);
                 break;
             default:
                 clock.JumpWall(TimeSpan.FromSeconds(Choose.Choose("jump", 7201) - 3600));

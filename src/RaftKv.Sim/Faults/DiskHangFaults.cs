@@ -25,9 +25,9 @@ internal sealed class DiskHangFaults(
         var length = configuration.ElectionTimeout * (configuration.ClusterFaults.OnlyDisksHang
             ? 2 * Patience
             : 1 + Choose.Choose("length of the hang", 10));
-        var victim = Choose.Choose("victim", cluster.Hosts.Count);
+        var victim = cluster.Hosts[Choose.Choose("victim", cluster.Hosts.Count)];
         if (Choose.Choose("leader", 2) == 1 && cluster.Leader(Choose) is { } leader)
-            victim = leader.Replica.Raft.Id.Value - 1;
+            victim = leader.Host;
         // One at a time: with two, there may be no majority.
         if (World.Scheduler.NowTicks < _hangsUntil)
             return;
@@ -35,17 +35,17 @@ internal sealed class DiskHangFaults(
         if (configuration.ClusterFaults.OnlyDisksHang && Commits.Min() < Commit() - LagMost)
             return;
         _hangsUntil = World.Scheduler.NowTicks + length.Ticks;
-        cluster.Disks[victim].Volume.Faults.HangsUntilTicks = _hangsUntil;
+        victim.DiskFaults.HangsUntilTicks = _hangsUntil;
         World.Scheduler.Record(
-            null, TraceKind.Fault, victim, length.Ticks,
-            $"{cluster.Hosts[victim]}: its disk hangs for {Seconds.Duration(length)}");
+            null, TraceKind.Fault, victim.Index, length.Ticks,
+            $"{victim}: its disk hangs for {Seconds.Duration(length)}");
         if (configuration.ClusterFaults.OnlyDisksHang)
             Later(configuration.ElectionTimeout * Patience, () => DemandProgress(Commit(), World.Scheduler.NowTicks));
     }
 
     private void DemandProgress(long before, long since) => Later(configuration.ElectionTimeout * Patience, () =>
     {
-        if (Commit() == before && clients is PlainWorkload plain && plain.WaitsForWrite(since))
+        if (Commit() == before && clients is ClerkWorkload clerks && clerks.WaitsForWrite(since))
             World.Scheduler.Fail(null, new InvariantViolationException(
                 "progress while one disk hangs", $"no entry after index {before} was committed for "
                 + Seconds.Duration(configuration.ElectionTimeout * Patience)));

@@ -1,17 +1,33 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 
 namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Damages the log of one server, or destroys its disk, once. A server with a damaged log repairs itself. A server with
-/// an empty disk must refuse to start. Then it is started as a new server under its old id, and must not vote (see
-/// <see cref="SimCluster.LoseDisk"/>). An administrator replaces it with a new server, and retries each step until it
-/// succeeds.
+/// an empty disk must refuse to start. Then it is started as a new server under its old id, and must not vote. An
+/// administrator replaces it with a new server, and retries each step until it succeeds.
 /// </summary>
 internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : FaultInjector(world, Concern.Disk, lane: -2)
 {
+    /// <summary>Flips a bit in the log of a node that has run, and starts the node again.</summary>
+    public static void DamageLog(SimWorld world, SimCluster cluster, Machine victim, IDecisions choose)
+    {
+        victim.Host.Crash(isPowerLoss: true);
+        string[] segments = [.. victim.Files.Names.Where(name => name.StartsWith("wal-", StringComparison.Ordinal))];
+        var segment = segments[choose.Choose("segment", segments.Length)];
+        var used = victim.Files.Read(segment).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        var offset = choose.Choose("offset", used);
+        victim.Disk.Volume.Files[segment].FlipBit(offset, choose.Choose("bit", 8));
+        cluster.Current.NoteDamage(victim);
+        world.Scheduler.Record(
+            null, TraceKind.Fault, victim.Id, offset, $"{victim.Host}: a bit at offset {offset} of {segment} flips");
+        victim.Host.Start();
+    }
+
     public override void Start()
     {
         if (configuration.ClusterFaults.DiskLossAfter > TimeSpan.Zero)
@@ -20,28 +36,49 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
 
     private void Strike()
     {
-        var victim = Choose.Choose("victim", configuration.Nodes);
-        if (!(configuration.ClusterFaults.DamagesLog ? cluster.DamageLog(victim, Choose) : cluster.LoseDisk(victim)))
-        {
+        var victim = cluster.Machines[Choose.Choose("victim", configuration.Nodes)];
+        var hasData = victim.FirstStart == FirstStart.Refused;
+        if (!hasData)
             Later(configuration.ClusterFaults.DiskLossAfter, Strike);
-            return;
-        }
+        else if (configuration.ClusterFaults.DamagesLog)
+            DamageLog(World, cluster, victim, Choose);
+        else
+            Wipe(victim);
+    }
 
-        if (configuration.ClusterFaults.DamagesLog)
-            return;
-        World.Scheduler.Record(null, TraceKind.Fault, victim, 0, $"{cluster.Hosts[victim]} has lost its disk");
+    private void Wipe(Machine victim)
+    {
+        victim.Host.Crash(isPowerLoss: true);
+        victim.Disk.Volume.Wipe();
+        cluster.Current.Forget(victim);
+        World.Scheduler.Record(null, TraceKind.Fault, victim.Id, 0, $"{victim.Host} has lost its disk");
+        victim.Serving += (_, _) =>
+        {
+            if (!victim.FirstStart.IsAllowed)
+                throw new InvariantViolationException("an empty disk is refused", $"{victim.Host} starts without data");
+        };
+        victim.Refused = refusal =>
+        {
+            if (refusal is not MissingStorageException)
+                throw refusal;
+            // The refusal is correct. Now start the server as if it were new, as a careless operator would.
+            victim.Refused = null;
+            victim.FirstStart = FirstStart.Joins;
+            victim.Exit(refusal.Message);
+        };
+        victim.Host.Start();
         if (cluster.AddServer() is { } successor)
-            Replace(new NodeId(victim + 1), successor);
+            Replace(victim.Member.Id, successor);
     }
 
     /// <summary>Takes the next step, also after the faults have ended, because this is a repair.</summary>
     private void Replace(NodeId lost, Member successor)
     {
-        if (cluster.Leader(Choose) is { } leader)
+        if (cluster.Leader(Choose) is { Server.Replica.Raft: var raft } leader)
         {
-            if (NextStep(leader.Replica.Raft, lost, successor) is { } change)
+            if (NextStep(raft, lost, successor) is { } change)
                 cluster.ChangeMembership(leader, [change]);
-            else if (leader.Replica.Raft.ConfigurationIndex <= leader.Replica.Raft.CommitIndex)
+            else if (raft.ConfigurationIndex <= raft.CommitIndex)
                 return;
         }
 

@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;
@@ -21,15 +20,15 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
     {
         if (configuration.ClusterFaults.LeaderFaultPercent == 0)
             return;
-        cluster.Checks.Elected += leader => Begin(() => OnElected(leader));
-        cluster.Checks.Commits += leader => Begin(() =>
+        cluster.Elected += leader => Begin(() => OnElected(leader));
+        cluster.Commits += leader => Begin(() =>
         {
             if (Choose.Choose("at its first commit", 3) == 2)
-                Later(TimeSpan.Zero, () => Strike(cluster.Hosts[leader.Value - 1]));
+                Later(TimeSpan.Zero, () => Strike(leader.Host));
         });
     }
 
-    private void OnElected(NodeId leader)
+    private void OnElected(Machine leader)
     {
         if (_freezing is not { } freezing)
         {
@@ -43,17 +42,17 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
         else
         {
             freezing.IsHandedOver = true;
-            Later(TimeSpan.Zero, () => HandOver(leader.Value - 1));
+            Later(TimeSpan.Zero, () => HandOver(leader));
         }
     }
 
-    private void StrikeSoon(NodeId leader)
+    private void StrikeSoon(Machine leader)
     {
         var mean = Choose.Choose("soon", 100) >= 100 - configuration.ClusterFaults.LeaderFaultPercent
             // If the fault comes at once, only the leader's own disk has its first entries.
             ? (configuration.Faults.Latency + configuration.Faults.FlushLatency) * (Choose.Choose("how soon", 2) * 4)
             : configuration.ElectionTimeout * 4;
-        Later(Choose.Exponential("after election", mean), () => Strike(cluster.Hosts[leader.Value - 1]));
+        Later(Choose.Exponential("after election", mean), () => Strike(leader.Host));
     }
 
     private void Strike(SimNode leader)
@@ -98,11 +97,10 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
         _freezing = null;
     }
 
-    private void HandOver(int leader)
+    private static void HandOver(Machine leader)
     {
-        var host = cluster.Hosts[leader];
-        if (host.IsRunning && cluster.ServerOn(leader) is { } server)
-            host.Post(() => _ = server.Replica.TransferAsync());
+        if (leader.Server is { } server)
+            leader.Host.Post(() => _ = server.Replica.TransferAsync());
     }
 
     /// <summary>Half of the time, returns a follower that stays connected and still receives entries.</summary>

@@ -15,7 +15,7 @@ internal sealed class LongTurnFaults(SimWorld world, SimCluster cluster, SeedCon
     public override void Start()
     {
         if (configuration.ClusterFaults.LongTurnsEvery > TimeSpan.Zero)
-            cluster.Applied += (_, _, _) => Delay();
+            cluster.Current.Groups[0].CommandApplied += (_, _, _) => Delay();
         base.Start();
     }
 

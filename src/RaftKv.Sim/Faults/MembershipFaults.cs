@@ -14,8 +14,8 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
     {
         if (cluster.Leader(Choose) is not { } leader)
             return;
-        var members = leader.Replica.Raft.Configuration.Members;
-        var changes = Draw(leader.Replica.Raft.Id, members);
+        var raft = leader.Server!.Replica.Raft;
+        var changes = Draw(raft.Id, raft.Configuration.Members);
         if (changes.Count > 0)
             cluster.ChangeMembership(leader, changes);
     }

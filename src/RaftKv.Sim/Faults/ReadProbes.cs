@@ -21,7 +21,7 @@ internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfigu
         var (choose, incident) = (Choose, World.Trace.Incident);
         for (var index = 0; index < cluster.Hosts.Count; index++)
         {
-            if (cluster.ServerOn(index) is not { } server || !cluster.Hosts[index].IsRunning)
+            if (cluster.ServerOn(index) is not { } server)
                 continue;
             if (server.Replica.Raft.Role == Role.Leader || Choose.Choose("any", 8) == 7)
                 cluster.Hosts[index].Post(() => _ = ReadAsync(server, choose, incident));

@@ -29,9 +29,9 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
 
     private void Strike()
     {
-        if (cluster.Leader(Choose) is not { } server || !Everybody(raft => raft.Leader == server.Replica.Raft.Id))
+        if (cluster.Leader(Choose) is not { } machine || !Everybody(raft => raft.Leader == machine.Member.Id))
             return;
-        var leader = cluster.Hosts[server.Replica.Raft.Id.Value - 1];
+        var leader = machine.Host;
         SimNode[] followers = [.. cluster.Hosts.Where(host => host != leader).OrderBy(_ => Choose.Bits("order"))];
         switch (Choose.Choose("fault", 5))
         {
@@ -48,7 +48,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Disturb(leader, followers, refuses: true);
                 foreach (var follower in followers)
                     World.Network.Link(leader.Index, follower.Index).Refuses = true;
-                DemandWaiting(server.Replica.Raft.Id);
+                DemandWaiting(machine.Member.Id);
                 break;
             case 3:
                 // The followers forget that they have answered the leader, which still holds its lease.
@@ -57,7 +57,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Later(_timeout * 2, () => cluster.Reconnect(leader));
                 break;
             default:
-                DemandWaiting(server.Replica.Raft.Id);
+                DemandWaiting(machine.Member.Id);
                 Kill(leader);
                 break;
         }
@@ -70,7 +70,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
     }
 
     private bool Everybody(Func<Raft, bool> holds) => Enumerable.Range(0, cluster.Hosts.Count)
-        .All(host => cluster.Hosts[host].IsRunning && cluster.ServerOn(host) is { } one && holds(one.Replica.Raft));
+        .All(host => cluster.ServerOn(host) is { } one && holds(one.Replica.Raft));
 
     private void Disturb(SimNode leader, SimNode[] followers, bool refuses)
     {

@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;
@@ -18,21 +17,20 @@ internal sealed class RivalFaults(SimWorld world, SimCluster cluster, SeedConfig
     {
         if (configuration.ClusterFaults.RivalPercent == 0)
             return;
-        cluster.Checks.Elected += leader => Begin(() =>
+        cluster.Elected += leader => Begin(() =>
         {
             var isAtOnce = Choose.Choose("at its election", 100) >= 100 - configuration.ClusterFaults.RivalPercent;
-            TakeAway(leader, isAtOnce ? default : Choose.Exponential("later", configuration.ElectionTimeout * 2));
+            TakeAway(leader.Host, isAtOnce ? default : Choose.Exponential("later", configuration.ElectionTimeout * 2));
         });
-        cluster.Checks.Commits += leader => Begin(() =>
+        cluster.Commits += leader => Begin(() =>
         {
             if (Choose.Choose("at its first commit", 3) > 0)
-                TakeAway(leader, default);
+                TakeAway(leader.Host, default);
         });
     }
 
-    private void TakeAway(NodeId leader, TimeSpan delay) => Later(delay, () =>
+    private void TakeAway(SimNode host, TimeSpan delay) => Later(delay, () =>
     {
-        var host = cluster.Hosts[leader.Value - 1];
         if (_away == host)
             return;
         // This comes first, so that the two leaders never reach each other.

@@ -14,7 +14,7 @@ internal sealed class SlowLinkFaults(SimWorld world, SimCluster cluster, SeedCon
     {
         var victim = cluster.Hosts[Choose.Choose("server", cluster.Hosts.Count)];
         if (Choose.Choose("leader", 2) == 1 && cluster.Leader(Choose) is { } leader)
-            victim = cluster.Hosts[leader.Replica.Raft.Id.Value - 1];
+            victim = leader.Host;
         var delay = Choose.Between("delay", configuration.Raft.HeartbeatInterval, configuration.ElectionTimeout);
         var direction = Choose.Choose("direction", 4);
         var normal = World.Network.Options.Conditions;

@@ -20,7 +20,7 @@ internal sealed class StrangerFaults : RepeatingFaults
         : base(world, configuration.ClusterFaults.StrangerEvery, Concern.Workload, lane: -3)
     {
         _cluster = cluster;
-        _host = configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode("stranger", _ => { }) : null;
+        _host = configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode("scanner", _ => { }) : null;
     }
 
     public override void Start()
@@ -31,18 +31,18 @@ internal sealed class StrangerFaults : RepeatingFaults
 
     protected override void Strike()
     {
-        var server = Choose.Choose("server", _cluster.Addresses.Count);
+        var server = Choose.Choose("server", _cluster.Hosts.Count);
         var (message, leaves) = (WrongMessage.Draw(Choose, server + 1), Choose.Choose("leaves", 2) == 0);
         World.Scheduler.Record(
             null, TraceKind.Fault, server, message.Bytes.Length,
-            $"a stranger sends {message.Name} to {_cluster.Addresses[server]}");
+            $"a stranger sends {message.Name} to {_cluster.Hosts[server]}");
         _host!.Post(() => Send(server, message, leaves));
     }
 
     /// <summary>Returns no task, so that an exception fails the seed.</summary>
     private async void Send(int server, WrongMessage message, bool leaves)
     {
-        var connected = await _host!.Platform!.Network.ConnectAsync(_cluster.Addresses[server], default);
+        var connected = await _host!.Platform!.Network.ConnectAsync(_cluster.Hosts[server].Name, default);
         if (connected.Connection is not { } connection)
             return;
         connection.Start(new Listener(this, server, message));
@@ -58,7 +58,7 @@ internal sealed class StrangerFaults : RepeatingFaults
     {
         if (!isRefused)
             World.Scheduler.Fail(
-                null, new InvariantViolationException(Property, $"{_cluster.Addresses[server]} takes {message.Name}"));
+                null, new InvariantViolationException(Property, $"{_cluster.Hosts[server]} takes {message.Name}"));
     }
 
     private sealed class Listener(StrangerFaults faults, int server, WrongMessage message) : IConnectionHandler

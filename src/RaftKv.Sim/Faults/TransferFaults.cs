@@ -13,17 +13,17 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
 {
     protected override void Strike()
     {
-        var victim = Choose.Choose("server", cluster.Hosts.Count);
+        var victim = cluster.Machines[Choose.Choose("server", cluster.Hosts.Count)];
         var target = new NodeId(Choose.Choose("successor", cluster.Hosts.Count + 1));
         if (Choose.Choose("leader", 2) == 1 && cluster.Leader(Choose) is { } leader)
-            victim = leader.Replica.Raft.Id.Value - 1;
+            victim = leader;
         var leaves = Choose.Choose("shut down", 4) == 3;
-        if (cluster.ServerOn(victim) is not { } server || !cluster.Hosts[victim].IsRunning)
+        if (victim.Node is not { } node)
             return;
-        var host = cluster.Hosts[victim];
+        var host = victim.Host;
         if (!leaves)
         {
-            host.Post(() => _ = server.Replica.TransferAsync(target));
+            host.Post(() => _ = node.Server.Replica.TransferAsync(target));
             if (Choose.Choose("cut off", 2) == 1)
                 Later(Choose.Exponential("told", configuration.Faults.Latency * 2), () => CutOff(host));
             return;
@@ -34,7 +34,7 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
 
         async Task LeaveAsync()
         {
-            await server.StopAsync();
+            await node.StopAsync();
             World.After(TimeSpan.Zero, () =>
             {
                 if (host.IsRunning && host.Generation == generation)

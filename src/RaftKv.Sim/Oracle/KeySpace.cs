@@ -25,7 +25,7 @@ internal sealed record KeySpace
     }
 
     /// <summary>The last revision that is committed. An empty store has revision 1.</summary>
-    public long Revision => History.Count;
+    public long Revision => FirstRevision + History.Count - 1;
 
     /// <summary>The revision in a response's header: it counts the staged writes, too.</summary>
     public long StagedRevision => Staged.IsEmpty ? Revision : Revision + 1;
@@ -41,8 +41,10 @@ internal sealed record KeySpace
 
     private ImmutableList<Event> Staged { get; init; } = [];
 
-    /// <summary>Every revision from 1 on. Compaction removes nothing, so the last state knows all events.</summary>
+    /// <summary>All revisions from the first on. Compaction removes none, so the last state has all events.</summary>
     private ImmutableList<Version> History { get; init; }
+
+    private long FirstRevision { get; init; } = 1;
 
     private UInt128 WritesPrint { get; init; }
 
@@ -73,7 +75,7 @@ internal sealed record KeySpace
         Leases.ContainsKey(lease) ? Present.Where(pair => pair.Lease == lease).Select(pair => pair.Key) : [];
 
     /// <summary>The events of a revision. The previous value is the one that the revision before it had.</summary>
-    public IReadOnlyList<Event> EventsAt(long revision) => History[(int)revision - 1].Events;
+    public IReadOnlyList<Event> EventsAt(long revision) => History[(int)(revision - FirstRevision)].Events;
 
     /// <summary>Stages a put.</summary>
     public KeySpace Put(ByteString key, ByteString value, long lease = 0)
@@ -102,6 +104,9 @@ internal sealed record KeySpace
 
     /// <summary>Makes a revision without events. RaftKv does that for a change of its users; etcd never does.</summary>
     public KeySpace Skip() => this with { History = History.Add(new Version(Present, [])) };
+
+    /// <summary>Moves the revision ahead and forgets the history, as a restore does.</summary>
+    public KeySpace Bump(long by) => this with { FirstRevision = Revision + by, History = [new Version(Present, [])] };
 
     public KeySpace Compact(long revision) => this with { Compacted = revision };
 
@@ -138,7 +143,7 @@ internal sealed record KeySpace
         return (first, Math.Max(0, (last < 0 ? ~last : last) - first));
     }
 
-    private Pairs At(long revision) => revision <= 0 ? Present : History[(int)revision - 1].Pairs;
+    private Pairs At(long revision) => revision <= 0 ? Present : History[(int)(revision - FirstRevision)].Pairs;
 
     private KeySpace Delete(ByteString key)
     {

@@ -1,5 +1,4 @@
 using RaftKv.Diagnostics;
-using RaftKv.Sim.Operator;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -27,8 +26,8 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
         { Etcd: not null } => "etcd",
-        { Operations: not null } => "operations",
         { Operator: not null } => "operator",
+        { Operations: not null } => "operations",
         _ => "consensus",
     };
 
@@ -49,10 +48,7 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     {
         try
         {
-            if (settings.Operator is { } @operator)
-                new OperatorRun(run, settings, @operator).Run();
-            else
-                new Simulation(run, settings).Run();
+            new Simulation(run, settings).Run();
         }
         finally
         {

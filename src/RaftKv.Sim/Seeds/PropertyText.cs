@@ -41,7 +41,7 @@ internal static class PropertyText
             + "the one before it counts again.",
         "equal states at equal applied index" =>
             "Servers that have applied the same entries must have the same state, also after a snapshot.",
-        "convergence after the faults" or "progress after the faults" or "progress of a side group" =>
+        "convergence after the faults" or "progress after the faults" =>
             "When all faults have ended, the cluster must recover by itself: one leader, equal logs, and an answer "
             + "for every client.",
         "a write has one result" =>

@@ -1,7 +1,7 @@
-using RaftKv.Consensus;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Operator;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
@@ -9,9 +9,10 @@ using RaftKv.Wire;
 namespace RaftKv.Sim;
 
 /// <summary>
-/// Runs one seed. First, clients use a cluster while faults occur. Then everything is repaired, the clients must get
-/// their answers, and the cluster must converge. In some seeds, links fail again, but a majority stays connected and
-/// must serve a new client. Another client reads every key. At the end the checker judges the whole history.
+/// Runs one seed: clients, faults, an operator's acts, and checks. First, the clients use the cluster while faults
+/// occur and the operator works. Then everything is repaired, the clients must get their answers, and the cluster
+/// must converge. In some seeds, links fail again, but a majority stays connected and must serve a new client. Another
+/// client reads every key. At the end, all answers are judged together.
 /// </summary>
 internal sealed class Simulation
 {
@@ -19,45 +20,23 @@ internal sealed class Simulation
     private readonly SeedConfiguration _configuration;
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
-    private readonly SimNode[] _servers;
     private readonly IWorkload _workload;
-    private readonly FaultInjector[] _faults;
+    private readonly SeedFaults _faults;
+    private readonly OperatorActs? _operator;
 
     public Simulation(ScenarioRun run, SeedConfiguration configuration)
     {
         (_run, _configuration, _world) = (run, configuration, run.World);
         _world.Network.Describe = FrameText.Describe;
         _cluster = new SimCluster(_world, configuration);
-        _servers = [.. _world.Nodes];
-        _workload = configuration switch
-        {
-            { Etcd: not null } => new EtcdWorkload(run, _cluster, configuration),
-            { Operations: not null } => new OperationWorkload(_world, _cluster, configuration),
-            _ => new PlainWorkload(run, _cluster, configuration),
-        };
-        _faults =
-        [
-            new PartitionFaults(_world, _cluster.Hosts, configuration.Faults),
-            new SlowLinkFaults(_world, _cluster, configuration),
-            new CrashFaults(_world, _cluster.Hosts, configuration.Faults),
-            new LeaderFaults(_world, _cluster, configuration),
-            new RivalFaults(_world, _cluster, configuration),
-            new RefusalFaults(_world, _cluster, configuration),
-            new TransferFaults(_world, _cluster, configuration),
-            new PauseFaults(_world, _cluster.Hosts, configuration.Faults),
-            new LateReplyFaults(_world, _cluster, configuration),
-            new ClockFaults(_world, _cluster, configuration),
-            new StandstillFaults(_world, _cluster, configuration),
-            new DiskErrorFaults(_world, _cluster.Hosts, configuration.Faults),
-            new DiskHangFaults(_world, _cluster, configuration, _workload),
-            new DiskLossFaults(_world, _cluster, configuration),
-            new MembershipFaults(_world, _cluster, configuration),
-            new LongTurnFaults(_world, _cluster, configuration),
-            new StrangerFaults(_world, _cluster, configuration),
-            new ReadProbes(_world, _cluster, configuration),
-            .. AimedFaults.At(configuration.ClusterFaults.AimedAt, _world, _cluster.Hosts, configuration.Faults),
-        ];
-        (run.Servers, run.CompleteResult) = (_cluster.Hosts, Complete);
+        _workload = configuration.Etcd is null
+            ? new ClerkWorkload(run, _cluster, configuration)
+            : new EtcdWorkload(run, _cluster, configuration);
+        _faults = new SeedFaults(run, _cluster, configuration, _workload);
+        if (configuration.Operator is not null)
+            _operator = new OperatorActs(new Site(_world, _cluster, configuration, (ClerkWorkload)_workload, _faults));
+        run.Servers = _cluster.Hosts;
+        run.CompleteResult = Complete;
     }
 
     /// <inheritdoc cref="Schedule.Run"/>
@@ -67,12 +46,21 @@ internal sealed class Simulation
 
     public void Run()
     {
-        foreach (var node in _servers)
-            node.Start();
+        foreach (var host in _cluster.Hosts)
+            host.Start();
         _workload.Start();
-        _run.Inject(_faults);
-        _world.RunFor(_configuration.Faults.Duration);
-        _run.Repair(_cluster.Hosts);
+        if (_operator is not null)
+        {
+            _operator.Run();
+        }
+        else
+        {
+            _faults.Begin();
+            _world.RunFor(_configuration.Faults.Duration);
+            _faults.Repair();
+        }
+
+        _workload.Stop();
         var patience = Patience();
         if (!_world.RunUntil(() => _workload.IsDone, patience + _workload.LongestPause))
             _run.Fail("progress after the faults", StillWaiting(patience));
@@ -84,18 +72,14 @@ internal sealed class Simulation
             LastingPartition.Begin(_world, _cluster.Hosts);
             Visit("visitor", patience);
             if (_cluster.Checks.LedTerms > ledTerms)
-                _cluster.Checks.Situations.Reach(Situation.ElectedInLastingPartition);
+                _cluster.Situations.Reach(Situation.ElectedInLastingPartition);
             _world.Network.Heal();
         }
 
         Visit("audit", patience);
         RequireConvergence();
-        foreach (var side in _cluster.Sides)
-        {
-            if (!_world.RunUntil(() => side.Unsettled() is null, patience))
-                _run.Fail("progress of a side group", side.Unsettled()!);
-        }
-
+        if (_world.Failure is null)
+            _operator?.RequireHealth();
         _workload.Judge();
     }
 
@@ -111,7 +95,7 @@ internal sealed class Simulation
         var perEntry = (_configuration.Faults.Latency * 2) + _configuration.Faults.FlushLatency;
         var perPiece = perEntry + (_configuration.Faults.FlushLatency * (_cluster.Hosts.Count - 1));
         var catchUp = (perPiece * (2 * snapshot / _configuration.Storage.SnapshotChunkBytes))
-            + (perEntry * _cluster.Checks.LastCommitted.Value);
+            + (perEntry * _cluster.Groups.Sum(group => group.Checks.LastCommitted.Value));
         var limited = _configuration.Raft.SnapshotBytesPerSecond is > 0 and var rate
             ? TimeSpan.FromSeconds(2 * snapshot * _cluster.Hosts.Count / rate) : TimeSpan.Zero;
         return new NetworkOptions().SilenceMost + (_configuration.ElectionTimeout * 40) + catchUp + limited;
@@ -152,18 +136,24 @@ internal sealed class Simulation
         result = _workload.Complete(result) with
         {
             Elections = _cluster.Checks.LedTerms,
-            Situations = _cluster.Checks.Situations.ByName(),
+            Situations = _cluster.Situations.ByName(),
         };
         if (!_run.IsTraced)
             return result;
-        var culprit = _cluster.Sides.Select(side => side.FindCulprit(result.Contradiction))
-            .FirstOrDefault(culprit => culprit is not null);
-        var (group, logs) = culprit ?? (GroupId.First, _cluster.Checks.DescribeLogs());
+        var group = Culprit(result);
         return result with
         {
-            Logs = [.. logs],
-            States = [.. result.States.Where(change => change.Part == group.Value)],
-            ConcernsFailure = line => GroupLines.Concerns(group, line),
+            Logs = [.. group.Checks.DescribeLogs()],
+            States = [.. result.States.Where(change => change.Part == group.Id.Value)],
+            ConcernsFailure = line => GroupLines.Concerns(group.Id, line),
         };
+    }
+
+    /// <summary>The group that the picture of the run shows.</summary>
+    private KnownGroup Culprit(SeedResult result)
+    {
+        var contradicted = _cluster.SideGroups.Select(side => side.Group).FirstOrDefault(
+            group => result.Contradiction.Any(operation => operation.Client == ClerkWorkload.ClientOf(group.Id)));
+        return _cluster.Groups.FirstOrDefault(group => group.HasFailed) ?? contradicted ?? _cluster.Current.Groups[0];
     }
 }

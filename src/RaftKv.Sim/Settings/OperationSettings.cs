@@ -40,19 +40,27 @@ internal sealed record OperationSettings
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
+    /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
+    public bool HasUsers { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. The run is short and dense.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
         var (election, isFaultFree) = (cluster.ElectionTimeout, choose.Choose("calm", 4) == 3);
         var others = choose.Choose("other groups", 10);
         var (nodes, keys) = (Pick(choose, "nodes", 3, 3, 3, 3, 3, 1, 4, 5), Pick(choose, "keys", 3, 13, 13, 40));
+        var hasShards = others < 3;
+        var faults = DrawFaults(cluster.ClusterFaults, choose, mayLoseDisk: nodes >= 3 && others > 5);
+        // With shards, the first group is the controller, whose members the other nodes must find.
+        if (hasShards)
+            faults = faults with { MembershipEvery = default };
         var drawn = cluster with
         {
             Nodes = nodes,
-            Shards = others < 3 ? Pick(choose, "shards", 1, 2, 3) : 0,
+            Shards = hasShards ? Pick(choose, "shards", 1, 2, 3) : 0,
             SideGroups = others is 3 or 4 ? Pick(choose, "side groups", 1, 1, 2) : 0,
             Faults = DrawFaults(cluster.Faults with { Duration = election * 15 }, choose, isFaultFree),
-            ClusterFaults = isFaultFree ? new() : DrawFaults(cluster.ClusterFaults, choose, nodes >= 3 && others > 5),
+            ClusterFaults = isFaultFree ? new() : faults,
             // A node that has left a group must not disturb it.
             Raft = cluster.Raft with { PreVoters = -1, QuorumCheckers = -1, SnapshotBytesPerSecond = 0 },
             Workload = cluster.Workload with { Clerks = 2 + choose.Choose("clients", 2), ReadProbeEvery = default },
@@ -71,7 +79,7 @@ internal sealed record OperationSettings
                 Locks = Pick(choose, "locks", 0, 1, 3),
                 Administration = Pick(choose, "administration", 0, 1, 1),
                 IsFaultFree = isFaultFree,
-                ChangesMembers = !isFaultFree
+                ChangesMembers = !isFaultFree && !hasShards
                     && drawn.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 }
                     && Often(choose, "members"),
                 ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
@@ -82,7 +90,9 @@ internal sealed record OperationSettings
         var hasManyKeys = others > 5 && choose.Choose("many keys", 12) == 11;
         if (isFaultFree || hasManyKeys)
             drawn = WithoutBottlenecks(drawn);
-        return hasManyKeys ? WithManyKeys(drawn) : drawn;
+        if (hasManyKeys)
+            return WithManyKeys(drawn);
+        return others > 5 && Often(choose, "users") ? WithUsers(drawn) : drawn;
     }
 
     /// <summary>Applies <see cref="HasTightServers"/>.</summary>
@@ -155,6 +165,25 @@ internal sealed record OperationSettings
         Storage = old.Storage with
         {
             Limits = old.Storage.Limits with { MaxSessions = 10_000, SessionTimeout = TimeSpan.FromMinutes(10) },
+        },
+    };
+
+    /// <summary>The users are one value, which needs room. The model's pages do not count it.</summary>
+    private static SeedConfiguration WithUsers(SeedConfiguration old) => old with
+    {
+        Operations = old.Operations! with
+        {
+            HasUsers = true,
+            Keys = 13,
+            Leases = Math.Max(3, old.Operations.Leases),
+            ChangesMembers = false,
+        },
+        Workload = old.Workload with { Clerks = 3 },
+        ClusterFaults = old.ClusterFaults with { MembershipEvery = default, DiskLossAfter = default },
+        Storage = old.Storage with
+        {
+            UnlikeServers = 0,
+            Limits = KvLimits.Default with { SessionTimeout = old.Storage.Limits.SessionTimeout },
         },
     };
 

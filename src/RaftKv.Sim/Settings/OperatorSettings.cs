@@ -1,12 +1,13 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using static RaftKv.Sim.Swarm;
 
 namespace RaftKv.Sim.Operator;
 
-/// <summary>The operator of a seed. It has a world of its own; see <see cref="OperatorRun"/>.</summary>
+/// <summary>The operator of a seed.</summary>
 internal sealed record OperatorSettings
 {
     /// <summary>How many things the operator does, one after the other.</summary>
@@ -29,7 +30,7 @@ internal sealed record OperatorSettings
         var newest = ProtocolVersions.Supported.Newest;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
-        var isCalm = Often(choose, "calm");
+        var isFaultFree = Often(choose, "calm");
         var drawn = cluster with
         {
             Operator = new OperatorSettings
@@ -42,11 +43,17 @@ internal sealed record OperatorSettings
             Nodes = Pick(choose, "nodes", 3, 3, 3, 3, 3, 1),
             Shards = shards,
             SideGroups = 0,
-            ClusterFaults = new ClusterFaultSettings { AimedAt = isCalm ? default : DrawMoments(choose) },
-            Faults = DrawFaults(cluster.Faults, isCalm, choose) with { TimeScale = electionTimeout },
+            ClusterFaults = isFaultFree ? new() : DrawFaults(electionTimeout, choose),
+            Operations = Often(choose, "every operation") ? DrawOperations(electionTimeout, choose) : null,
+            Faults = DrawFaults(cluster.Faults, isFaultFree, choose) with { TimeScale = electionTimeout },
             Workload = cluster.Workload with
             {
                 Clerks = 2,
+                CallersPerClerk = 2,
+                Mix = cluster.Workload.Mix with { Past = 10, Locks = 5 },
+                AttemptTimeout = electionTimeout * 2,
+                LongValuePercent = 10,
+                ReadProbeEvery = electionTimeout * Pick(choose, "read probes", 0, 1),
                 Keys = Pick(choose, "keys", 3, 8),
                 ThinkTime = TimeSpan.FromMilliseconds(Pick(choose, "think time", 100, 200)),
             },
@@ -82,16 +89,36 @@ internal sealed record OperatorSettings
             : drawn;
     }
 
-    private static FaultSettings DrawFaults(FaultSettings drawn, bool isCalm, IDecisions choose)
+    /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
+    private static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()
     {
-        var calm = new FaultSettings
+        Keys = 13,
+        Interval = electionTimeout * 2 / 3,
+        Past = 1,
+        Watches = Pick(choose, "watches", 2, 5),
+        Leases = Pick(choose, "leases", 3, 8),
+        Locks = Pick(choose, "locks", 0, 1),
+        Administration = 0,
+    };
+
+    private static ClusterFaultSettings DrawFaults(TimeSpan electionTimeout, IDecisions choose) => new()
+    {
+        AimedAt = DrawMoments(choose),
+        LeaderFaultPercent = Pick(choose, "leader faults", 0, 0, 0, 25),
+        SlowLinkEvery = electionTimeout * Pick(choose, "slow links", 0, 0, 0, 4),
+        TransferEvery = electionTimeout * Pick(choose, "transfers", 0, 0, 0, 3),
+    };
+
+    private static FaultSettings DrawFaults(FaultSettings drawn, bool isFaultFree, IDecisions choose)
+    {
+        var quiet = new FaultSettings
         {
             Duration = TimeSpan.FromSeconds(Pick(choose, "duration", 2, 4)),
             Delivery = drawn.Delivery,
             Latency = TimeSpan.FromMicroseconds(Pick(choose, "latency", 300, 1000, 3000)),
             FlushLatency = TimeSpan.FromMicroseconds(Pick(choose, "flush latency", 100, 500, 2000)),
         };
-        return isCalm ? calm : calm with
+        return isFaultFree ? quiet : quiet with
         {
             Duplicate = drawn.Duplicate,
             Reorder = drawn.Reorder,

@@ -14,10 +14,10 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
 {
     public required int Nodes { get; init; }
 
-    /// <summary>Other groups on the same servers; see <see cref="SideGroup"/>.</summary>
+    /// <summary>Other groups on the same servers; see <c>SideGroup</c>.</summary>
     public int SideGroups { get; init; }
 
-    /// <summary>The number of shards of another store on the same servers; see <see cref="SideShards"/>.</summary>
+    /// <summary>The number of shards of the store; 0: none.</summary>
     public int Shards { get; init; }
 
     /// <summary>
@@ -32,15 +32,19 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     public required StorageSettings Storage { get; init; }
     public Sizes Sizes { get; init; } = Sizes.Default;
 
-    /// <summary>The etcd clients that replace the plain Clerks; null: none.</summary>
+    /// <summary>The etcd clients that replace the Clerks; null: none.</summary>
     public EtcdSettings? Etcd { get; init; }
 
-    /// <summary>The Clerks with every operation that replace the plain ones; null: none.</summary>
+    /// <summary>The Clerks' mix of every operation; null: they use the plain mix.</summary>
     public OperationSettings? Operations { get; init; }
 
-    /// <summary>The operator, who has a world of its own; null: none.</summary>
+    /// <summary>The operator, who founds the cluster and changes it; null: none.</summary>
     public OperatorSettings? Operator { get; init; }
 
     /// <summary>The election time-out of the servers. It also sets the length of faults.</summary>
     public TimeSpan ElectionTimeout => Faults.TimeScale;
+
+    /// <summary>Whether no fault, client or operator changes the members of the first group.</summary>
+    public bool HasFixedMembers() => Operator is null && Operations is not { ChangesMembers: true }
+        && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
 }

@@ -54,6 +54,16 @@ internal static class Swarm
     public static int Pick(IDecisions choose, string site, params ReadOnlySpan<int> values) =>
         values[choose.Choose(site, values.Length)];
 
+    /// <summary>Draws one of some choices, each in proportion to its weight.</summary>
+    public static T Weighted<T>(IDecisions choose, string site, IReadOnlyList<(int Weight, T Choice)> choices)
+    {
+        var drawn = choose.Choose(site, choices.Sum(each => each.Weight));
+        var position = 0;
+        for (; drawn >= choices[position].Weight; position++)
+            drawn -= choices[position].Weight;
+        return choices[position].Choice;
+    }
+
     private static SeedConfiguration DrawIndependent(IDecisions choose)
     {
         var mix = WorkloadMix.Draw(choose);

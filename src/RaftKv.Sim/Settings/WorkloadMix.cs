@@ -2,7 +2,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
 
-/// <summary>The percentage of each kind of operation. The rest are Puts.</summary>
+/// <summary>The plain mix: the percentage of each kind of operation. The rest are Puts.</summary>
 internal sealed record WorkloadMix
 {
     public required int Gets { get; init; }
@@ -12,10 +12,10 @@ internal sealed record WorkloadMix
     public int Scans { get; init; }
     public int Transactions { get; init; }
 
-    /// <summary>Watches and reads of earlier revisions, see <see cref="RevisionWorkload"/>.</summary>
+    /// <summary>Watches, reads of earlier revisions, and compactions.</summary>
     public int Past { get; init; }
 
-    /// <summary>See <see cref="LockWorkload"/>.</summary>
+    /// <summary>Leases, with keys that end with them.</summary>
     public int Locks { get; init; }
 
     /// <summary>

@@ -158,6 +158,10 @@ public sealed class ShardHost : IDisposable
             {
                 // The controller has no leader now.
             }
+            catch (ObjectDisposedException) when (_isStopped)
+            {
+                return;
+            }
 
             for (var shard = 1; shard <= Map?.Shards.Count && !_isStopped; shard++)
                 ReplicaOf(shard).Follow(Map);

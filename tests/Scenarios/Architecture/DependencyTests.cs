@@ -18,7 +18,7 @@ public sealed class DependencyTests
     [Fact]
     public void The_table_of_folders_names_exactly_what_each_one_uses()
     {
-        var written = ReadTable();
+        var written = ReadTable("folder");
         string[] parts = [.. written.Keys, "Platform"];
         string[] usedByAll = ["Diagnostics", "Checksums"];
 
@@ -33,6 +33,21 @@ public sealed class DependencyTests
             where isUsed != written[folder].Contains(other)
             select $"{folder} {(isUsed ? "uses" : "does not use")} {other}");
         Assert.Empty(written.Values.SelectMany(uses => uses).Except(parts));
+    }
+
+    [Fact]
+    public void The_table_of_the_simulator_names_exactly_what_each_folder_uses_and_has_no_circle()
+    {
+        var written = ReadTable("folder of the simulator");
+        var used = SimulatorFolders.Uses();
+
+        Assert.Equal(written.Keys.Order(), used.Keys.Order());
+        foreach (var (row, (folder, allowed)) in written.Index())
+        {
+            Assert.Empty(used[folder].Where(use => !allowed.Contains(use.Folder)).Select(use => use.Reason));
+            Assert.Empty(allowed.Except(used[folder].Select(use => use.Folder)).Select(idle => $"{folder}: {idle}"));
+            Assert.Empty(allowed.Except(written.Keys.Take(row)));
+        }
     }
 
     [Fact]
@@ -88,11 +103,11 @@ public sealed class DependencyTests
         AssertReferencesNone(typeof(Linearizability.Checker).Assembly, "RaftKv", "Microsoft.Extensions", "Google");
 
     /// <summary>The folders in ARCHITECTURE.md, each with those that it uses.</summary>
-    private static OrderedDictionary<string, string[]> ReadTable()
+    private static OrderedDictionary<string, string[]> ReadTable(string heading)
     {
         var table = new OrderedDictionary<string, string[]>();
         foreach (var row in Repository.Read("ARCHITECTURE.md").Split('\n')
-            .SkipWhile(line => !Regex.IsMatch(line, @"^\| folder \|.*\| uses \|$")).Skip(2)
+            .SkipWhile(line => !Regex.IsMatch(line, $@"^\| {heading} \|.*\| uses \|$")).Skip(2)
             .TakeWhile(line => line.StartsWith('|')).Select(line => line.Split('|', StringSplitOptions.TrimEntries)))
         {
             string[] uses = row[^2].StartsWith("nothing else", StringComparison.Ordinal) ? []

@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -22,8 +23,8 @@ public sealed class NodeRepairTests
         {
             var (world, cluster) = Start();
             var left = last;
-            cluster.DamageLog(Victim, world.Choose);
-            cluster.Disks[Victim].Volume.Faults.Operated = () =>
+            DamageLog(world, cluster);
+            cluster.Machines[Victim].Disk.Volume.Faults.Operated = () =>
             {
                 if (--left != 0)
                     return;
@@ -40,7 +41,7 @@ public sealed class NodeRepairTests
     {
         var (world, cluster) = Start();
         cluster.Hosts[0].Crash(isPowerLoss: false);
-        cluster.DamageLog(Victim, world.Choose);
+        DamageLog(world, cluster);
         var before = Files(cluster);
         world.RunFor(_patience);
         Assert.Null(cluster.ServerOn(Victim));
@@ -56,7 +57,7 @@ public sealed class NodeRepairTests
     {
         var (world, cluster) = Start();
         var last = cluster.Checks.LastCommitted;
-        cluster.DamageLog(Victim, world.Choose);
+        DamageLog(world, cluster);
         AwaitRepair(world, cluster);
         // The repair's own entry is a configuration. Other entries may come by chance, and prove nothing.
         Assert.InRange(
@@ -68,7 +69,7 @@ public sealed class NodeRepairTests
     public void A_repair_does_not_count_as_a_backup()
     {
         var (world, cluster) = Start();
-        cluster.DamageLog(Victim, world.Choose);
+        DamageLog(world, cluster);
         AwaitRepair(world, cluster);
         Assert.All([0, 1, 2], at => Assert.Equal(0, cluster.ServerOn(at)!.Node.LastBackupSeconds));
     }
@@ -83,6 +84,9 @@ public sealed class NodeRepairTests
         Settle(world, cluster);
         return (world, cluster);
     }
+
+    private static void DamageLog(SimWorld world, SimCluster cluster) =>
+        DiskLossFaults.DamageLog(world, cluster, cluster.Machines[Victim], world.Choose);
 
     private static void AwaitRepair(SimWorld world, SimCluster cluster)
     {
@@ -99,7 +103,7 @@ public sealed class NodeRepairTests
 
     private static string[] Files(SimCluster cluster) =>
     [
-        .. cluster.Disks[Victim].Volume.Files.Values.Select(file =>
+        .. cluster.Machines[Victim].Disk.Volume.Files.Values.Select(file =>
         {
             var bytes = new byte[file.Length];
             file.Read(0, bytes);

@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
@@ -8,6 +9,7 @@ internal sealed class CheckedStore
 {
     private readonly SimWorld _world;
     private readonly List<Call> _unknown = [];
+    private readonly HashSet<string> _excused = [];
 
     /// <param name="world">The world.</param>
     /// <param name="configuration">The settings of the seed.</param>
@@ -20,13 +22,16 @@ internal sealed class CheckedStore
 
     public bool IsSharded { get; }
 
+    /// <summary>The history for the checker; null if the store has none.</summary>
+    public CheckedHistory? History { get; init; }
+
+    /// <summary>The users; null if everybody may do everything.</summary>
+    public ClerkUsers? Users { get; init; }
+
     public IReadOnlyList<StoreOracle> Oracles { get; }
 
     /// <summary>The model of a store without shards.</summary>
     public StoreOracle Oracle => Oracles[0];
-
-    /// <summary>The number of calls that ended without an answer.</summary>
-    public int UnknownOutcomes => _unknown.Count;
 
     public StoreOracle OracleOf(KvKey key) => Oracles[RequestRules.ShardOf(key, Oracles.Count)];
 
@@ -37,6 +42,7 @@ internal sealed class CheckedStore
     public void Answered(Call call)
     {
         var (request, result) = (call.Request, call.Result);
+        Users?.Answered(call, Oracle);
         if (!Oracle.Limits.Any(limits => RequestRules.IsValid(request, limits)))
             Oracle.Fail("invalid requests are rejected", $"{call} is invalid, but gets an answer");
         else if (result.IsStale != call.IsStale)
@@ -55,7 +61,11 @@ internal sealed class CheckedStore
     public void Rejected(Call call, KvRefusal? refusal, string message)
     {
         var (request, shard) = (call.Request, ShardOf(call.Request));
-        if (refusal is null)
+        if (Users is not null && message.Contains("permission denied", StringComparison.Ordinal))
+        {
+            ClerkUsers.Denied(call, Oracle);
+        }
+        else if (refusal is null)
         {
             if (Oracle.Limits.All(limits => RequestRules.IsValid(request, limits))
                 && (shard is not null || RequestRules.ScansAllShards(request)))
@@ -74,24 +84,41 @@ internal sealed class CheckedStore
     /// <summary>Records a write that may run, once.</summary>
     public void Lost(Call call) => _unknown.Add(call);
 
+    /// <summary>Allows a write whose answer no check sees.</summary>
+    public void Excuse(KvRequest write) => _excused.Add(CallText.Of(write));
+
+    /// <summary>Ends the checks of a cluster that has stopped for good. Its open calls may have run in it.</summary>
+    public void Retire(IEnumerable<Call> open)
+    {
+        _unknown.AddRange(open);
+        Judge();
+        foreach (var oracle in Oracles)
+            oracle.IsRetired = true;
+    }
+
     /// <summary>Demands a call for each write that has run. A call that failed for certain does not count.</summary>
     public void Judge()
     {
+        // The history first: another failure may be the consequence of an impossible answer.
+        History?.Judge();
         for (var shard = 0; shard < Oracles.Count; shard++)
         {
-            foreach (var (request, writes) in Oracles[shard].Writes)
+            foreach (var (request, writes) in Oracles[shard].Writes.Where(each => !_excused.Contains(each.Key)))
             {
                 var unclaimed = 0;
-                foreach (var write in writes.Where(write => !write.IsClaimed && write.Result.Status == KvStatus.Ok))
+                foreach (var write in writes.Where(IsUnexplained))
                 {
                     if (++unclaimed > _unknown.Count(
-                        call => call.Positions[shard] < write.Position && call.Text == request))
+                        call => call.PositionIn(this, shard) < write.Position && call.Text == request))
                         Oracle.Fail("only calls change the store", $"{CallText.Short(request)} has run with "
                             + $"{CallText.Short(CallText.Of(write.Result))}. No call got this answer or is in doubt");
                 }
             }
         }
     }
+
+    private static bool IsUnexplained(CommittedWrite write) =>
+        write is { IsClaimed: false, Position: > 0, Result.Status: KvStatus.Ok };
 
     private bool IsCompacted(Call call, int shard, KvRefusal refusal) =>
         refusal.Reason == KvReason.Compacted && call.Request.Revision < (long)refusal.Limit
@@ -100,9 +127,9 @@ internal sealed class CheckedStore
     private void Check(Call call, int shard, KvResult answer)
     {
         if (RequestRules.Writes(call.Request))
-            CheckWrite(call, Oracles[shard], call.Positions[shard], answer);
+            CheckWrite(call, Oracles[shard], call.PositionIn(this, shard), answer);
         else
-            CheckRead(call, Oracles[shard], call.IsStale ? 0 : call.Positions[shard], answer);
+            CheckRead(call, Oracles[shard], call.IsStale ? 0 : call.PositionIn(this, shard), answer);
     }
 
     /// <summary>The write must have run after its call. Of several equal ones, the call takes the first.</summary>
@@ -162,11 +189,13 @@ internal sealed class CheckedStore
         var (range, from, wait) = (call.Request.Range!, call.Request.Revision, call.Request.Time);
         var told = CallText.Of(events.Changes);
         var committed = CallText.Of(oracle.Changes(range, from, events.Revision).Select(change => change.Event));
-        if (told != committed)
+        if (from < oracle.First.Oldest)
+            oracle.Fail(Promise.Watch.Name, $"{call} gets an answer, but the history begins at {oracle.First.Oldest}");
+        else if (told != committed)
             oracle.Fail(Property, $"{call} gets up to {events.Revision} {CallText.Difference(told, committed)}");
         else if (events.Revision < from - 1 || events.Revision > Math.Max(from - 1, oracle.Present.Revision))
             oracle.Fail(Property, $"{call} ends at {events.Revision}; the last revision is {oracle.Present.Revision}");
-        else if (events.Changes.Count == 0
+        else if (!oracle.AllChanges(range, from, events.Revision).Any()
             && _world.Now - call.At + LeaseLife.Rounding < wait * 100 / oracle.FastestPercent)
             oracle.Fail(Property, $"{call} ends without a change after {Seconds.Duration(_world.Now - call.At)}");
     }
@@ -174,6 +203,9 @@ internal sealed class CheckedStore
     /// <summary>Each shard is read at its own moment. The page has all their keys before the next page.</summary>
     private void CheckScanOfShards(Call call, KvScan range, KvPage page)
     {
+        // Some pages may have come from the cluster before a restore.
+        if (call.Store != this)
+            return;
         var covered = page.Next is null ? range : range with { To = page.Next };
         var (fewest, most) = (0L, 0L);
         for (var shard = 0; shard < Oracles.Count; shard++)
@@ -181,7 +213,7 @@ internal sealed class CheckedStore
             var own = CallText.Of(page.Items.Where(item => OracleOf(item.Key) == Oracles[shard]));
             long[] counts =
             [
-                .. Oracles[shard].StatesSince(call.IsStale ? 0 : call.Positions[shard])
+                .. Oracles[shard].StatesSince(call.IsStale ? 0 : call.PositionIn(this, shard))
                     .DistinctBy(state => (state.Revision, state.BeganAt))
                     .Where(state => own == CallText.Of(range.CountOnly ? [] : state.In(covered)))
                     .Select(state => state.Count(range)),

@@ -25,10 +25,6 @@ internal sealed class HistoryObserver(
     public IEnumerable<string> Waiting => _open.Values.Select(open =>
         $"{Words(open.Operation)} (called at {Seconds.Moment(open.CalledTicks)}; last problem: {open.Problem})");
 
-    /// <summary>Whether a write that began by that time still waits for its answer.</summary>
-    public bool WaitsForWrite(long since) =>
-        _open.Values.Any(open => open.CalledTicks <= since && !open.Operation.Request.IsReadOnly);
-
     public void Invoked(ClerkOperation operation)
     {
         scheduler.Record(

@@ -13,6 +13,12 @@ internal static class RequestRules
         _ => true,
     };
 
+    /// <summary>Whether a key belongs to the cluster itself.</summary>
+    public static bool IsInternal(ReadOnlySpan<byte> key) => key.StartsWith("\0raftkv/"u8);
+
+    /// <summary>Whether a range leaves a key out, because it does not ask for the cluster's own keys.</summary>
+    public static bool Hides(KvScan range, ReadOnlySpan<byte> key) => IsInternal(key) && !IsInternal(range.Prefix.Span);
+
     /// <summary>Whether a server with these limits runs a request.</summary>
     public static bool IsValid(KvRequest request, KvLimits limits)
     {
@@ -60,7 +66,8 @@ internal static class RequestRules
         return (int)(XxHash3.HashToUInt64(length > 0 ? key.Span.Slice(open, length) : key.Span) % (ulong)shards);
     }
 
-    private static IEnumerable<KvRequest> Parts(KvRequest request) => request.Transaction is { } transaction
+    /// <summary>A request, and all requests within it.</summary>
+    public static IEnumerable<KvRequest> Parts(KvRequest request) => request.Transaction is { } transaction
         ? transaction.Then.Concat(transaction.Else).SelectMany(Parts).Prepend(request)
         : [request];
 
@@ -79,7 +86,7 @@ internal static class RequestRules
         KvOperation.ReadLeases => true,
         _ => part.Key.Length <= limits.MaxKeyBytes && part.Value.Length <= limits.MaxValueBytes
             && (part.Expected?.Length ?? 0) <= limits.MaxValueBytes && HasOwnOptions(part)
-            && (part.Operation == KvOperation.Get || !part.Key.Span.StartsWith("\0raftkv/"u8)),
+            && (part.Operation == KvOperation.Get || !IsInternal(part.Key.Span)),
     };
 
     private static bool HasOwnOptions(KvRequest part) => part.Operation == KvOperation.Put

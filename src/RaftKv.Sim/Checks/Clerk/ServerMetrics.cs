@@ -24,7 +24,7 @@ internal static class ServerMetrics
         listener.Start();
         listener.RecordObservableInstruments();
 
-        var (state, keys) = (oracle.Present, oracle.Present.Count(new KvScan()));
+        var (state, keys) = (oracle.Present, oracle.Present.KeyCount);
         Require("etcd_server_has_leader", 1, 1);
         Require("etcd_server_proposals_applied_total", oracle.Index.Value, server.Replica.Raft.LastIndex.Value);
         Require("raftkv_keys", keys, keys);

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
@@ -60,6 +61,12 @@ internal sealed class StoreOracle
 
     public StoreState Present => _states[^1];
 
+    /// <summary>The state with which the cluster began.</summary>
+    public StoreState First => _states[0];
+
+    /// <summary>Whether another cluster has taken over. Then this model knows too little to judge anything.</summary>
+    public bool IsRetired { get; set; }
+
     /// <summary>The leases that live, in the order of their ids.</summary>
     public IReadOnlyDictionary<long, LeaseLife> Leases => _leases;
 
@@ -73,20 +80,44 @@ internal sealed class StoreOracle
     /// <summary>The states after so many commands and later, the newest first.</summary>
     public IEnumerable<StoreState> StatesSince(int position)
     {
-        for (var each = Position; each >= position; each--)
+        for (var each = Position; each >= Math.Max(0, position); each--)
             yield return _states[each];
     }
 
     /// <summary>The changes in a range of keys and revisions, each with the time of its commit.</summary>
-    public IEnumerable<(KvEvent Event, TimeSpan At)> Changes(KvScan range, long from, long to = long.MaxValue)
+    public IEnumerable<(KvEvent Event, TimeSpan At)> Changes(KvScan range, long from, long to = long.MaxValue) =>
+        AllChanges(range, from, to).Where(change => !RequestRules.Hides(range, change.Event.Key.Span));
+
+    /// <summary>Like <see cref="Changes"/>, with those of the cluster's own keys.</summary>
+    public IEnumerable<(KvEvent Event, TimeSpan At)> AllChanges(KvScan range, long from, long to = long.MaxValue)
     {
         var first = _changes.FindLastIndex(change => change.Event.Revision < from) + 1;
         return _changes.Skip(first).TakeWhile(change => change.Event.Revision <= to)
             .Where(change => StoreState.IsIn(range, change.Event.Key.Span));
     }
 
-    public void Fail(string property, string details) =>
-        _world.Scheduler.Fail(_world.Scheduler.Current, new InvariantViolationException(property, details));
+    public void Fail(string property, string details)
+    {
+        if (!IsRetired)
+            _world.Scheduler.Fail(_world.Scheduler.Current, new InvariantViolationException(property, details));
+    }
+
+    /// <summary>
+    /// Begins with the state that a restore or a recovery has kept. The writes that led to it have position 0: they
+    /// can still answer retries.
+    /// </summary>
+    public void Inherit(LogStep origin)
+    {
+        LogStep.Replay(origin, Run, by =>
+        {
+            _states.Add(Present.Bump(by));
+            _changes.Clear();
+        });
+        _states.RemoveRange(0, Position);
+        Index = LogIndex.Zero;
+        foreach (var write in _writes.Values.SelectMany(writes => writes))
+            write.Position = 0;
+    }
 
     /// <summary>Fails the seed if a lease has expired before the time that its owner was promised.</summary>
     public void CheckExpiry(LeaseLife lease)
@@ -105,8 +136,12 @@ internal sealed class StoreOracle
     /// <summary>Runs a command that a server has applied, unless another server was first.</summary>
     public void Applied(LogIndex index, KvCommand command, KvResult result)
     {
-        if (index <= Index)
-            return;
+        if (index > Index)
+            Run(index, command, result);
+    }
+
+    private void Run(LogIndex index, KvCommand command, KvResult result)
+    {
         Index = index;
         var before = Present;
         var state = before with { NowMs = Math.Clamp(command.TimeMs, before.NowMs, before.NowMs + DayMs) };
@@ -171,7 +206,7 @@ internal sealed class StoreOracle
     /// <summary>The leader keeps three quarters of the budget. A record has at most 60 bytes of its own.</summary>
     private void CheckLeadersCompaction(long revision)
     {
-        var most = Changes(new KvScan(), revision - 1)
+        var most = AllChanges(new KvScan(), revision - 1)
             .Sum(change => 60L + change.Event.Key.Length + (change.Event.Previous?.Value.Length ?? 0));
         if (most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
             Fail("the history is as long as its budget", $"the leader compacts to revision {revision}, which leaves "
@@ -196,17 +231,23 @@ internal sealed class StoreOracle
                 + (Limits[0].MaxStoreBytes > 0 ? $", with {model.State.Bytes} bytes of data" : ""));
         session.Results[command.RequestId.Value] = result;
         _writes.TryAdd(request, []);
-        _writes[request].Add(new CommittedWrite(_states.Count, result, Renewed(result)));
+        // The servers write their own keys without a client.
+        var isOwn = RequestRules.IsInternal(command.Request.Key.Span);
+        var write = new CommittedWrite(result, Renewed(result)) { Position = _states.Count, IsClaimed = isOwn };
+        _writes[request].Add(write);
         return result.Status == KvStatus.Ok ? model!.State : state;
     }
 
     private bool IsRight(
         StoreState before, RequestModel model, KvCommand command, in KvResult result, SessionModel.Session session)
     {
+        // ClerkUsers judges this refusal, because the command does not name its user.
+        if (result.Refusal?.Reason == KvReason.PermissionDenied)
+            return true;
         var request = command.Request;
-        var mayFind = request.ReturnPrevious
+        var returnsValues = request.ReturnPrevious
             || request.Operation is KvOperation.CompareAndSwap or KvOperation.Transaction;
-        if (mayFind && session.FoundBytes >= Sizes.FoundBytes)
+        if (returnsValues && session.FoundBytes >= Sizes.FoundBytes)
             return result.Refusal?.Reason == KvReason.SessionHoldsTooMuch;
         // The shards of a node share its quota.
         var quota = _isShard && Limits[0].MaxStoreBytes > 0 ? command.Limits.MaxStoreBytes : Limits[0].MaxStoreBytes;
@@ -215,7 +256,7 @@ internal sealed class StoreOracle
         var (old, needed) = (before.Bytes, model.State.Bytes);
         if (result.Refusal is not { Reason: KvReason.StoreFull } full)
             return model.Allows(result) && (result.Status != KvStatus.Ok || needed <= old || needed <= quota);
-        return (needed > old && IsFull(needed, quota)) || (mayFind && IsFull(old, quota + (quota / 8)));
+        return (needed > old && IsFull(needed, quota)) || (returnsValues && IsFull(old, quota + (quota / 8)));
 
         bool IsFull(long data, long limit) => (long)full.Limit == limit && (long)full.Actual > limit
             && (long)full.Actual >= data && (long)full.Actual <= data + Sessions.MostBytes;
@@ -243,11 +284,13 @@ internal sealed class StoreOracle
 }
 
 /// <summary>A write that has run.</summary>
-/// <param name="Position">The number of commands up to and including it.</param>
 /// <param name="Result">Its result, which the model has confirmed.</param>
 /// <param name="Lease">The lease that it has granted or renewed.</param>
-internal sealed record CommittedWrite(int Position, KvResult Result, LeaseLife? Lease)
+internal sealed record CommittedWrite(KvResult Result, LeaseLife? Lease)
 {
+    /// <summary>The number of commands up to and including it.</summary>
+    public int Position { get; set; }
+
     /// <summary>Whether a call has got this result.</summary>
     public bool IsClaimed { get; set; }
 }

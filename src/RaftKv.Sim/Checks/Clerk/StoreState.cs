@@ -38,6 +38,9 @@ internal sealed record StoreState
     public long Bytes => (200L * Leases.Count) + Pairs(new KvScan(), 0).Sum(pair =>
         (BeganAt > 0 ? 200L : 160) + pair.Key.Length + pair.Value.Length + (pair.Lease == 0 ? 0 : 64));
 
+    /// <summary>The number of keys, with those of the cluster itself.</summary>
+    public int KeyCount => Keys.Count(_open, _open);
+
     private KeySpace Keys { get; init; } = KeySpace.Empty;
 
     public static int Compare(KvKey left, KvKey right) => left.Span.SequenceCompareTo(right.Span);
@@ -49,12 +52,15 @@ internal sealed record StoreState
     public KvItem? Find(KvKey key) => Keys.Get(Wrap(key)) is { } pair ? ItemOf(pair) : null;
 
     /// <summary>The keys of a range in order. Revision 0 is the present, with the staged writes.</summary>
-    public IEnumerable<KvItem> In(KvScan range, long revision = 0) => Pairs(range, revision).Select(ItemOf);
+    public IEnumerable<KvItem> In(KvScan range, long revision = 0) => Shown(range, revision).Select(ItemOf);
 
-    public int Count(KvScan range, long revision = 0) => Pairs(range, revision).Count();
+    public int Count(KvScan range, long revision = 0) => Shown(range, revision).Count();
 
     public KvKey[] KeysOf(long lease) =>
         [.. Pairs(new KvScan(), 0).Where(pair => pair.Lease == lease).Select(pair => new KvKey(pair.Key.Span))];
+
+    /// <summary>The keys and leases as the model of etcd has them.</summary>
+    public KeySpace ForEtcd() => Leases.Keys.Aggregate(Keys, (keys, lease) => keys.Grant(lease, ttl: 1));
 
     /// <summary>The changes of the last revision. A key that it wrote twice has two.</summary>
     public IEnumerable<KvEvent> LastChanges()
@@ -98,7 +104,17 @@ internal sealed record StoreState
         static KeySpace Touch(KeySpace keys) => keys.Put(_open, _open).Delete(_open, ByteString.Empty);
     }
 
+    /// <summary>Moves the revision ahead and compacts the history, as a restore or a recovery does.</summary>
+    public StoreState Bump(long by)
+    {
+        var state = BeginHistory();
+        return state with { Keys = state.Keys.Bump(by), Oldest = state.Revision + by };
+    }
+
     private static ByteString Wrap(KvKey key) => UnsafeByteOperations.UnsafeWrap(key.Bytes);
+
+    private IEnumerable<Pair> Shown(KvScan range, long revision) =>
+        Pairs(range, revision).Where(pair => !RequestRules.Hides(range, pair.Key.Span));
 
     private IEnumerable<Pair> Pairs(KvScan range, long revision) => Keys
         .Range(

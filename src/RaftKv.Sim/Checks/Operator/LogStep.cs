@@ -18,17 +18,24 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
     private readonly long _bump = bump;
 
     /// <summary>Makes the store as it is after a step.</summary>
-    public static KvStateMachine Replay(LogStep? last)
+    /// <param name="last">The step.</param>
+    /// <param name="applied">Gets each command with its result.</param>
+    /// <param name="bumped">Gets each move of the revision.</param>
+    public static KvStateMachine Replay(
+        LogStep? last, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null)
     {
         var steps = new Stack<LogStep>();
         for (var step = last; step is not null; step = step._before)
             steps.Push(step);
         var store = new KvStateMachine(new KvOptions());
+        store.Applied += applied;
         foreach (var step in steps)
         {
             if (step._entry is { Kind: EntryKind.Command } command)
                 store.Apply(command.Index, command.Data);
             store.BumpRevision(step._bump);
+            if (step._bump > 0)
+                bumped?.Invoke(step._bump);
         }
 
         return store;

@@ -15,8 +15,11 @@ internal sealed class ClusterChecks
     private readonly ElectionSafety _elections;
     private readonly StateMachineSafety _stateMachines;
 
-    public ClusterChecks(int nodes)
+    /// <param name="nodes">The number of servers that have the ids from 1 on. Others may come later.</param>
+    /// <param name="situations">The situations of the run; null: the checks have their own.</param>
+    public ClusterChecks(int nodes, Situations? situations = null)
     {
+        Situations = situations ?? new();
         _nodes = new NodeViews(nodes);
         _committed = new CommittedLog(_nodes);
         _elections = new ElectionSafety(_committed);
@@ -36,7 +39,7 @@ internal sealed class ClusterChecks
     public int LedTerms => _elections.Terms;
 
     /// <summary>The situations that the run has reached.</summary>
-    public Situations Situations { get; } = new();
+    public Situations Situations { get; }
 
     /// <summary>Tells the checks that a node has lost its disk. Its earlier votes and entries still count.</summary>
     public void DiskLost(NodeId id) => _nodes[id] = new NodeView(id) { BeforeDiskLoss = View(id) };
@@ -46,10 +49,20 @@ internal sealed class ClusterChecks
     /// </summary>
     public void Repaired(NodeId id, SnapshotId snapshot)
     {
-        var node = new NodeView(id);
-        _logMatching.AddCommitted(node, new LogIndex(1), snapshot.Index, _committed);
-        _nodes[id] = node;
+        _nodes[id] = new NodeView(id);
+        BeginsWith(id, snapshot);
         Situations.Reach(Situation.DamagedLogRepaired);
+    }
+
+    /// <summary>Tells the checks that a node without a past starts with a snapshot of committed entries.</summary>
+    public void BeginsWith(NodeId id, SnapshotId snapshot) =>
+        _logMatching.AddCommitted(View(id), new LogIndex(1), snapshot.Index, _committed);
+
+    /// <summary>Tells the checks that the group begins with a snapshot, after a restore or a recovery.</summary>
+    public void BeginAt(SnapshotId snapshot, Configuration members)
+    {
+        _committed.BeginAt(snapshot);
+        _logMatching.BeginAt(snapshot, members);
     }
 
     /// <summary>Describes the committed entries, and each log as it was after the server's last turn.</summary>

@@ -32,6 +32,10 @@ internal sealed class CommittedLog
         return new LogIndex(index);
     }
 
+    /// <summary>Takes all entries of a snapshot for committed, with the term of its last one.</summary>
+    public void BeginAt(SnapshotId snapshot) =>
+        _entries.AddRange(Enumerable.Repeat((snapshot.Term, Term.Zero), (int)snapshot.Index.Value));
+
     /// <summary>Checks the report of a node that an entry is committed.</summary>
     public void Report(NodeView reporter, LogIndex index, Term term)
     {

@@ -48,6 +48,10 @@ internal sealed class LogMatching
         return drops;
     }
 
+    /// <summary>Takes the last entry of the group's first snapshot for that of its first configuration.</summary>
+    public void BeginAt(SnapshotId snapshot, Configuration members) =>
+        _entries.Add((snapshot.Index.Value, snapshot.Term.Value), (snapshot.Term, 0, new Electorate(members)));
+
     /// <summary>Adds committed entries to the view of a node that has them in a snapshot.</summary>
     public void AddCommitted(NodeView node, LogIndex first, LogIndex last, CommittedLog committed)
     {

@@ -21,7 +21,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     public GroupId Group { get; init; }
 
     /// <inheritdoc cref="Started(Raft)"/>
-    public void Started(KvServer server)
+    public virtual void Started(KvServer server)
     {
         // A value may turn out to be unreadable in the middle of a turn, when the log has already changed.
         server.Replica.Failed += failure =>

@@ -20,8 +20,7 @@ internal sealed class AdministrationOperations(
     private int _openChanges;
     private int _changes;
 
-    private bool HasFixedMembers => deadlines is null || (!configuration.Operations!.ChangesMembers
-        && configuration.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 });
+    private bool HasFixedMembers => deadlines is null || configuration.HasFixedMembers();
 
     public async Task TransferAsync(Job job)
     {

@@ -1,6 +1,5 @@
-using System.Globalization;
-using System.Text;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -8,175 +7,247 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Workload;
 
 /// <summary>
-/// One user of the store. It waits, sends an operation through its Clerk, and now and then cancels it. Every written
-/// value is unique, so that a read identifies the write that it saw. Swaps and transactions expect the value that the
-/// user saw last.
+/// The Clerks of a seed, on the cluster's store and on its side groups. They draw their operations from an
+/// <see cref="OperationMix"/>. The model checks each answer when it arrives, also across a restore or a recovery.
 /// </summary>
-internal sealed class ClerkWorkload(
-    SeedConfiguration configuration, SimWorld world, Clerk clerk, SimCluster cluster, TimeProvider time,
-    StaleReads staleReads, int client)
+internal sealed class ClerkWorkload : IWorkload
 {
-    private const int LongValueBytes = 1200;
+    private readonly ScenarioRun _run;
+    private readonly SimWorld _world;
+    private readonly SimCluster _cluster;
+    private readonly SeedConfiguration _configuration;
+    private readonly Deadlines _deadlines;
+    private readonly WaitingRequests _watches;
+    private readonly TallyService? _tally;
+    private readonly ClerkUsers? _users;
+    private readonly List<StoreClient> _clients = [];
+    private readonly OrderedDictionary<GroupId, OperationMix> _mixes = [];
+    private readonly Dictionary<GroupId, StoreOracle> _oracles = [];
+    private readonly List<CheckedHistory> _histories = [];
+    private bool _isStopped;
+    private bool _isClosing;
 
-    private readonly string[] _names = [.. Enumerable.Range(0, configuration.Workload.Keys).Select(key => $"k{key}")];
-    private readonly ReadOnlyMemory<byte>?[] _seen = new ReadOnlyMemory<byte>?[configuration.Workload.Keys];
-    private readonly RevisionWorkload _revisions = new(configuration, clerk, cluster);
-    private readonly LockWorkload _locks = new(configuration, clerk, time, client);
-    private int _lastValue;
+    public ClerkWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
+    {
+        _run = run;
+        _world = run.World;
+        _cluster = cluster;
+        _configuration = configuration;
+        _deadlines = new Deadlines(_world, cluster, configuration);
+        _watches = new WaitingRequests(_world, configuration.ElectionTimeout);
+        if (configuration.Operations is { } settings)
+        {
+            cluster.Configure = settings.Configure;
+            _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
+            _users = settings.HasUsers ? UserSetup.Begin(_world, cluster) : null;
+        }
 
-    /// <summary>The choices of the current operation.</summary>
-    private IDecisions _choose = world.Decisions.Stream(Concern.Workload, client);
+        // The checker knows only the plain mix, and no requests that span shards.
+        var hasHistory = configuration.Operations is null;
+        var own = AddStore(cluster.Current.Groups, hasHistory && configuration.Shards == 0);
+        var clerks = hasHistory || cluster.SideGroups.Count == 0 ? configuration.Workload.Clerks : 1;
+        for (var number = 1; number <= clerks; number++)
+            AddClient(number, own);
+        foreach (var side in cluster.SideGroups)
+            AddClient(ClientOf(side.Group.Id), AddStore([side.Group], hasHistory));
+    }
 
-    /// <summary>The number of operations begun.</summary>
-    public int Operations { get; private set; }
+    /// <summary>The checks of the cluster's own store.</summary>
+    public CheckedStore Store => _mixes[GroupId.First].Store;
 
-    /// <summary>True if the user has finished its last operation.</summary>
+    public IEnumerable<string> Waiting => _clients.SelectMany(client => client.Waiting).Concat(LeadersWork);
+
     public bool IsDone { get; private set; }
 
-    /// <summary>
-    /// Runs the planned operations, or random ones until the duration of the configuration has passed.
-    /// </summary>
-    public async Task RunAsync()
-    {
-        var began = world.Now;
-        if (world.Decisions.Incidents.PlanOf(Concern.Workload, client) is { } plan)
-        {
-            foreach (var planned in plan)
-            {
-                world.Decisions.Incidents.Announce(planned);
-                var wait = new TimeSpan(planned.AtTicks) - (world.Now - began);
-                if (wait > TimeSpan.Zero)
-                    await WaitAsync(wait);
-                await AskAsync(planned.Incident);
-            }
-        }
-        else
-        {
-            var think = _choose;
-            for (var number = 1; world.Now - began < configuration.Faults.Duration; number++)
-            {
-                var wait = think.Exponential("think", configuration.Workload.ThinkTime);
-                var next = new PlannedIncident(new(Concern.Workload, client, number), (world.Now + wait).Ticks);
-                world.Decisions.Incidents.Announce(next);
-                await WaitAsync(wait);
-                await AskAsync(next.Incident);
-            }
-        }
+    /// <summary>Leases must end. Waiters hold their locks in turn, and the last may have the default lease.</summary>
+    public TimeSpan LongestPause => _configuration.Operations is null
+        ? _configuration.ElectionTimeout * 20
+        : TimeSpan.FromSeconds(20) + (_configuration.ElectionTimeout * 100);
 
-        IsDone = true;
+    private IEnumerable<CheckedCalls> Calls => _clients.SelectMany(client => client.Calls);
+
+    /// <summary>The remaining background work of the leaders.</summary>
+    private IEnumerable<string> LeadersWork => _oracles.Values.SelectMany(oracle =>
+        oracle.Leases.Keys.Select(lease => $"the end of lease {lease:x}")
+            .Concat(oracle.HasTooMuchHistory ? ["the compaction of a history that exceeds its budget"] : []));
+
+    /// <summary>The number of a side group's client. The picture of a run tells the group by it.</summary>
+    public static int ClientOf(GroupId side) => 90 + side.Value;
+
+    public void Start()
+    {
+        _clients.ForEach(client => client.Start());
+        Inspect();
     }
 
-    /// <summary>
-    /// Waits in true time. Otherwise, a skip of the clocks would end the wait, and a plan could not repeat the run.
-    /// </summary>
-    private Task WaitAsync(TimeSpan duration)
+    public void Stop()
     {
-        var end = new TaskCompletionSource();
-        world.After(duration, end.SetResult);
-        return end.Task;
+        _isStopped = true;
+        _clients.ForEach(client => client.Stop());
     }
 
-    private async Task AskAsync(Incident operation)
+    /// <summary>Whether a write that began by a time still waits for its answer.</summary>
+    public bool WaitsForWrite(long sinceTicks) => Calls.SelectMany(calls => calls.Open)
+        .Any(call => call.At.Ticks <= sinceTicks && !call.Request.IsReadOnly);
+
+    /// <summary>Gives each client a new Clerk, with the present addresses.</summary>
+    public void Reconnect() => _clients.ForEach(client => client.Run(client.ReconnectAsync));
+
+    /// <summary>
+    /// Judges the cluster that has stopped, and continues with the new one. Calls that are under way go on, and must
+    /// get an answer that the new cluster's model explains.
+    /// </summary>
+    /// <param name="keepsRevisions">False if revisions may occur again. Then the clients get new Clerks.</param>
+    public void FollowNewCluster(bool keepsRevisions)
     {
-        world.Decisions.Incidents.TryBegin(operation, world.Scheduler.NowTicks);
-        _choose = world.Decisions.Stream(operation);
-        var patience = _choose.Choose("patience", 8) == 7
-            ? _choose.Between("patience", TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1))
-            : TimeSpan.FromSeconds(60);
-        using var cancellation = new CancellationTokenSource(patience, time);
-        Operations++;
+        var old = Store;
+        old.Retire(Calls.SelectMany(calls => calls.Open));
+        _oracles.Clear();
+        var mix = AddStore(_cluster.Current.Groups, hasHistory: false);
+        _clients.ForEach(client => client.Mix = mix);
+        if (!keepsRevisions)
+            Reconnect();
+        foreach (var (shard, number) in _cluster.Current.Stores.Index())
+        {
+            var oracle = mix.Store.Oracles[shard];
+            var reached = keepsRevisions ? old.Oracles[shard].Present.Revision : 0;
+            _cluster.Current.Groups[number].Inherited += origin =>
+            {
+                oracle.Inherit(origin);
+                Promise.Revisions.Require(
+                    oracle.Present.Revision >= reached,
+                    $"group {number} begins at revision {oracle.Present.Revision}, after {reached}");
+            };
+        }
+    }
+
+    public Func<bool> Visit(string name)
+    {
+        var open = _mixes.Count;
+        foreach (var (group, mix) in _mixes)
+        {
+            var host = group == GroupId.First ? name : $"{name}{group.Value}";
+            var auditor = new StoreClient(_world, _cluster, _configuration, host, 100 + _clients.Count)
+            {
+                Mix = mix,
+                IsAuditor = true,
+            };
+            _clients.Add(auditor);
+            auditor.Start();
+            auditor.Run(async job =>
+            {
+                await AuditAsync(job);
+                open--;
+            });
+        }
+
+        return () => open == 0;
+    }
+
+    public void Judge()
+    {
+        foreach (var mix in _mixes.Values)
+            mix.Store.Judge();
+        if (!Store.IsSharded && _cluster.Leader(_world.Choose) is { } leader && _cluster.Unsettled() is null)
+            ServerMetrics.Check(leader.Server!, Store.Oracle);
+        if (_tally?.Violation is var (property, details))
+            _run.Fail(property, details);
+    }
+
+    public SeedResult Complete(SeedResult result) => result with
+    {
+        Operations = Calls.Sum(calls => calls.Count),
+        UnknownOperations = Calls.Sum(calls => calls.UnknownOutcomes),
+        Contradiction = _histories.Find(history => history.Contradiction.Count > 0)?.Contradiction ?? [],
+    };
+
+    /// <returns>False if the write must be repeated.</returns>
+    private static async Task<bool> TryWriteAsync(Job job)
+    {
         try
         {
-            world.Trace.Incident = operation;
-            var answer = AskAsync(cancellation.Token);
-            world.Trace.Incident = null;
-            await answer;
+            await job.ExecuteAsync(KvRequest.Put("fresh", ((KvKey)job.Draw.UniqueText()).Bytes));
+            return true;
         }
-        catch (Exception failure) when (failure is ClerkException or OperationCanceledException)
+        catch (KvRejectedException)
         {
-            // The observer has recorded the outcome.
+            // The model has agreed that the store is full.
+            return true;
+        }
+        catch (ClerkOutcomeUnknownException)
+        {
+            // The first attempt may reach a server that is about to stop, and the session may expire before the second.
+            return false;
         }
     }
 
-    private async Task AskAsync(CancellationToken cancellationToken)
+    private async Task AuditAsync(Job job)
     {
-        var mix = configuration.Workload.Mix;
-        var key = _choose.Choose("key", configuration.Workload.Keys);
-        var kind = _choose.Choose("operation", 100);
-        if ((kind -= mix.Past) < 0)
-            await _revisions.AskAsync(_choose, cancellationToken);
-        else if ((kind -= mix.Locks) < 0)
-            await _locks.AskAsync(_choose, cancellationToken);
-        else if ((kind -= mix.Gets) < 0)
-            _seen[key] = await ReadAsync(key, cancellationToken);
-        else if ((kind -= mix.Appends) < 0)
-            await clerk.AppendAsync(Name(key), NextValue(), cancellationToken);
-        else if ((kind -= mix.Deletes) < 0)
-            await clerk.DeleteAsync(Name(key), cancellationToken);
-        else if ((kind -= mix.Swaps) < 0)
-            await SwapAsync(key, cancellationToken);
-        else if ((kind -= mix.Scans) < 0)
-            await ScanAsync(key, cancellationToken);
-        else if (kind - mix.Transactions < 0)
-            await clerk.TransactAsync(Transaction(key), cancellationToken);
-        else
-            await clerk.PutAsync(Name(key), NextValue(PutWidth()), cancellationToken);
+        var sessions = job.Store.Oracle.Sessions.Count;
+        while (!await TryWriteAsync(job))
+            continue;
+        if (job.Store.IsSharded)
+            await ShardOperations.WaitAsync(job);
+        await job.Client.Mix.ReadAllAsync(job);
+        await StoreClient.CloseAsync(job);
+        var mustHaveClosed = _deadlines.IsFaultFree && job.Store == Store && !Store.IsSharded
+            && _deadlines.ElectedAt <= job.Began;
+        job.Require(
+            !mustHaveClosed || job.Store.Oracle.Sessions.Count == sessions, "a method does what it says",
+            "a disposed Clerk has not closed its session");
     }
 
-    private async Task<ReadOnlyMemory<byte>?> ReadAsync(int key, CancellationToken cancellationToken)
+    /// <param name="groups">The only group of a store, or its controller and its shards.</param>
+    /// <param name="hasHistory">Whether the checker judges the store, too.</param>
+    private OperationMix AddStore(IReadOnlyList<KnownGroup> groups, bool hasHistory)
     {
-        var reads = new ReadWorkload(configuration, _choose, clerk, time, cluster, staleReads);
-        return (await reads.ReadAsync(Name(key), cancellationToken)).Value;
-    }
-
-    private async Task SwapAsync(int key, CancellationToken cancellationToken)
-    {
-        var value = NextValue();
-        var swap = await clerk.CompareAndSwapAsync(Name(key), _seen[key], value, cancellationToken);
-        _seen[key] = swap.Swapped ? value : swap.Present;
-    }
-
-    private async Task ScanAsync(int key, CancellationToken cancellationToken)
-    {
-        var range = new KvScan { Prefix = "k", From = Name(key), Limit = _choose.Choose("scan limit", 4) };
-        if (_choose.Choose("scan end", 2) == 1)
-            range = range with { To = Name(configuration.Workload.Keys - 1) };
-        var page = await clerk.ScanAsync(range, cancellationToken);
-        if (page.Next is { } next)
-            await clerk.ScanAsync(range with { From = next }, cancellationToken);
-    }
-
-    private KvTransaction Transaction(int key)
-    {
-        var other = _choose.Choose("other key", configuration.Workload.Keys);
-        KvCompare[] conditions = _choose.Choose("conditions", 3) switch
+        var store = new CheckedStore(_world, _configuration, shards: groups.Count - 1)
         {
-            0 => [new KvCompare(Name(key), _seen[key]), new KvCompare(Name(other), _seen[other])],
-            1 => [new KvCompare(Name(other), _seen[other]), new KvCompare(Name(key), _seen[key])],
-            _ => [new KvCompare(Name(key), _seen[key])],
+            History = hasHistory ? new CheckedHistory(_run, _cluster.Situations) : null,
+            Users = _users,
         };
-        return new KvTransaction(
-            conditions,
-            [KvRequest.Put(Name(key), NextValue()), KvRequest.Append(Name(other), NextValue()),
-                KvRequest.Get(Name(key))],
-            _choose.Choose("else", 3) switch
-            {
-                0 => [KvRequest.Get(Name(key)), KvRequest.Get(Name(other))],
-                1 => [KvRequest.Delete(Name(other)), KvRequest.Get(Name(key))],
-                _ => [],
-            });
+        if (store.History is not null)
+            _histories.Add(store.History);
+        foreach (var (group, oracle) in groups.TakeLast(store.Oracles.Count).Zip(store.Oracles))
+        {
+            _oracles[group.Id] = oracle;
+            group.CommandApplied += oracle.Applied;
+        }
+
+        var first = groups[0];
+        var deadlines = first.Id == GroupId.First && !store.IsSharded ? _deadlines : null;
+        _mixes[first.Id] = new OperationMix(_cluster, _configuration, first, store, deadlines, _tally);
+        return _mixes[first.Id];
     }
 
-    private string Name(int key) => _names[key];
+    private void AddClient(int number, OperationMix mix) =>
+        _clients.Add(new StoreClient(_world, _cluster, _configuration, $"c{number}", number) { Mix = mix });
 
-    private ReadOnlyMemory<byte> NextValue(int width = 0) =>
-        Encoding.UTF8.GetBytes(
-            string.Create(CultureInfo.InvariantCulture, $"{client}.{++_lastValue}").PadRight(width) + " ");
+    /// <summary>Looks for what is overdue, several times in each election time-out.</summary>
+    private void Inspect()
+    {
+        foreach (var lease in Store.Oracle.Leases.Values.Where(each => _deadlines.IsLate(each.CommittedAt, each.Ttl)))
+            _run.Fail("a lease ends in time", $"lease {lease.Id:x} of {Seconds.Duration(lease.Ttl)} still lives "
+                + $"{Seconds.Duration(_world.Now - lease.CommittedAt)} after its last renewal");
+        _mixes[GroupId.First].Locks.CheckLines();
+        for (var host = 0; host < _cluster.Hosts.Count; host++)
+        {
+            foreach (var server in _cluster.ServersOn(host))
+            {
+                if (_oracles.TryGetValue(server.Group, out var oracle))
+                    _watches.Check(server, _cluster.Hosts[host], oracle);
+            }
+        }
 
-    /// <summary>
-    /// Some values fill several disk sectors, because a power loss can lose some of them and keep others.
-    /// </summary>
-    private int PutWidth() =>
-        configuration.Workload.LongValuePercent is > 0 and var percent && _choose.Choose("long", 100) < percent
-            ? LongValueBytes : 0;
+        if (_isStopped && _clients.TrueForAll(client => client.IsIdle))
+        {
+            IsDone = _isClosing && !LeadersWork.Any() && _users is not { EnforcedSince: null };
+            if (!_isClosing)
+                _clients.ForEach(client => client.Run(StoreClient.CloseAsync));
+            _isClosing = true;
+        }
+
+        if (!IsDone)
+            _world.After(_configuration.ElectionTimeout / 4, Inspect);
+    }
 }

@@ -16,8 +16,8 @@ internal sealed class Deadlines
     public Deadlines(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
         (_world, _slack) = (world, configuration.ElectionTimeout * 2);
-        IsFaultFree = configuration.Operations!.IsFaultFree;
-        cluster.Checks.Elected += leader => _elections.Add((world.Now, leader));
+        IsFaultFree = configuration.Operations is { IsFaultFree: true };
+        cluster.Elected += leader => _elections.Add((world.Now, leader.Member.Id));
     }
 
     public bool IsFaultFree { get; }

@@ -27,7 +27,8 @@ internal sealed record Job(
 
     public CancellationToken Token => Cancellation.Token;
 
-    public CheckedStore Store => Client.Store;
+    /// <summary>The store when the operation began.</summary>
+    public CheckedStore Store { get; } = Client.Mix.Store;
 
     public TimeSpan Now => Client.World.Now;
 
@@ -60,6 +61,7 @@ internal sealed record Job(
     {
         const string Property = "a method does what it says";
         Connection.Calls.Last = null;
+        var calledAt = Client.Platform.Time.GetTimestamp();
         var pending = method();
         if (Connection.Calls.Last is not { } call)
             return await pending;
@@ -74,7 +76,7 @@ internal sealed record Job(
         }
         catch (KvRejectedException rejected)
         {
-            Store.Rejected(call, rejected.Refusal, rejected.Message);
+            Client.Mix.Store.Rejected(call, rejected.Refusal, rejected.Message);
             Client.Reach(rejected.Refusal?.Reason == KvReason.Compacted, Checks.Situation.RevisionCompacted);
             MayBeRejected = true;
             throw;
@@ -83,7 +85,8 @@ internal sealed record Job(
         {
             Client.Reach(RequestRules.Writes(request), Checks.Situation.WriteGivenUpInTime);
             var timeout = Connection.Options.OperationTimeout;
-            Require(timeout > TimeSpan.Zero && Now - call.At >= timeout, Property, $"{call} gives up too early");
+            var waited = Client.Platform.Time.GetElapsedTime(calledAt);
+            Require(timeout > TimeSpan.Zero && waited >= timeout, Property, $"{call} gives up too early");
             throw;
         }
     }

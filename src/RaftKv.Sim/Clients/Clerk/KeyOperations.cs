@@ -1,5 +1,6 @@
 using System.Text;
 using RaftKv.Client;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Workload;
@@ -30,10 +31,21 @@ internal static class KeyOperations
             job.Cancellation.CancelAfter(job.Draw.Time(2, 3));
         }
 
-        return job.CallAsync(
-            request, () => job.Clerk.ReadAsync(request, options, job.Token),
-            (answer, result) => answer == result && result.IsStale == (consistency == ReadConsistency.Stale));
+        return ReadAsync(job, request, options);
     }
+
+    public static Task<KvResult> ReadAsync(Job job, KvRequest request, ReadOptions options) => job.CallAsync(
+        request, () => job.Clerk.ReadAsync(request, options, job.Token),
+        (answer, result) => answer == result && result.IsStale == (options.Consistency == ReadConsistency.Stale));
+
+    /// <summary>Asks for the key with the users and their passwords.</summary>
+    public static Task ReadUsersAsync(Job job) => job.ExecuteAsync(job.Draw.Any(
+        KvRequest.Get(UserRules.Key), KvRequest.Scan(new KvScan { Prefix = "\0raftkv/" }),
+        KvRequest.Transact(new KvTransaction([new KvCompare(UserRules.Key, null)], [], []))));
+
+    /// <summary>Sends a request whose format depends on the releases of all members.</summary>
+    public static Task DeleteAsEtcdAsync(Job job) =>
+        job.ExecuteAsync(KvRequest.DeleteRange(KvScan.Of("t0")) with { IsOfEtcd = true });
 
     public static Task WriteAsync(Job job)
     {

@@ -56,6 +56,8 @@ internal sealed class LockOperations
             job.Outcome = claim.Held is null ? ": others have it" : $": token {claim.Held.Token}";
             if (claim.Held is null)
                 CheckRefusal(claim, wait);
+            else if (_oracle.IsRetired)
+                await claim.Held.DisposeAsync();
             else if (CheckGrant(claim, claim.Held.Token))
                 await HoldAsync(claim, claim.Held, claim.Lease!);
         }

@@ -28,6 +28,10 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
 
     public bool OneIn(int count) => choose.Choose("one in", count) == count - 1;
 
+    public bool InPercent(int percent) => choose.Choose("per cent", 100) >= 100 - percent;
+
+    public int Below(int count) => choose.Choose("below", count);
+
     public T Any<T>(params ReadOnlySpan<T> values) => values[choose.Choose("any", values.Length)];
 
     /// <summary>A time of whole milliseconds, in election time-outs.</summary>
@@ -44,17 +48,20 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
             return new string('z', Limits.MaxKeyBytes + choose.Choose("too long", 2));
         for (var tries = 0; ; tries++)
         {
-            var key = KeyOf(choose.Choose("key", configuration.Operations!.Keys));
+            var key = KeyOf(choose.Choose("key", configuration.Operations?.Keys ?? _tricky.Length));
             var shard = RequestRules.ShardOf(key, store.Oracles.Count);
             if (shard == (_shard ??= shard) || tries == 6)
                 return key;
         }
     }
 
+    /// <summary>A text that no other write has.</summary>
+    public string UniqueText() => $"{name}.{++_values} ";
+
     /// <summary>A text that no other write has, unless it is empty. Some are as long as the limit allows.</summary>
     public string Text()
     {
-        var text = $"{name}.{++_values} ";
+        var text = UniqueText();
         return choose.Choose("length", 30) switch
         {
             0 => "",
@@ -106,7 +113,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
     public KvRequest Put()
     {
         var put = KvRequest.Put(Key(), Value()) with { ReturnPrevious = OneIn(3) };
-        return choose.Choose("options", store.IsSharded || configuration.Operations!.Leases == 0 ? 30 : 8) switch
+        return choose.Choose("options", store.IsSharded || configuration.Operations?.Leases == 0 ? 30 : 8) switch
         {
             0 => put with { KeepLease = true },
             1 => put with { KeepValue = true, Value = default, Lease = OneIn(2) ? Lease() : 0 },
@@ -115,7 +122,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         };
     }
 
-    public KvRequest Delete() => (OneIn(2) ? KvRequest.Delete(Key()) : KvRequest.DeleteRange(Range()))
+    public KvRequest Delete() => (OneIn(2) ? KvRequest.Delete(Key()) : KvRequest.DeleteRange(Outside(Range())))
         with
     { ReturnPrevious = OneIn(2) };
 
@@ -134,7 +141,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         {
             0 when depth < 3 => KvRequest.Transact(Transaction(writes, depth + 1)),
             < 3 => KvRequest.Get(Key()),
-            3 => KvRequest.Scan(Page(isPast: OneIn(2))),
+            3 => KvRequest.Scan(Outside(Page(isPast: OneIn(2)))),
             < 6 => KvRequest.Append(Key(), Value()),
             < 8 => Delete(),
             _ => Put(),
@@ -163,6 +170,13 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
     private static KvRequest Within(int transactions, KvRequest request) =>
         transactions == 0 ? request : KvRequest.Transact(new([], [Within(transactions - 1, request)], []));
 
+    /// <summary>Begins a range after the cluster's own keys, if it may have any. Only plain reads skip them.</summary>
+    private KvScan Outside(KvScan range)
+    {
+        var mayHaveUsers = store.Users is not null || configuration.Operator is not null;
+        return mayHaveUsers && range is { Prefix.Length: 0, From.Length: 0 } ? range with { From = "\u0001" } : range;
+    }
+
     private KvCompare Compare()
     {
         var key = Key();
@@ -174,7 +188,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         var compare = target != KvTarget.Value ? KvCompare.Of(key, target, relation, number + Any(0, 0, 1, -1))
             : Expected(key) is { } value ? KvCompare.Of(key, relation, value)
             : new KvCompare(key, null) { Relation = relation };
-        return OneIn(5) ? compare with { Key = "", Range = Range() } : compare;
+        return OneIn(5) ? compare with { Key = "", Range = Outside(Range()) } : compare;
     }
 
     private T[] Some<T>(int most, Func<T> draw) =>

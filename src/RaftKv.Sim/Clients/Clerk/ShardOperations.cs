@@ -7,10 +7,10 @@ using RaftKv.Sim.Checks;
 namespace RaftKv.Sim.Workload;
 
 /// <summary>
-/// Moves shards. Each change must write a map that follows from the one before it. <see cref="SideShards"/> demands in
+/// Moves shards. Each change must write a map that follows from the one before it. <see cref="Convergence"/> demands in
 /// the end that the shards are where the last map wants them, and nowhere else.
 /// </summary>
-internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration configuration, SideShards? shards)
+internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration configuration)
 {
     private const string Property = "shards go where they are sent";
 
@@ -74,8 +74,8 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
     {
         job.Announce("read the map of the shards");
         var (floor, known) = (_maps.Count, await job.Clerk.GetShardMapAsync());
-        job.Require(shards is null ? known is null : IsAmong(known!, 0), Property, $"gets {Text(known)}");
-        job.MayBeRejected = shards is null;
+        job.Require(job.Store.IsSharded ? IsAmong(known!, 0) : known is null, Property, $"gets {Text(known)}");
+        job.MayBeRejected = !job.Store.IsSharded;
         await using var administrator = new ShardAdministrator(job.Clerk);
         var map = await administrator.ReadAsync(job.Token);
         job.Require(IsAmong(map, floor - 1), "a read sees what was committed before it", $"gets {Text(map)}");
@@ -138,9 +138,9 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
                     && _maps.Skip(first).Zip(_maps.Skip(first + 1)).Any(pair => isDone(pair.First, pair.Second)),
                 Property, $"returns {Text(map)} after {string.Join("; ", _maps.Skip(first).Select(Text))}");
             // Otherwise a leader with an older map may have moved a shard again.
-            if (configuration.Operations!.IsFaultFree && isAlone && changes == _changes)
-                job.Require(shards!.HaveArrived(map), Property, $"returns {Text(map)} before the shards are there");
-            cluster.Checks.Situations.Reach(Situation.ShardsMoved);
+            if (configuration.Operations is { IsFaultFree: true } && isAlone && changes == _changes)
+                job.Require(cluster.Current.HaveShardsArrived(map), Property, $"returns {Text(map)} too early");
+            cluster.Situations.Reach(Situation.ShardsMoved);
             _openChanges--;
         }
         catch (KvRejectedException)

@@ -17,66 +17,68 @@ internal sealed class StoreClient : RepeatingFaults
     private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
     private readonly SimNode _host;
+    private readonly int _number;
     private readonly List<Job> _jobs = [];
     private readonly List<Connection> _connections = [];
-    private int _calls;
+    private int _names;
 
     /// <param name="world">The world.</param>
     /// <param name="cluster">The servers.</param>
     /// <param name="configuration">The settings of the seed.</param>
     /// <param name="name">The name of the host.</param>
-    /// <param name="lane">The number of the client.</param>
-    public StoreClient(SimWorld world, SimCluster cluster, SeedConfiguration configuration, string name, int lane)
-        : base(world, configuration.Operations!.Interval, Concern.Workload, lane * 10)
+    /// <param name="number">The number of the client.</param>
+    public StoreClient(SimWorld world, SimCluster cluster, SeedConfiguration configuration, string name, int number)
+        : base(world, IntervalOf(configuration), Concern.Workload, number * 10)
     {
-        (_cluster, _configuration) = (cluster, configuration);
-        _host = world.AddNode(name, _ => Connect(Draws(world.Decisions.Stream(Concern.Workload, (lane * 10) + 1), 0)));
+        _cluster = cluster;
+        _configuration = configuration;
+        _number = number;
+        var choose = world.Decisions.Stream(Concern.Workload, (number * 10) + 1);
+        _host = world.AddNode(name, _ => Connect(Draws(choose, 0)));
     }
 
-    public required CheckedStore Store { get; init; }
+    /// <summary>The operations and the checks of the store. A restore or a recovery replaces them.</summary>
+    public required OperationMix Mix { get; set; }
 
-    public required GroupId Group { get; init; }
+    /// <summary>Whether the client runs only what it is told, and never gives up.</summary>
+    public bool IsAuditor { get; init; }
 
-    /// <summary>The operations with their weights. Without any, the client runs only what it is told.</summary>
-    public IReadOnlyList<(int Weight, Func<Job, Task> Run)> Operations { get; init; } = [];
+    public GroupId Group => Mix.Group;
 
     public new SimWorld World => base.World;
 
     public NodePlatform Platform => _host.Platform!;
 
-    /// <summary>The number of calls so far.</summary>
-    public int Calls => _calls;
+    /// <summary>The calls of each Clerk that the client has had.</summary>
+    public IEnumerable<CheckedCalls> Calls => _connections.Select(connection => connection.Calls);
 
     public bool IsIdle => _jobs.Count == 0;
 
     public IEnumerable<string> Waiting =>
-        _jobs.Select(job => job.Title).OfType<string>().Concat(_connections.SelectMany(each => each.Calls.Waiting));
+        _jobs.Select(job => job.Title).OfType<string>().Concat(Calls.SelectMany(calls => calls.Waiting));
 
     /// <summary>The servers that the store has, or has had.</summary>
     public IReadOnlyList<string> Servers =>
         Group == GroupId.First ? _cluster.Addresses : [.. _cluster.Addresses.Take(_configuration.Nodes)];
 
-    private bool HasFixedMembers => !Store.IsSharded && !_configuration.Operations!.ChangesMembers
-        && _configuration.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
-
     public override void Start()
     {
         _host.Start();
-        if (Operations.Count > 0)
+        if (!IsAuditor)
             base.Start();
     }
 
-    public string NextName() => $"{_host.Name}.{++_calls}";
+    public string NextName() => $"{_host.Name}.{++_names}";
 
     public void Reach(bool isReached, Situation situation)
     {
         if (isReached)
-            _cluster.Checks.Situations.Reach(situation);
+            _cluster.Situations.Reach(situation);
     }
 
     /// <summary>Runs an operation that is no incident.</summary>
     public void Run(Func<Job, Task> operation) =>
-        _host.Post(() => Run(operation, Draws(World.Decisions.Stream(Concern.Workload, -_host.Index), 0), null));
+        _host.Post(() => Run(operation, World.Decisions.Stream(Concern.Workload, -_host.Index), null));
 
     /// <summary>Disposes the Clerk, which ends its operations, and goes on with one that has other options.</summary>
     public async Task ReconnectAsync(Job job)
@@ -95,53 +97,71 @@ internal sealed class StoreClient : RepeatingFaults
 
     protected override void Strike()
     {
-        var (incident, draw) = (World.Trace.Incident, Draws(Choose, World.Trace.Incident!.Value.Number));
-        var drawn = Choose.Choose("operation", Operations.Sum(operation => operation.Weight));
-        var operation = Operations.First(operation => (drawn -= operation.Weight) < 0).Run;
-        if (_jobs.Count < MostJobs)
-            _host.Post(() => Run(operation, draw, incident));
+        var incident = World.Trace.Incident;
+        var choose = Choose;
+        var mostJobs = _configuration.Operations is null ? _configuration.Workload.CallersPerClerk : MostJobs;
+        if (_jobs.Count < mostJobs)
+            _host.Post(() => Run(Mix.Draw(choose, _host.Name), choose, incident));
     }
 
-    private RequestDraws Draws(IDecisions choose, int number) =>
-        new(choose, _configuration, Store, $"{_host.Name[1..]}.{number}");
+    private static TimeSpan IntervalOf(SeedConfiguration configuration) => configuration.Operations?.Interval
+        ?? configuration.Workload.ThinkTime / configuration.Workload.CallersPerClerk;
+
+    private RequestDraws Draws(IDecisions choose, int operation) =>
+        new(choose, _configuration, Mix.Store, $"{_number}.{operation}");
 
     private void Connect(RequestDraws draw)
     {
-        var (election, isPatient) = (_configuration.ElectionTimeout, _configuration.Operations!.IsFaultFree);
-        var calls = new CheckedCalls(World, Store, NextName);
-        var consistency = draw.OneIn(2) || Operations.Count == 0
-            ? ReadConsistency.ReadIndex
-            : draw.Any(Enum.GetValues<ReadConsistency>());
+        var history = Mix.Store.History;
+        var calls = new CheckedCalls(World, () => Mix.Store, history is null ? NextName : null);
         var options = new ClerkOptions
         {
-            // Servers that have left would never answer.
-            Endpoints = HasFixedMembers && draw.OneIn(4) ? [draw.Any([.. Servers])] : Servers,
-            Reads = new ReadOptions
-            {
-                Consistency = consistency,
-                Servers = consistency != ReadConsistency.Log && (HasFixedMembers || Store.IsSharded) && draw.OneIn(2)
-                    ? Servers : null,
-            },
+            Endpoints = Servers,
             ClusterId = SimCluster.ClusterId,
             Group = Group,
             AttemptTimeout = _configuration.Workload.AttemptTimeout,
-            OperationTimeout = !isPatient && Operations.Count > 0 && draw.OneIn(4)
+            OperationTimeout = Timeout.InfiniteTimeSpan,
+            Observer = history is null ? calls : history.ObserverOf(_number, calls),
+        };
+        if (!IsAuditor)
+            options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);
+        _connections.Add(new Connection(new Clerk(Platform, options), options, calls));
+    }
+
+    private ClerkOptions WithTimeout(ClerkOptions options) => _configuration.Workload.OperationTimeout > TimeSpan.Zero
+        ? options with { OperationTimeout = _configuration.Workload.OperationTimeout }
+        : options;
+
+    private ClerkOptions WithAnyOptions(ClerkOptions options, RequestDraws draw)
+    {
+        // Servers that have left would never answer.
+        var hasFixedMembers = _configuration.HasFixedMembers();
+        var isPatient = _configuration.Operations!.IsFaultFree;
+        var consistency = draw.OneIn(2) ? ReadConsistency.ReadIndex : draw.Any(Enum.GetValues<ReadConsistency>());
+        return options with
+        {
+            Endpoints = hasFixedMembers && !Mix.Store.IsSharded && draw.OneIn(4) ? [draw.Any([.. Servers])] : Servers,
+            Reads = new ReadOptions
+            {
+                Consistency = consistency,
+                Servers = consistency != ReadConsistency.Log && hasFixedMembers && draw.OneIn(2) ? Servers : null,
+            },
+            OperationTimeout = !isPatient && draw.OneIn(4)
                 ? draw.Time(0, 3) + TimeSpan.FromMilliseconds(5)
                 : Timeout.InfiniteTimeSpan,
             MinBackoff = TimeSpan.FromMilliseconds(draw.Any(5, 20)),
-            MaxBackoff = election / draw.Any(1, 2),
+            MaxBackoff = _configuration.ElectionTimeout / draw.Any(1, 2),
             MaxPendingPerSession = draw.OneIn(8) ? 1 : _configuration.Storage.Limits.MaxPendingPerSession,
             Rpc = new() { MaxRequestsInFlight = !isPatient && draw.OneIn(8) ? 4 : 1024 },
             Time = draw.OneIn(2) ? Platform.Time : null,
             TraceEvery = draw.Any(1, 7),
-            Observer = calls,
         };
-        _connections.Add(new Connection(new Clerk(Platform, options), options, calls));
     }
 
     /// <summary>Returns no task, so that an exception that no promise allows fails the seed.</summary>
-    private async void Run(Func<Job, Task> operation, RequestDraws draw, Incident? incident)
+    private async void Run(Func<Job, Task> operation, IDecisions choose, Incident? incident)
     {
+        var draw = Draws(choose, incident?.Number ?? 0);
         using var cancellation = new CancellationTokenSource(
             incident is not null && draw.OneIn(10)
                 ? draw.Any(TimeSpan.FromMilliseconds(2), draw.Time(0, 3)) : Timeout.InfiniteTimeSpan,
@@ -157,7 +177,7 @@ internal sealed class StoreClient : RepeatingFaults
         }
         catch (Exception failure) when (failure switch
         {
-            KvRejectedException => job.MayBeRejected,
+            KvRejectedException => job.MayBeRejected || job.Store.Oracle.IsRetired,
             OperationCanceledException => cancellation.IsCancellationRequested,
             ObjectDisposedException => job.Connection.IsDisposed,
             _ => failure is ClerkUnavailableException or ClerkOutcomeUnknownException,

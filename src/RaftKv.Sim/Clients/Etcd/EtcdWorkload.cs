@@ -56,6 +56,11 @@ internal sealed class EtcdWorkload : IWorkload
 
     public void Start() => _hosts.ForEach(host => host.Start());
 
+    public void Stop()
+    {
+        // The clients plan no call for a time after the faults.
+    }
+
     public Func<bool> Visit(string name)
     {
         var isDone = false;

@@ -86,7 +86,7 @@ internal sealed class KvLab : Lab
 
     public override ClusterChecks Checks => _cluster.Checks;
 
-    public IReadOnlyList<SimStorage> Disks => _cluster.Disks;
+    public IReadOnlyList<SimStorage> Disks => [.. _cluster.Machines.Select(machine => machine.Disk)];
 
     /// <summary>The number of operations with an unknown outcome.</summary>
     public int UnknownOutcomes => _observers.Sum(observer => observer.UnknownOutcomes);

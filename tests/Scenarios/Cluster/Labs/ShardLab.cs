@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
-using RaftKv.Platform;
 using RaftKv.Scenarios.Catalogue;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -31,7 +31,8 @@ internal sealed class ShardLab
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
     private static readonly string? _traceFile = Environment.GetEnvironmentVariable("RAFTKV_SCENARIO_TRACE");
 
-    private readonly ShardedStore _store;
+    private readonly SortedDictionary<NodeId, ShardHost> _shardHosts = [];
+    private readonly ShardHistory _history;
     private readonly Member[] _members;
     private readonly SimNode[] _hosts;
     private readonly IDecisions _choose;
@@ -51,14 +52,14 @@ internal sealed class ShardLab
         [
             .. Enumerable.Range(1, groups * GroupSize).Select(id => new Member(new(id), $"n{id}", MemberRole.Voter)),
         ];
-        _store = new ShardedStore(World, GroupId.First, new Configuration(_members[..GroupSize]), Shards);
-        _hosts = [.. _members.Select(member => World.AddNode(member.Address, platform => Boot(member, platform)))];
+        _history = new ShardHistory(World.Scheduler, Shards);
+        _hosts = [.. AddMachines().Select(machine => machine.Host)];
         Network = new LabNetwork(World.Network, _hosts.Length);
         foreach (var host in _hosts)
             host.Start();
         User = NewClient();
         Await("the map", () =>
-            _store.Hosts.Count == _hosts.Length && _store.Hosts.Values.All(host => host.Map is not null));
+            _shardHosts.Count == _hosts.Length && _shardHosts.Values.All(host => host.Map is not null));
     }
 
     public SimWorld World { get; }
@@ -84,8 +85,14 @@ internal sealed class ShardLab
     {
         var number = ++_clients;
         string[] nodes = [.. _members.Select(member => member.Address)];
-        var client = new KvClient(
-            World, number, platform => new Clerk(platform, _store.ClientOptions(number, nodes, _electionTimeout / 2)));
+        var client = new KvClient(World, number, platform => new Clerk(platform, new ClerkOptions
+        {
+            Endpoints = nodes,
+            ClusterId = SimCluster.ClusterId,
+            AttemptTimeout = _electionTimeout / 2,
+            OperationTimeout = Timeout.InfiniteTimeSpan,
+            Observer = _history.ObserverOf(number),
+        }));
         client.Host.Start();
         Sleep(0);
         return client;
@@ -138,7 +145,7 @@ internal sealed class ShardLab
     }
 
     /// <summary>The newest map that any node knows.</summary>
-    public ShardMap Map => _store.Hosts.Values.Select(host => host.Map).OfType<ShardMap>().MaxBy(map => map.Version)!;
+    public ShardMap Map => _shardHosts.Values.Select(host => host.Map).OfType<ShardMap>().MaxBy(map => map.Version)!;
 
     /// <summary>The nodes of a group.</summary>
     public IReadOnlyList<ShardNode> NodesOf(int group) =>
@@ -149,11 +156,11 @@ internal sealed class ShardLab
 
     /// <summary>The shards that run on the nodes of a group.</summary>
     public IEnumerable<KvServer> ShardsOn(int group) =>
-        NodesOf(group).SelectMany(node => _store.Hosts[new(node.Id)].Shards);
+        NodesOf(group).SelectMany(node => _shardHosts[new(node.Id)].Shards);
 
     /// <summary>The ids of the nodes on which a shard runs.</summary>
     public IEnumerable<int> NodesWith(int shard) =>
-        _store.Hosts.Where(host => host.Value.Shards.Any(server => server.Group.Value == shard))
+        _shardHosts.Where(host => host.Value.Shards.Any(server => server.Group.Value == shard))
             .Select(host => host.Key.Value);
 
     /// <summary>Ends a node by a power loss.</summary>
@@ -252,26 +259,33 @@ internal sealed class ShardLab
 
     private static string Name(int key) => key.ToString(CultureInfo.InvariantCulture);
 
-    private async void Boot(Member member, NodePlatform platform)
+    private static KvServerOptions OptionsOf(Machine machine) => new()
     {
-        var node = new RaftNode(
-            new() { ClusterId = SimCluster.ClusterId, Id = member.Id, Address = member.Address, NodesReturn = true },
-            platform);
-        await _store.ServeAsync(
-            node,
-            new KvServerOptions
-            {
-                ClusterId = SimCluster.ClusterId,
-                Address = member.Address,
-                Replica = new ReplicaOptions
-                {
-                    Raft = new RaftOptions { Id = member.Id, ElectionTimeout = _electionTimeout },
-                    SnapshotEveryEntries = 50,
-                    SnapshotLogPercent = 0,
-                    TrailingEntries = 10,
-                },
-            },
-            failure => World.Scheduler.Fail((SimLoop)platform.Loop, failure));
+        ClusterId = SimCluster.ClusterId,
+        Address = machine.Address,
+        Replica = new ReplicaOptions
+        {
+            Raft = new RaftOptions { Id = machine.Member.Id, ElectionTimeout = _electionTimeout },
+            SnapshotEveryEntries = 50,
+            SnapshotLogPercent = 0,
+            TrailingEntries = 10,
+        },
+    };
+
+    private Machine[] AddMachines()
+    {
+        var cluster = new KnownCluster(World, "the store", Shards, [], new Situations());
+        var founding = FirstStart.Founds(new Configuration(_members[..GroupSize]));
+        Machine[] machines = [.. _members.Select(each => new Machine(World, each.Address, each.Id.Value, OptionsOf))];
+        cluster.Nodes.AddRange(machines);
+        foreach (var machine in machines)
+        {
+            machine.Configure = cluster.Observe;
+            machine.Serving += (node, _) => _shardHosts[machine.Member.Id] = node.Shards!;
+            machine.Install(Shards, machine.Id <= GroupSize ? founding : FirstStart.Joins, machines[..GroupSize]);
+        }
+
+        return machines;
     }
 
     /// <summary>Removes all faults. Then all shards must get to their places, and all keys must be right.</summary>
@@ -282,7 +296,7 @@ internal sealed class ShardLab
         Await("the place of each shard", () => wait.IsDone);
         if (_values[0] is not null)
             CheckAll();
-        var history = _store.History;
+        var history = _history.Operations;
         var verdict = Checker.Check(new KvModel(), history, new Budget { Steps = CheckerSteps }).Verdict;
         if (verdict != Verdict.Linearizable)
             Fail($"linearizability: {verdict}, {HistoryText.Explain(history, CheckerSteps)}");

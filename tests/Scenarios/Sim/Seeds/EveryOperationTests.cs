@@ -41,7 +41,7 @@ public sealed class EveryOperationTests
         using var simulator = ModuleDefinition.ReadModule(typeof(Simulation).Assembly.Location);
         var used = (
             from type in simulator.GetTypes()
-            where type.FullName.StartsWith(typeof(OperationWorkload).Namespace!, StringComparison.Ordinal)
+            where type.FullName.StartsWith(typeof(ClerkWorkload).Namespace!, StringComparison.Ordinal)
             from method in type.Methods
             where method.HasBody
             from instruction in method.Body.Instructions
@@ -72,7 +72,7 @@ public sealed class EveryOperationTests
         [
             " get ", " put ", " append ", " delete range ", " swap ", " scan ", " compact ", " grant ", " renew ",
             " revoke ", " read leases", " watch ", "keeping its value", "keeping its lease", "returning the previous",
-            "count only", "at revision", " lock ", "c81.", "c91.", "move shard", "the tally",
+            "count only", "at revision", " lock ", "c91.", "move shard", "the tally",
             .. Enum.GetNames<KvTarget>().Select(target => $"{target} of "),
             .. Enum.GetNames<KvRelation>().Select(relation => $" {relation} "),
         ];

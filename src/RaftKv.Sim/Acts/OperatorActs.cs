@@ -6,18 +6,16 @@ using RaftKv.Wire;
 namespace RaftKv.Sim.Operator;
 
 /// <summary>
-/// Runs a seed with an operator. It founds a cluster, and does one drawn act after the other, while clients work and
-/// faults occur. Each act is an incident, and leaves a cluster that can work. At the end, that cluster must serve the
-/// clients and report that it is healthy.
+/// The operator of a seed. It founds a cluster, and does one drawn act after the other, while clients work and faults
+/// occur. Each act is an incident, and leaves a cluster that can work.
 /// </summary>
-internal sealed class OperatorRun
+internal sealed class OperatorActs
 {
     private const int Lane = 1;
 
     private readonly OperatorSettings _settings;
     private readonly SimWorld _world;
     private readonly Site _site;
-    private readonly SiteClients _clients;
     private readonly BackupActs _backups;
     private readonly RestartActs _restarts;
     private readonly EtcdFlagActs _flags;
@@ -25,24 +23,23 @@ internal sealed class OperatorRun
     /// <summary>The acts with their weights. An act returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _acts;
 
-    public OperatorRun(ScenarioRun run, SeedConfiguration configuration, OperatorSettings settings)
+    public OperatorActs(Site site)
     {
-        (_settings, _world) = (settings, run.World);
-        _world.Network.Describe = FrameText.Describe;
-        _site = new Site(run, configuration, settings);
-        _clients = new SiteClients(_site);
+        _site = site;
+        _settings = site.Configuration.Operator!;
+        _world = site.World;
         _backups = new BackupActs(_site);
         _restarts = new RestartActs(_site);
         var (members, shards) = (new MemberActs(_site), new ShardActs(_site));
         var damage = new DamageActs(_site);
         var loss = new DiskLossActs(_site, members, shards);
-        var strangers = new StrangerActs(_site, _clients, _backups, damage);
+        var strangers = new StrangerActs(_site, _backups, damage);
         _flags = new EtcdFlagActs(_site, members);
-        _acts = settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
+        _acts = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
             (4, _backups.Save),
-            (4, new RestoreActs(_site, _clients, _backups).Restore),
-            (4, new RecoveryActs(_site, _clients, _backups).Recover),
+            (4, new RestoreActs(_site, _backups).Restore),
+            (4, new RecoveryActs(_site, _backups).Recover),
             (3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
@@ -51,25 +48,17 @@ internal sealed class OperatorRun
             (6, _restarts.Upgrade),
             (3, strangers.Meet),
             (2, new InternalKeyActs(_site).Write),
-            (2, new HealthDrills(_site, _clients).Drill),
+            (2, new HealthDrills(_site).Drill),
         ];
-        run.Servers = [.. _site.Machines.Select(machine => machine.Host)];
-        run.CompleteResult = result => result with
-        {
-            Operations = _clients.Operations,
-            Situations = _site.Situations.ByName(),
-        };
-        foreach (var machine in _site.Machines)
-            run.Describe(machine.Host, () => StateOf(machine));
     }
 
+    /// <summary>Runs the acts, ends the faults, and upgrades the nodes that are still old.</summary>
     public void Run()
     {
-        _site.Cluster.Nodes.AddRange(_site.Machines.Take(_site.Configuration.Nodes));
         var foundsWithFlags = _settings.UsesEtcdFlags && _site.Protocol == ProtocolVersions.Supported.Newest;
         if (!foundsWithFlags)
             Found();
-        _clients.Start();
+        _site.Health.Monitor.Start();
         _site.BeginFaults();
         if (foundsWithFlags)
             _flags.Found();
@@ -95,13 +84,21 @@ internal sealed class OperatorRun
                 Perform(act);
         }
 
-        (_site.Act, _site.Choose) = (null, _world.Decisions.Stream(Concern.Membership));
-        Finish();
+        _site.Act = null;
+        _site.Choose = _world.Decisions.Stream(Concern.Membership);
+        _backups.Finish();
+        _site.Stabilize();
+        _restarts.Upgrade();
+        _site.Health.Monitor.Stop();
     }
 
-    private static NodeState StateOf(Machine machine) => machine.Server?.Replica.Raft is { } raft
-        ? RaftState.Of(raft, null)
-        : new NodeState("no node");
+    /// <summary>Requires that each node and <c>client status</c> report a healthy cluster.</summary>
+    public void RequireHealth()
+    {
+        foreach (var node in _site.Cluster.Nodes)
+            _site.Health.AwaitReady(node);
+        _site.InsistOnNoProblem("client status", () => _site.Health.Status());
+    }
 
     private void Found()
     {
@@ -123,22 +120,7 @@ internal sealed class OperatorRun
         var losesPower = choose.Choose("power loss", 4) > 0;
         foreach (var machine in _site.Machines)
             machine.LosesPower = losesPower;
-        while (true)
-        {
-            var drawn = choose.Choose("act", _acts.Sum(each => each.Weight));
-            if (_acts.First(each => (drawn -= each.Weight) < 0).Run())
-                return;
-        }
-    }
-
-    private void Finish()
-    {
-        _backups.Finish();
-        _site.Stabilize();
-        _restarts.Upgrade();
-        _clients.Finish();
-        foreach (var node in _site.Cluster.Nodes)
-            _site.Health.AwaitReady(node);
-        _site.Insist("client status", () => (_site.LastProblem = _site.Health.Status() ?? "").Length == 0);
+        while (!Swarm.Weighted(choose, "act", _acts)())
+            continue;
     }
 }

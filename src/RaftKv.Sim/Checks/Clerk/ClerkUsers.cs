@@ -1,0 +1,124 @@
+using Google.Protobuf;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Oracle;
+using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>
+/// The users of the Clerks. Each request is written as the calls of etcd that touch the same keys, and must be denied
+/// exactly when the model of etcd denies one of them.
+/// </summary>
+internal sealed class ClerkUsers
+{
+    private static readonly ByteString _zero = ByteString.CopyFrom(0);
+
+    /// <summary>Each user has a role of the same name.</summary>
+    private static readonly (string Name, Permission[] Permissions)[] _users =
+    [
+        (Accounts.Root, []),
+        ("owner", [Grant(Right.Readwrite, "a", "b"), Grant(Right.Write, "b", ""), Grant(Right.Read, "lock/", "lock0")]),
+        ("viewer", [Grant(Right.Read, "\0", "\0")]),
+    ];
+
+    private static readonly Accounts _accounts = _users.SelectMany(SetUp).Append(new AuthEnableRequest())
+        .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
+
+    /// <summary>Since when each server knows the users, or waits for them before it answers.</summary>
+    public TimeSpan? EnforcedSince { get; set; }
+
+    /// <summary>The name in the certificate of a host.</summary>
+    public static string UserOn(string host) => host switch
+    {
+        "c2" => "owner",
+        "c3" => "viewer",
+        _ => Accounts.Root,
+    };
+
+    /// <summary>The users as the cluster stores them.</summary>
+    public static UserStore ToStored() => new()
+    {
+        Enabled = true,
+        Users = { _users.Select(user => new User { Name = user.Name, Roles = { user.Name } }) },
+        Roles = { _users.Select(user => new Role { Name = user.Name, Permissions = { user.Permissions } }) },
+    };
+
+    /// <summary>The server may lag, so the keys of a lease at any earlier time can explain a denial.</summary>
+    public static void Denied(Call call, StoreOracle oracle)
+    {
+        if (StatesOf(call, oracle, since: 0).All(state => IsPermitted(call, state)))
+            oracle.Fail(EtcdProperties.Permissions, $"{call} is denied, but {UserOn(call.Host)} has the permission");
+    }
+
+    public void Answered(Call call, StoreOracle oracle)
+    {
+        var isEnforced = call.At >= EnforcedSince;
+        var since = call.IsStale ? 0 : call.PositionIn(call.Store, 0);
+        if (isEnforced && !StatesOf(call, oracle, since).Any(state => IsPermitted(call, state)))
+            oracle.Fail(EtcdProperties.Permissions, $"{call} is answered, but {UserOn(call.Host)} has no permission");
+    }
+
+    /// <summary>The states that may decide. Only the keys of leases make a difference.</summary>
+    private static IEnumerable<StoreState> StatesOf(Call call, StoreOracle oracle, int since) =>
+        RequestRules.Parts(call.Request).Any(part => part.Lease != 0 || part.Operation == KvOperation.ReadLeases)
+            ? oracle.StatesSince(since)
+            : [oracle.Present];
+
+    private static bool IsPermitted(Call call, StoreState state)
+    {
+        var caller = new Caller(UserOn(call.Host));
+        if (caller.User == Accounts.Root)
+            return true;
+        var model = new EtcdState(state.ForEtcd(), _accounts);
+        var calls = RequestRules.Parts(call.Request).SelectMany(AsEtcd);
+        return calls.All(each => !NamesInternalKey(each) && Permissions.Refusal(model, caller, each) is null);
+    }
+
+    private static bool NamesInternalKey(IMessage call) =>
+        call is RangeRequest range && RequestRules.IsInternal(range.Key.Span);
+
+    private static IEnumerable<IMessage> AsEtcd(KvRequest part) => part.Operation switch
+    {
+        KvOperation.Transaction => part.Transaction!.Compares.Select(each => Read(each.Range ?? KvScan.Of(each.Key))),
+        KvOperation.Get => [Read(KvScan.Of(part.Key))],
+        KvOperation.Scan or KvOperation.Watch => [Read(part.Range!)],
+        KvOperation.Put or KvOperation.Append => [Put(part, readsPrevious: part.ReturnPrevious)],
+        KvOperation.CompareAndSwap => [Put(part, readsPrevious: true)],
+        KvOperation.Delete or KvOperation.DeleteRange => [Delete(part)],
+        KvOperation.GrantLease => [new LeaseGrantRequest()],
+        KvOperation.KeepLease => [new LeaseKeepAliveRequest { ID = part.Lease }],
+        KvOperation.RevokeLease => [new LeaseRevokeRequest { ID = part.Lease }],
+        KvOperation.ReadLeases when part.Lease == 0 => [new LeaseLeasesRequest()],
+        KvOperation.ReadLeases => [new LeaseTimeToLiveRequest { ID = part.Lease, Keys = true }],
+        _ => [new CompactionRequest()],
+    };
+
+    /// <summary>Writes a range as etcd does: a zero byte is the lowest key, and also the end of all keys.</summary>
+    private static RangeRequest Read(KvScan range) => new()
+    {
+        Key = range.First.Length == 0 ? _zero : ByteString.CopyFrom(range.First.Span),
+        RangeEnd = range.End is { } end ? ByteString.CopyFrom(end.Span) : _zero,
+    };
+
+    private static PutRequest Put(KvRequest put, bool readsPrevious) =>
+        new() { Key = ByteString.CopyFrom(put.Key.Span), Lease = put.Lease, PrevKv = readsPrevious };
+
+    private static DeleteRangeRequest Delete(KvRequest delete)
+    {
+        var range = Read(delete.Range ?? KvScan.Of(delete.Key));
+        return new() { Key = range.Key, RangeEnd = range.RangeEnd, PrevKv = delete.ReturnPrevious };
+    }
+
+    private static Permission Grant(Right right, string key, string end) =>
+        new() { PermType = right, Key = ByteString.CopyFromUtf8(key), RangeEnd = ByteString.CopyFromUtf8(end) };
+
+    private static IEnumerable<IMessage> SetUp((string Name, Permission[] Permissions) user) =>
+    [
+        new AuthRoleAddRequest { Name = user.Name },
+        .. user.Permissions.Select(each => new AuthRoleGrantPermissionRequest { Name = user.Name, Perm = each }),
+        new AuthUserAddRequest { Name = user.Name },
+        new AuthUserGrantRoleRequest { User = user.Name, Role = user.Name },
+    ];
+}

@@ -1,0 +1,98 @@
+using System.Text;
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>
+/// Reads and writes a few keys in ways that the checker knows. Every written value is unique, so that a read identifies
+/// the write that it saw.
+/// </summary>
+internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration configuration)
+{
+    /// <summary>Some values fill several disk sectors, because a power loss can lose some and keep others.</summary>
+    private const int LongValueBytes = 1200;
+
+    private readonly WorkloadSettings _settings = configuration.Workload;
+    private readonly StaleReads _staleReads = new();
+
+    public Task PutAsync(Job job)
+    {
+        var width = job.Draw.InPercent(_settings.LongValuePercent) ? LongValueBytes : 0;
+        return job.ExecuteAsync(KvRequest.Put(Key(job), Value(job, width)));
+    }
+
+    public Task AppendAsync(Job job) => job.ExecuteAsync(KvRequest.Append(Key(job), Value(job)));
+
+    public Task DeleteAsync(Job job) => job.ExecuteAsync(KvRequest.Delete(Key(job)));
+
+    public Task SwapAsync(Job job)
+    {
+        var key = Key(job);
+        return job.ExecuteAsync(KvRequest.CompareAndSwap(key, job.Draw.Expected(key), Value(job)));
+    }
+
+    /// <summary>Reads a key. It gives up on named servers, which may have left the group.</summary>
+    public Task GetAsync(Job job)
+    {
+        if (job.Draw.InPercent(_settings.LogReadPercent))
+            return ReadAsync(job, new ReadOptions { Consistency = ReadConsistency.Log });
+        if (job.Draw.InPercent(_settings.StaleReadPercent) && !job.Store.IsSharded)
+            return ReadStaleAsync(job);
+        var options = new ReadOptions { Consistency = job.Draw.Any(ReadConsistency.ReadIndex, ReadConsistency.Lease) };
+        if (!job.Draw.InPercent(_settings.AnyServerPercent))
+            return ReadAsync(job, options);
+        if (!configuration.HasFixedMembers())
+            job.Cancellation.CancelAfter(configuration.ElectionTimeout * 10);
+        return ReadAsync(job, options with { Servers = job.Client.Servers });
+    }
+
+    public Task ScanAsync(Job job)
+    {
+        var range = new KvScan { Prefix = "k", From = Key(job), Limit = job.Draw.Below(4) };
+        if (job.Draw.OneIn(2))
+            range = range with { To = $"k{_settings.Keys - 1}" };
+        return KeyOperations.ReadPagesAsync(job, range, mostPages: 2);
+    }
+
+    public Task TransactAsync(Job job)
+    {
+        var key = Key(job);
+        var other = Key(job);
+        var own = new KvCompare(key, job.Draw.Expected(key));
+        var foreign = new KvCompare(other, job.Draw.Expected(other));
+        var conditions = job.Draw.Any<KvCompare[]>([own, foreign], [foreign, own], [own]);
+        KvRequest[] then = [KvRequest.Put(key, Value(job)), KvRequest.Append(other, Value(job)), KvRequest.Get(key)];
+        var otherwise = job.Draw.Any<KvRequest[]>(
+            [KvRequest.Get(key), KvRequest.Get(other)], [KvRequest.Delete(other), KvRequest.Get(key)], []);
+        return job.ExecuteAsync(KvRequest.Transact(new KvTransaction(conditions, then, otherwise)));
+    }
+
+    /// <summary>Reads the keys one by one. After a scan, the checker could not judge each key by itself.</summary>
+    public async Task ReadAllAsync(Job job)
+    {
+        await job.ExecuteAsync(KvRequest.Get("fresh"));
+        for (var key = 0; key < _settings.Keys; key++)
+            await job.ExecuteAsync(KvRequest.Get($"k{key}"));
+    }
+
+    private static ReadOnlyMemory<byte> Value(Job job, int width = 0) =>
+        Encoding.UTF8.GetBytes(job.Draw.UniqueText().PadRight(width));
+
+    private KvKey Key(Job job) => $"k{job.Draw.Below(_settings.Keys)}";
+
+    private Task<KvResult> ReadAsync(Job job, ReadOptions options) =>
+        KeyOperations.ReadAsync(job, KvRequest.Get(Key(job)), options);
+
+    private async Task ReadStaleAsync(Job job)
+    {
+        var address = job.Draw.Any([.. job.Client.Servers]);
+        var host = cluster.Hosts.First(each => each.Name == address);
+        var generation = host.Generation;
+        var floor = _staleReads.Floor(host.Index, generation);
+        job.Cancellation.CancelAfter(configuration.ElectionTimeout * 10);
+        var answer = await ReadAsync(job, new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [address] });
+        _staleReads.Check(answer.Revision, host.Index, generation == host.Generation ? generation : 0, floor);
+    }
+}

@@ -1,0 +1,53 @@
+using RaftKv.Client;
+using RaftKv.Etcd.Users;
+using RaftKv.Platform;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>Gives each host a certificate, and stores the <see cref="ClerkUsers"/> while the clients begin.</summary>
+internal static class UserSetup
+{
+    public static ClerkUsers Begin(SimWorld world, SimCluster cluster)
+    {
+        foreach (var machine in cluster.Machines)
+            machine.Network = (network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn);
+        var users = new ClerkUsers();
+        world.AddNode("administrator", platform => StoreAsync(world, cluster, users, platform)).Start();
+        return users;
+
+        bool IsServer(string address) => cluster.Machines.Any(machine => machine.Address == address);
+    }
+
+    /// <summary>Returns no task, so that an exception fails the seed.</summary>
+    private static async void StoreAsync(SimWorld world, SimCluster cluster, ClerkUsers users, NodePlatform platform)
+    {
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
+        var value = StoredUsers.NextValue(ClerkUsers.ToStored(), platform.Entropy);
+        await using (var clerk = new Clerk(platform, options))
+        {
+            while (!await TrySwapAsync(clerk, value))
+                continue;
+        }
+
+        // A server that starts later answers no client before it has caught up.
+        while (cluster.Machines.Any(machine => machine.Server?.StateMachine is { } store && Lacks(store)))
+            await Task.Delay(TimeSpan.FromMilliseconds(50), platform.Time);
+        users.EnforcedSince = world.Now;
+
+        static bool Lacks(KeyValue.KvStateMachine store) => store.Read(UserRules.Key) is null;
+    }
+
+    private static async Task<bool> TrySwapAsync(Clerk clerk, byte[] value)
+    {
+        try
+        {
+            await clerk.CompareAndSwapAsync(UserRules.Key, null, value);
+            return true;
+        }
+        catch (ClerkException failure) when (failure is ClerkUnavailableException or ClerkOutcomeUnknownException)
+        {
+            return false;
+        }
+    }
+}

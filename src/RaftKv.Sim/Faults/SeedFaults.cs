@@ -1,0 +1,52 @@
+using RaftKv.Sim.Workload;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>All kinds of faults. Each one does nothing unless the settings of the seed ask for it.</summary>
+internal sealed class SeedFaults
+{
+    private readonly ScenarioRun _run;
+    private readonly SimCluster _cluster;
+    private readonly FaultInjector[] _injectors;
+
+    public SeedFaults(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, IWorkload clients)
+    {
+        _run = run;
+        _cluster = cluster;
+        var world = run.World;
+        _injectors =
+        [
+            new PartitionFaults(world, cluster.Hosts, configuration.Faults),
+            new SlowLinkFaults(world, cluster, configuration),
+            new CrashFaults(world, cluster.Hosts, configuration.Faults),
+            new LeaderFaults(world, cluster, configuration),
+            new RivalFaults(world, cluster, configuration),
+            new RefusalFaults(world, cluster, configuration),
+            new TransferFaults(world, cluster, configuration),
+            new PauseFaults(world, cluster.Hosts, configuration.Faults),
+            new LateReplyFaults(world, cluster, configuration),
+            new ClockFaults(world, cluster, configuration),
+            new StandstillFaults(world, cluster, configuration),
+            new DiskErrorFaults(world, cluster.Hosts, configuration.Faults)
+            {
+                // An operator's machine may run no node, whose restart would repair the disk.
+                RepairAfter = configuration.Operator is null ? TimeSpan.Zero : TimeSpan.FromSeconds(1),
+            },
+            new DiskHangFaults(world, cluster, configuration, clients),
+            new DiskLossFaults(world, cluster, configuration),
+            new MembershipFaults(world, cluster, configuration),
+            new LongTurnFaults(world, cluster, configuration),
+            new StrangerFaults(world, cluster, configuration),
+            new ReadProbes(world, cluster, configuration),
+            .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
+        ];
+    }
+
+    public void Begin() => _run.Inject(_injectors);
+
+    /// <summary>Begins no further fault.</summary>
+    public void Stop() => Array.ForEach(_injectors, injector => injector.Stop());
+
+    /// <summary>Ends the faults, repairs links, disks and clocks, and starts the hosts that are down.</summary>
+    public void Repair() => _run.Repair(_cluster.Hosts);
+}

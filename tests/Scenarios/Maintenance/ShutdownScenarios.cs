@@ -1,0 +1,22 @@
+using Xunit;
+using static RaftKv.Scenarios.Operations.OperatorLab;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>Nodes that stop in order, as after SIGTERM.</summary>
+public sealed class ShutdownScenarios
+{
+    [Fact]
+    public void A_node_stops_without_an_error_while_it_asks_for_the_map_of_the_shards() => Run(lab =>
+    {
+        var founders = lab.Found(1, shards: 2);
+        var joined = lab.Join(founders, 2, shards: 2);
+        founders[0].Host.Pause();
+        lab.Sleep(1);
+
+        Assert.True(joined.Post(_ => joined.Node!.StopAsync()));
+        lab.World.RunFor(TimeSpan.FromSeconds(1));
+
+        Assert.Null(lab.World.Failure);
+    });
+}
