@@ -35,6 +35,11 @@ public sealed class ThirdReleaseNodeTests : IDisposable
             "--initial-advertise-peer-urls", "http://127.0.0.1:30380", "--listen-client-urls", clientUrl,
             "--advertise-client-urls", clientUrl);
         await node.PrintsAsync("serves at");
+        await Eventually.HoldsAsync("the member is ready", async () =>
+        {
+            using var health = await _http.GetAsync(new Uri($"{clientUrl}/readyz"));
+            return health.IsSuccessStatusCode;
+        });
 
         var all = await PostAsync("kv/range", """{"key":"AQ==","range_end":"AA=="}""");
         Assert.Equal(ReleasedData.Rows(files["expected.txt"]), all["kvs"]!.AsArray().Select(Row));
