@@ -16,9 +16,9 @@ public sealed class CommonNameTests
     [InlineData("CN=alice, OU=root, O=shop", "alice")]
     [InlineData("O=shop, CN=Jürgen", "Jürgen")]
     [InlineData("CN=\"a, CN=root\"", "a, CN=root")]
-    [InlineData("OU=root, O=shop", null)]
-    [InlineData("O=root", null)]
-    [InlineData("E=root", null)]
+    [InlineData("OU=root, O=shop, C=DE", null)]
+    [InlineData("O=root, C=DE", null)]
+    [InlineData("L=root", null)]
     [InlineData("", null)]
     public void Other_parts_of_the_subject_and_alternative_names_do_not_count(string subject, string? expected) =>
         Assert.Equal(expected, NameIn(new X500DistinguishedName(subject)));
