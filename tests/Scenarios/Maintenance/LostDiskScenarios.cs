@@ -21,4 +21,19 @@ public sealed class LostDiskScenarios
         lab.Sleep(3);
         wiped.Post(async server => Assert.Contains("new id", (await server.Node.Health.CheckAsync()).ToText()));
     });
+
+    [Fact]
+    public void Health_names_the_loss_of_a_member_of_the_controller_that_has_no_shard() => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards: 2);
+        lab.Join(nodes, 4, shards: 2, 1, 2);
+        var wiped = nodes.First(node => node.Server!.Replica.Raft.Role != Role.Leader);
+        Assert.Empty(wiped.Shards!.Shards);
+        wiped.Directory = "empty";
+        wiped.Serve(shards: 2, joins: true, nodes);
+
+        lab.Sleep(3);
+        Assert.True(wiped.Post(
+            async server => Assert.Contains("new id", (await server.Node.Health.CheckAsync()).ToText())));
+    });
 }

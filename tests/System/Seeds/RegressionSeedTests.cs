@@ -3,68 +3,81 @@ using System.Text.RegularExpressions;
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftKv.Scenarios.Seeds;
 
 /// <summary>
-/// The schedules of seeds that found a rare bug. Each must pass, and its trace must still show the situation. If a
-/// change takes that away, find another <c>noise</c> that reaches it, or write the situation as a scenario.
+/// The settings of seeds that found a rare bug. Each test runs them with other delays until the situation of that bug
+/// occurs, and all these runs must pass. It begins with the <c>noise</c> in the file, and prints the one it needed.
 /// </summary>
-public sealed class RegressionSeedTests
+public sealed class RegressionSeedTests(ITestOutputHelper output)
 {
+    private const ulong MostRuns = 200;
+
     [Fact]
     public void Retries_keep_the_cluster_so_busy_that_new_sessions_expire() =>
-        Assert.InRange(Find(Run(10171552), @"c\d+ +deliver .* Expired").Length, 100, int.MaxValue);
+        Reach(10171552, trace => Find(trace, @"c\d+ +deliver .* Expired").Length >= 100);
 
     [Fact]
-    public void Several_followers_need_snapshots_from_the_same_slow_disk()
+    public void Several_followers_need_snapshots_from_the_same_slow_disk() => Reach(10188159, trace =>
     {
-        var trace = Run(10188159);
-        var sent = Find(trace, @"(n\d+) sends a snapshot to (n\d+)");
-        Assert.Contains(
-            sent.GroupBy(each => each.Groups[1].Value, each => each.Groups[2].Value),
-            leader => leader.Distinct().Count() > 1);
-        Assert.True(Find(trace, "has restored snapshot")[^1].Seconds > EndOfFaults(trace) + 60);
-    }
+        var followersByLeader = Find(trace, @"(n\d+) sends a snapshot to (n\d+)")
+            .GroupBy(sent => sent.Node, sent => sent.Groups[2].Value);
+        var late = EndOfFaults(trace) + 60;
+        return followersByLeader.Any(followers => followers.Distinct().Count() > 1)
+            && Find(trace, "has restored snapshot").Any(restored => restored.Seconds > late);
+    });
 
     [Fact]
-    public void A_leader_loses_its_majority_during_a_change_of_members_and_then_answers_a_Clerk()
-    {
-        var trace = Run(20163027);
-        var changes = Find(trace, @"membership +(n\d+): ");
-        var answers = Find(trace, @"c\d+ +deliver +from (n\d+), .* NotLeader");
-        Assert.Contains(Find(trace, @"(n\d+) steps down: no quorum"), down =>
-            changes.Any(change => change.Node == down.Node && down.Seconds - change.Seconds is > 0 and < 0.2)
-            && answers.Any(answer => answer.Node == down.Node && answer.Seconds > down.Seconds));
-    }
+    public void A_leader_loses_its_majority_during_a_change_of_members_and_then_answers_a_Clerk() =>
+        Reach(20163027, trace =>
+        {
+            var changes = Find(trace, @"membership +(n\d+): ");
+            var answers = Find(trace, @"c\d+ +deliver +from (n\d+), .* NotLeader");
+            return Find(trace, @"(n\d+) steps down: no quorum").Any(down =>
+                changes.Any(change => change.Node == down.Node && down.Seconds - change.Seconds is > 0 and < 0.2)
+                && answers.Any(answer => answer.Node == down.Node && answer.Seconds > down.Seconds));
+        });
 
     [Fact]
-    public void The_snapshot_grows_after_the_faults_because_the_leader_commits_a_long_backlog()
-    {
-        var trace = Run(30113097);
-        var end = EndOfFaults(trace);
-        var bytes = Find(trace, @"has saved snapshot \S+ of (\d+) bytes")
-            .ToLookup(saved => saved.Seconds > end, saved => Number(saved.Groups[1].Value));
-        Assert.True(bytes[true].Max() > 2 * bytes[false].Max(), $"{bytes[false].Max()}, then {bytes[true].Max()}");
-    }
+    public void The_snapshot_grows_after_the_faults_because_the_leader_commits_a_long_backlog() =>
+        Reach(30113097, trace =>
+        {
+            var end = EndOfFaults(trace);
+            var bytes = Find(trace, @"has saved snapshot \S+ of (\d+) bytes")
+                .ToLookup(saved => saved.Seconds > end, saved => Number(saved.Groups[1].Value));
+            return bytes.Count == 2 && bytes[true].Max() > 2 * bytes[false].Max();
+        });
 
     [Fact]
-    public void The_leader_names_no_leader_to_a_damaged_server()
+    public void The_leader_names_no_leader_to_a_damaged_server() => Reach(40173016, trace =>
     {
-        var trace = Run(40173016);
-        var moved = Find(trace, @"(n\d+): Moving node")[^1];
-        var read = Find(trace, $"{moved.Node}: Reading a snapshot")[0];
+        if (Find(trace, @"(n\d+): Moving node") is not [.., var moved]
+            || Find(trace, $"{moved.Node}: Reading a snapshot") is not [var read, ..])
+            return false;
+
         // It asks for the leader twice, and then for the snapshot.
-        Assert.Equal(3, Find(trace, $@"deliver +from {moved.Node}, .* service \d")
-            .Count(request => request.Seconds > moved.Seconds && request.Seconds <= read.Seconds));
-    }
+        return Find(trace, $@"deliver +from {moved.Node}, .* service \d")
+            .Count(request => request.Seconds > moved.Seconds && request.Seconds <= read.Seconds) == 3;
+    });
 
-    private static string[] Run(ulong seed)
+    private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
-        using var trace = new StringWriter();
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");
-        Assert.Null(ScheduleFile.Read(file, ClusterScenario.Instance).Schedule.Run(trace).Violation);
-        return trace.ToString().Split('\n');
+        var schedule = ScheduleFile.Read(file, ClusterScenario.Instance).Schedule;
+        for (var noise = schedule.Noise; noise < schedule.Noise + MostRuns; noise++)
+        {
+            using var trace = new StringWriter();
+            var violation = (schedule with { Noise = noise }).Run(trace).Violation;
+            Assert.True(violation is null, $"with noise {noise}: {violation}");
+            if (!hasSituation(trace.ToString().Split('\n')))
+                continue;
+            output.WriteLine($"{seed}.json reaches its situation with noise {noise}.");
+            return;
+        }
+
+        Assert.Fail($"None of {MostRuns} runs reaches the situation. Change the settings, or write it as a scenario.");
     }
 
     private static double EndOfFaults(string[] trace) => Find(trace, "all links healed")[^1].Seconds;
@@ -72,15 +85,13 @@ public sealed class RegressionSeedTests
     private static Line[] Find(string[] trace, string pattern)
     {
         var regex = new Regex(pattern, RegexOptions.NonBacktracking);
-        Line[] found =
+        return
         [
             .. from line in trace
                let match = regex.Match(line)
                where match.Success
                select new Line(Number(line.TrimStart().Split(' ')[0]), match.Groups),
         ];
-        Assert.True(found.Length > 0, $"The seed no longer reaches '{pattern}'.");
-        return found;
     }
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);

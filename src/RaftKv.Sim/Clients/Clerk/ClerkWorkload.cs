@@ -25,7 +25,6 @@ internal sealed class ClerkWorkload : IWorkload
     private readonly Dictionary<GroupId, StoreOracle> _oracles = [];
     private readonly List<CheckedHistory> _histories = [];
     private bool _isStopped;
-    private bool _isClosing;
 
     public ClerkWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
@@ -239,12 +238,12 @@ internal sealed class ClerkWorkload : IWorkload
             }
         }
 
-        if (_isStopped && _clients.TrueForAll(client => client.IsIdle))
+        if (_isStopped)
         {
-            IsDone = _isClosing && !LeadersWork.Any() && _users is not { EnforcedSince: null };
-            if (!_isClosing)
-                _clients.ForEach(client => client.Run(StoreClient.CloseAsync));
-            _isClosing = true;
+            // Sessions may be scarce, so no client keeps its own until the others have ended.
+            _clients.ForEach(client => client.CloseIfIdle());
+            IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
+                && _users is not { EnforcedSince: null };
         }
 
         if (!IsDone)

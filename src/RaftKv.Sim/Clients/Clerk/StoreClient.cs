@@ -52,7 +52,7 @@ internal sealed class StoreClient : RepeatingFaults
     /// <summary>The calls of each Clerk that the client has had.</summary>
     public IEnumerable<CheckedCalls> Calls => _connections.Select(connection => connection.Calls);
 
-    public bool IsIdle => _jobs.Count == 0;
+    public bool IsClosed => _jobs.Count == 0 && _connections is [.., { IsDisposed: true }];
 
     public IEnumerable<string> Waiting =>
         _jobs.Select(job => job.Title).OfType<string>().Concat(Calls.SelectMany(calls => calls.Waiting));
@@ -86,6 +86,12 @@ internal sealed class StoreClient : RepeatingFaults
         job.Announce("dispose the Clerk, and connect again");
         Connect(job.Draw);
         await CloseAsync(job);
+    }
+
+    public void CloseIfIdle()
+    {
+        if (_jobs.Count == 0 && !IsClosed)
+            Run(CloseAsync);
     }
 
     /// <summary>Disposes the Clerk. Otherwise its session would make the log grow for ever.</summary>
