@@ -22,15 +22,15 @@ public sealed class StatusReportTests
     {
         Answer("long.name:7001", Server(12, Role.Follower, leader: 1, applied: 80));
         Fail("c:1", "unreachable: Connection refused");
-        Answer("a:1", Server(1, Role.Leader, leader: 1, applied: 100));
+        Answer("a:1", Server(1, Role.Leader, leader: 1, applied: 100) with { Release = "0.3.0" });
         Answer("b:1", Server(2, Role.Follower, leader: 1, applied: 101));
         Fail("elsewhere:2", "no response in time");
         Assert.Equal(
             """
-            NODE  ADDRESS         ROLE      TERM  COMMIT  APPLIED  LEADER  LAG
-            1     a:1             leader       7     100      100       1    0
-            2     b:1             follower     7     101      101       1    0
-            12    long.name:7001  learner      7      80       80       1   20
+            NODE  ADDRESS         ROLE      TERM  COMMIT  APPLIED  LEADER  LAG  RELEASE
+            1     a:1             leader       7     100      100       1    0    0.3.0
+            2     b:1             follower     7     101      101       1    0    older
+            12    long.name:7001  learner      7      80       80       1   20    older
             3     c:1             unreachable: Connection refused
             -     elsewhere:2     is no member; no response in time
             """,

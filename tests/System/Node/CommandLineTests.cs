@@ -143,7 +143,7 @@ public sealed class CommandLineTests
         Assert.Equal(1, exitCode);
         Assert.Equal(
             $"""
-            NODE  ADDRESS          ROLE  TERM  COMMIT  APPLIED  LEADER  LAG
+            NODE  ADDRESS          ROLE  TERM  COMMIT  APPLIED  LEADER  LAG  RELEASE
             ?     127.0.0.1:{port}  unreachable: Connection refused
             ?     127.0.0.1:{port + 1}  unreachable: Connection refused
 
