@@ -11,7 +11,8 @@ namespace RaftKv.Scenarios.Seeds;
 /// </summary>
 public sealed class SweepTests
 {
-    private const string DefaultSeeds = "1..3000";
+    /// <summary>They follow the seeds of the default sweep.</summary>
+    private const string DefaultSeeds = "1001..4000";
 
     [Fact]
     public void No_seed_violates_a_property()

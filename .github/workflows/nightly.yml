@@ -1,0 +1,40 @@
+# The checks that take too long for .ci/run. sweep.yml runs new seeds at the same time.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+jobs:
+  check:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: torture
+            run: dotnet run --project tools/Torture -- --minutes 30 --seed $((GITHUB_RUN_ID % 1000000))
+          - name: upgrade
+            run: tools/Torture/upgrade
+          - name: mutants
+            run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 -o artifacts/mutants.tsv
+          - name: planted-bugs
+            run: tools/PlantedBugs/run
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade builds the last release.
+          fetch-depth: 0
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: ${{ matrix.run }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.name }}
+          path: |
+            artifacts/*.tsv
+            artifacts/planted-bugs/*/*.txt
+          if-no-files-found: ignore
