@@ -1,3 +1,5 @@
+using RaftKv.KeyValue;
+
 namespace RaftKv.Etcd.Calls;
 
 /// <summary>
@@ -7,6 +9,12 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
 {
     /// <summary>The status code.</summary>
     public GrpcStatus Status { get; } = status;
+
+    /// <summary>Why the store has refused the call's request; <see langword="null"/> if it has not said so.</summary>
+    public KvReason? Reason { get; private init; }
+
+    /// <summary>The same failure, with the store's reason for it.</summary>
+    public EtcdException Because(KvReason? reason) => new(Status, Message) { Reason = reason };
 
     /// <summary>Creates an exception with etcd's prefix.</summary>
     public static EtcdException Of(GrpcStatus status, string message) => new(status, $"etcdserver: {message}");

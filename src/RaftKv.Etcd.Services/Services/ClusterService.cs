@@ -108,21 +108,11 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         return method with { Action = "Changing the members" };
     }
 
-    private async ValueTask<Configuration> ProposeAsync(MemberChange change, CancellationToken cancellationToken)
+    private ValueTask<Configuration> ProposeAsync(MemberChange change, CancellationToken cancellationToken)
     {
-        try
-        {
-            // etcd's clients add a member before they start it. No majority needs a learner.
-            var force = change.Kind == MemberChangeKind.AddLearner;
-            return await store.Clerk.ChangeMembersAsync([change], force, cancellationToken);
-        }
-        catch (KvRejectedException refused) when (change.Kind == MemberChangeKind.Promote
-            && refused.Message.StartsWith($"{change.Id.Name} has not answered ", StringComparison.Ordinal))
-        {
-            // Clients try again after this text, and give up after others.
-            throw EtcdException.Of(
-                GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader");
-        }
+        // etcd's clients add a member before they start it. No majority needs a learner.
+        var force = change.Kind == MemberChangeKind.AddLearner;
+        return store.Clerk.ChangeMembersAsync([change], force, cancellationToken);
     }
 
     /// <summary>Waits until this member knows every change that was complete when the call began.</summary>

@@ -29,7 +29,7 @@ internal static class Failures
     /// <remarks>After "no leader", clients end their watches. So it must not stand for overload.</remarks>
     public static EtcdException Of(ClerkException failure, bool hasLeader) => failure switch
     {
-        KvRejectedException refused => Of(refused),
+        KvRejectedException refused => Of(refused).Because(refused.Refusal?.Reason),
         not ClerkOutcomeUnknownException when !hasLeader => EtcdException.NoLeader(),
         _ => TimedOut(),
     };
@@ -39,19 +39,20 @@ internal static class Failures
         KvReason.Compacted => EtcdException.Of(GrpcStatus.OutOfRange, Compacted),
         KvReason.FutureRevision =>
             EtcdException.Of(GrpcStatus.OutOfRange, "mvcc: required revision is a future revision"),
-        KvReason.LeaseNotFound => LeaseNotFound(),
+        KvReason.LeaseNotFound or KvReason.InvalidLeaseId => LeaseNotFound(),
         KvReason.PermissionDenied => Users.Access.Denied(),
         KvReason.LeaseExists => EtcdException.Of(GrpcStatus.FailedPrecondition, "lease already exists"),
         KvReason.KeyNotFound => KeyNotFound(),
         KvReason.StoreFull or KvReason.NoSpace =>
             EtcdException.Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded"),
         KvReason.Corrupt => EtcdException.Of(GrpcStatus.DataLoss, "corrupt cluster"),
-        KvReason.ValueTooLong or KvReason.ReadsTooMuch => EtcdException.TooLarge(),
-        // The store's limits that do not depend on its state have only a text.
-        null when refused.Message.Contains(" bytes; the limit ", StringComparison.Ordinal) => EtcdException.TooLarge(),
-        null when refused.Message.Contains(" operations; the limit ", StringComparison.Ordinal) => TooManyOperations(),
-        null when refused.Message.Contains(" are nested more ", StringComparison.Ordinal) => TooManyOperations(),
-        null when refused.Message.Contains(" is no id of a lease", StringComparison.Ordinal) => LeaseNotFound(),
+        KvReason.ValueTooLong or KvReason.ReadsTooMuch or KvReason.KeyTooLong or KvReason.PrefixTooLong
+            or KvReason.RangeStartTooLong or KvReason.RangeEndTooLong or KvReason.TransactionTooLarge
+            or KvReason.CommandTooLarge or KvReason.GivenValueTooLong => EtcdException.TooLarge(),
+        KvReason.TooManyOperations or KvReason.NestedTooDeep => TooManyOperations(),
+        // Clients try again after this text, and give up after others.
+        KvReason.LearnerSilent => EtcdException.Of(
+            GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader"),
         null => EtcdException.Of(GrpcStatus.InvalidArgument, refused.Message),
         _ => EtcdException.Of(GrpcStatus.ResourceExhausted, refused.Message),
     };

@@ -41,7 +41,7 @@ internal sealed class KeyService(Store store, CallAccess access)
             var result = await store.ExecuteAsync(put, call.Cancellation);
             return TransactionConversion.ToPut(result, store.Header(result.Revision));
         }
-        catch (EtcdException missing) when (request.Lease != 0 && missing.Message == Failures.KeyNotFound().Message)
+        catch (EtcdException missing) when (request.Lease != 0 && missing.Reason == KvReason.KeyNotFound)
         {
             // The store looks for the key first. Outside a transaction, etcd looks for the lease first.
             var read = await store.ExecuteAsync(KvRequest.ReadLeases(request.Lease), call.Cancellation);

@@ -8,7 +8,7 @@ public abstract class ClerkException(string message, Exception? inner) : Excepti
 /// </summary>
 public sealed class KvRejectedException(string message) : ClerkException(message, null)
 {
-    /// <summary>The reason as numbers; <see langword="null"/> if the command is invalid in any state.</summary>
+    /// <summary>The reason as numbers; <see langword="null"/> if the command is malformed or not permitted.</summary>
     public KeyValue.KvRefusal? Refusal { get; init; }
 
     /// <summary>The value in the response: the map of a sharded store.</summary>

@@ -65,13 +65,21 @@ public sealed partial class Raft
             if (role != MemberRole.IncomingVoter || Follower(id) is not { } learner
                 || learner.HasCaughtUp(_now, _options.ElectionTimeout.Ticks))
                 continue;
-            var silence = SilenceOf(learner);
-            return silence >= _options.ElectionTimeout * TimeoutsUntilLearnerIsLost
+            return SilenceOfLostLearner(id) is { } silence
                 ? (ProposalStatus.Refused, $"{id.Name} has not answered for {Seconds(silence)}")
                 : (ProposalStatus.Busy, $"{id.Name} has not caught up with the log yet");
         }
 
         return null;
+    }
+
+    /// <summary>How long a learner has not answered, if that is too long to wait for it.</summary>
+    internal TimeSpan? SilenceOfLostLearner(NodeId id)
+    {
+        if (Configuration.Find(id)?.Role != MemberRole.Learner || Follower(id) is not { } learner)
+            return null;
+        var silence = SilenceOf(learner);
+        return silence >= _options.ElectionTimeout * TimeoutsUntilLearnerIsLost ? silence : null;
     }
 
     /// <summary>Completes a change of membership when its configuration is committed.</summary>

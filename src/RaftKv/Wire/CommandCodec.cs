@@ -49,7 +49,17 @@ internal static class CommandCodec
         ReadOnlySpan<byte> body, int maxOperations, [NotNullWhen(true)] out KvCommand? command,
         [NotNullWhen(false)] out string? error)
     {
-        (command, error) = (null, null);
+        error = Read(body, maxOperations, out command)?.Text;
+        return command is not null;
+    }
+
+    /// <summary>
+    /// Like <see cref="TryRead"/>, for a server that tells its client why it cannot decode a command.
+    /// </summary>
+    public static KvProblem? Read(ReadOnlySpan<byte> body, int maxOperations, out KvCommand? command)
+    {
+        command = null;
+        KvProblem? error;
         var reader = new FieldReader(body);
         var hasRequest = reader.TryMessage(1, out var encoded);
         var (clientId, requestId) = (reader.Fixed(2), (ulong)reader.Number(3));
@@ -68,6 +78,6 @@ internal static class CommandCodec
                 Consistency = (ReadConsistency)consistency,
                 Trace = traceParent.IsEmpty ? null : Tracing.Continue(traceParent),
             };
-        return command is not null;
+        return error;
     }
 }

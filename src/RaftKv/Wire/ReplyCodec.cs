@@ -280,6 +280,9 @@ internal static class ReplyCodec
             {
                 Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit),
             };
+        if (message.Refusal is null && result.Status == KvStatus.Rejected
+            && OlderRefusals.Parse(message.Detail) is { } older)
+            result = result with { Refusal = older };
         return message switch
         {
             { Page: { } page } => result with

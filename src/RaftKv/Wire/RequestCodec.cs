@@ -46,12 +46,12 @@ internal static class RequestCodec
     /// <param name="error">Why the request is refused.</param>
     public static bool TryRead(
         ReadOnlySpan<byte> encoded, int maxOperations, [NotNullWhen(true)] out KvRequest? request,
-        [NotNullWhen(false)] out string? error) =>
+        [NotNullWhen(false)] out KvProblem? error) =>
         TryRead(encoded, maxOperations, 0, out request, out error);
 
     private static bool TryRead(
         ReadOnlySpan<byte> encoded, int maxOperations, int depth, [NotNullWhen(true)] out KvRequest? request,
-        [NotNullWhen(false)] out string? error)
+        [NotNullWhen(false)] out KvProblem? error)
     {
         (request, error) = (null, null);
         var reader = new FieldReader(encoded);
@@ -107,7 +107,7 @@ internal static class RequestCodec
         return request is not null;
     }
 
-    private static List<KvScan>? ReadForbidden(ref FieldReader reader, out string? error)
+    private static List<KvScan>? ReadForbidden(ref FieldReader reader, out KvProblem? error)
     {
         (List<KvScan>? ranges, error) = (null, null);
         while (error is null && reader.TryMessage(11, out var encoded))
@@ -121,7 +121,7 @@ internal static class RequestCodec
         return ranges;
     }
 
-    private static KvScan? ReadScan(ReadOnlySpan<byte> encoded, out string? error)
+    private static KvScan? ReadScan(ReadOnlySpan<byte> encoded, out KvProblem? error)
     {
         var reader = new FieldReader(encoded);
         var (prefix, from) = (new KvKey(reader.Bytes(1)), new KvKey(reader.Bytes(2)));
@@ -140,7 +140,7 @@ internal static class RequestCodec
     }
 
     private static KvRequest? ReadTransaction(
-        ReadOnlySpan<byte> encoded, int maxOperations, int depth, out string? error)
+        ReadOnlySpan<byte> encoded, int maxOperations, int depth, out KvProblem? error)
     {
         const int compareField = 1;
         const int thenField = 2;
@@ -151,7 +151,7 @@ internal static class RequestCodec
         var otherwise = Count(ref ahead, elseField);
         error = !ahead.IsAtEnd
             ? Malformed("a transaction", encoded)
-            : KvTransaction.CountProblem(compares + then + otherwise, maxOperations);
+            : KvProblem.IfAbove(maxOperations, compares + then + otherwise, KvReason.TooManyOperations);
         if (error is not null)
             return null;
         var reader = new FieldReader(encoded);
@@ -170,7 +170,7 @@ internal static class RequestCodec
         return count;
     }
 
-    private static KvCompare[] ReadCompares(ref FieldReader reader, int field, int count, ref string? error)
+    private static KvCompare[] ReadCompares(ref FieldReader reader, int field, int count, ref KvProblem? error)
     {
         var compares = new KvCompare[count];
         for (var i = 0; i < count; i++)
@@ -196,7 +196,7 @@ internal static class RequestCodec
     }
 
     private static KvRequest[] ReadOperations(
-        ref FieldReader reader, int field, int count, int maxOperations, int depth, ref string? error)
+        ref FieldReader reader, int field, int count, int maxOperations, int depth, ref KvProblem? error)
     {
         var requests = new KvRequest[count];
         for (var i = 0; i < count && error is null; i++)
@@ -204,7 +204,7 @@ internal static class RequestCodec
             reader.TryMessage(field, out var encoded);
             // Without a limit, the nesting could be as deep as a frame is long.
             if (depth == KvTransaction.MaxDepth)
-                error = $"transactions are nested more than {KvTransaction.MaxDepth} deep";
+                error = new KvRefusal(KvReason.NestedTooDeep, KvTransaction.MaxDepth + 1, KvTransaction.MaxDepth);
             else if (!TryRead(encoded, maxOperations, depth + 1, out var request, out error))
                 break;
             else if (!request.CanBePart)

@@ -55,7 +55,8 @@ internal sealed class CheckedStore
     public void Rejected(Call call, KvRefusal? refusal, string message)
     {
         var (request, shard) = (call.Request, ShardOf(call.Request));
-        if (refusal is null)
+        // These reasons do not depend on the state.
+        if (refusal is null or { Reason: >= KvReason.KeyTooLong })
         {
             if (Oracle.Limits.All(limits => RequestRules.IsValid(request, limits))
                 && (shard is not null || RequestRules.ScansAllShards(request)))

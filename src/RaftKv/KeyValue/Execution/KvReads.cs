@@ -27,7 +27,7 @@ internal sealed class KvReads(KvState state, KvRun run)
     /// <summary>Begins the result of the next request.</summary>
     public void Begin()
     {
-        _isPaged = run.Limits.HasEtcdRules && MaxBytes == KvLimits.HighestEtcdBytes;
+        _isPaged = run.Limits.HasPagedResults;
         _readBytes = 0;
         _roomBytes = state.Sizes.ResultBytes;
     }

@@ -270,7 +270,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public KvResult Query(KvRequest request)
     {
         var limits = request.IsOfEtcd ? _etcdLimits : _options.Limits;
-        return limits.Problem(request) is { } problem ? KvResult.Rejected(problem)
+        return limits.Check.Of(request) is { } problem ? problem.ToResult()
             : request.IsReadOnly ? _reads.Run(request, limits, views: request.Views)
             : KvResult.Rejected($"{request.Operation} is not a read");
     }

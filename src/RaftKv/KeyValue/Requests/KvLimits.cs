@@ -77,6 +77,12 @@ public sealed record KvLimits
     /// </summary>
     internal bool HasEtcdRules { get; init; }
 
+    /// <summary>
+    /// Whether a result ends when it is full, and its caller reads the rest from its own replica. Commands of version 6
+    /// have no field for this: they say it by etcd's rules with etcd's limit.
+    /// </summary>
+    internal bool HasPagedResults => HasEtcdRules && MaxTransactionBytes == HighestEtcdBytes;
+
     /// <summary>The longest time to live of a lease, as in etcd.</summary>
     internal static readonly TimeSpan LongestLease = TimeSpan.FromSeconds(9_000_000_000);
 
@@ -107,13 +113,11 @@ public sealed record KvLimits
     /// </summary>
     internal KvLimits ForEtcd(bool hasEtcdRules) => this with
     {
-        MaxKeyBytes = MaxKeyBytes == Default.MaxKeyBytes ? HighestEtcdBytes : MaxKeyBytes,
-        MaxValueBytes = MaxValueBytes == Default.MaxValueBytes ? HighestEtcdBytes : MaxValueBytes,
-        MaxTransactionBytes =
-            MaxTransactionBytes == Default.MaxTransactionBytes ? HighestEtcdBytes : MaxTransactionBytes,
-        MaxTransactionOperations = MaxTransactionOperations == Default.MaxTransactionOperations
-            ? HighestTransactionOperations
-            : MaxTransactionOperations,
+        MaxKeyBytes = OperatorsLimitOr(HighestEtcdBytes, MaxKeyBytes, Default.MaxKeyBytes),
+        MaxValueBytes = OperatorsLimitOr(HighestEtcdBytes, MaxValueBytes, Default.MaxValueBytes),
+        MaxTransactionBytes = OperatorsLimitOr(HighestEtcdBytes, MaxTransactionBytes, Default.MaxTransactionBytes),
+        MaxTransactionOperations = OperatorsLimitOr(
+            HighestTransactionOperations, MaxTransactionOperations, Default.MaxTransactionOperations),
         HasEtcdRules = hasEtcdRules,
     };
 
@@ -128,135 +132,22 @@ public sealed record KvLimits
     /// Why a command must be rejected in any state; <see langword="null"/> if it is valid. The leader checks this
     /// before it proposes the command. Replicas apply the log without this check.
     /// </summary>
-    public string? Problem(KvCommand command)
-    {
-        if (Problem(command.Request) is { } problem)
-            return problem;
-        var first = command.FirstUnacknowledged.Value;
-        var requestId = command.RequestId.Value;
-        if (first == 0 || first > requestId)
-            return $"the first unacknowledged request {first} is not between 1 and the request {requestId}";
-        return requestId - first >= (ulong)MaxPendingPerSession
-            ? $"request {requestId} is {requestId - first} ahead of the first unacknowledged one; "
-              + $"the limit is {MaxPendingPerSession - 1}"
-            : null;
-    }
+    public string? Problem(KvCommand command) => Check.Of(command)?.Text;
 
     /// <summary>Why a request must be rejected in any state; <see langword="null"/> if it is valid.</summary>
-    public string? Problem(KvRequest request) => request.Operation switch
-    {
-        KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession => null,
-        KvOperation.Scan or KvOperation.Watch => ScanProblem(request.Range),
-        KvOperation.DeleteRange => DeleteProblem(request.Range),
-        KvOperation.Transaction => TransactionProblem(request.Transaction),
-        KvOperation.Compact => request.Revision < 1 ? $"revision {request.Revision} is not positive" : null,
-        KvOperation.GrantLease => LeaseProblem(request.Lease, min: 0)
-            ?? (request.Time < TimeSpan.FromMilliseconds(1) || request.Time > LongestLease
-                ? $"a lease of {request.Time} is not between 1 ms and {LongestLease.TotalSeconds} s"
-                : null),
-        KvOperation.KeepLease or KvOperation.RevokeLease => LeaseProblem(request.Lease, min: 1),
-        KvOperation.ReadLeases => LeaseProblem(request.Lease, min: 0),
-        KvOperation.Alarm => KvAlarm.Read(request.Value.Span) is null ? "the alarm is of an unknown kind" : null,
-        KvOperation.CompareAndSwap => SimpleProblem(request) ?? ValueProblem(request.Expected?.Length ?? 0),
-        >= KvOperation.Get and < KvOperation.CompareAndSwap => SimpleProblem(request),
-        _ => $"operation {(byte)request.Operation} is unknown",
-    };
+    public string? Problem(KvRequest request) => Check.Of(request)?.Text;
+
+    /// <summary>Checks requests against these limits.</summary>
+    internal RequestCheck Check => new(this);
 
     /// <summary>Why a value of this size is not allowed; <see langword="null"/> if it is.</summary>
     internal KvRefusal? TooLong(long valueBytes) => valueBytes > MaxValueBytes
         ? new KvRefusal(KvReason.ValueTooLong, (ulong)valueBytes, (ulong)MaxValueBytes)
         : null;
 
-    private string? ValueProblem(long valueBytes) => TooLong(valueBytes)?.ToString();
-
-    private string? SimpleProblem(KvRequest request)
-    {
-        if ((KeyProblem(request.Key) ?? OptionProblem(request)) is { } problem)
-            return problem;
-        return request.Operation is KvOperation.Get or KvOperation.Delete && !request.Value.IsEmpty
-            ? $"a {request.Operation} has a value"
-            : ValueProblem(request.Value.Length);
-    }
-
-    private static string? LeaseProblem(long id, long min) => id < min ? $"{id} is no id of a lease" : null;
-
-    private static string? OptionProblem(KvRequest request) =>
-        !request.HasOptions ? null
-        : request.Operation is not (KvOperation.Put or KvOperation.Delete)
-            || (request.Operation == KvOperation.Delete
-                && (request.Lease != 0 || request.KeepValue || request.KeepLease))
-        ? $"a {request.Operation} has an option of another operation"
-        : request.KeepValue && !request.Value.IsEmpty ? "a Put that keeps the value has a value"
-        : request.KeepLease && request.Lease != 0 ? "a Put that keeps the lease has a lease"
-        : LeaseProblem(request.Lease, min: 0);
-
-    private string? KeyProblem(KvKey key) => key.Length == 0 ? "the key is empty" : BoundProblem(key, "key");
-
-    private string? ScanProblem(KvScan? range)
-    {
-        if (range is null)
-            return "a Scan has no range";
-        if (range.Limit < 0)
-            return $"the limit of a Scan is {range.Limit}";
-        if (range.Revision < 0)
-            return $"the revision of a Scan is {range.Revision}";
-        // The end of the range of one key is a byte longer than the key.
-        if (range.Single is { } key && key.Length <= MaxKeyBytes)
-            return null;
-        return BoundProblem(range.Prefix, "prefix") ?? BoundProblem(range.From, "beginning")
-            ?? BoundProblem(range.To ?? KvKey.Empty, "end");
-    }
-
-    private string? BoundProblem(KvKey bound, string name) =>
-        bound.Length > MaxKeyBytes ? $"the {name} has {bound.Length} bytes; the limit is {MaxKeyBytes}" : null;
-
-    private string? DeleteProblem(KvScan? range) =>
-        range is { Limit: not 0 } or { HasOptions: true }
-            ? "a DeleteRange has a limit or a revision"
-            : ScanProblem(range);
-
-    private string? TransactionProblem(KvTransaction? transaction)
-    {
-        if (transaction is null)
-            return "a Transaction has no operations";
-        if (KvTransaction.CountProblem(transaction.Count, MaxTransactionOperations) is { } many)
-            return many;
-        long bytes = 0;
-        return PartsProblem(transaction, ref bytes, depth: 1) ?? (bytes > MaxTransactionBytes
-            ? $"the transaction has {bytes} bytes; the limit is {MaxTransactionBytes}"
-            : null);
-    }
-
-    private string? PartsProblem(KvTransaction transaction, ref long bytes, int depth)
-    {
-        if (depth > KvTransaction.MaxDepth)
-            return $"transactions are nested more than {KvTransaction.MaxDepth} deep";
-        foreach (var compare in transaction.Compares)
-        {
-            if ((CompareProblem(compare) ?? ValueProblem(compare.Expected?.Length ?? 0)) is { } problem)
-                return problem;
-            bytes += compare.Key.Length + (compare.Expected?.Length ?? 0);
-        }
-
-        foreach (var operation in transaction.Then.Concat(transaction.Else))
-        {
-            if (!operation.CanBePart)
-                return $"a {operation.Operation} is part of a transaction";
-            if ((operation.Transaction is { } nested
-                ? PartsProblem(nested, ref bytes, depth + 1)
-                : Problem(operation)) is { } problem)
-                return problem;
-            bytes += operation.Key.Length + operation.Value.Length;
-        }
-
-        return null;
-    }
-
-    private string? CompareProblem(KvCompare compare) =>
-        !Enum.IsDefined(compare.Target) || !Enum.IsDefined(compare.Relation) ? "a compare is of an unknown kind"
-        : compare.Range is null ? KeyProblem(compare.Key)
-        : compare.Range.HasOptions || compare.Range.Limit != 0 ? "the range of a compare has a limit or a revision"
-        : ScanProblem(compare.Range);
+    /// <summary>An operator's limit binds both protocols. Where there is none, etcd's clients get etcd's.</summary>
+    private static int OperatorsLimitOr(int etcdLimit, int limit, int unsetLimit) =>
+        limit == unsetLimit ? etcdLimit : limit;
 
     private static void Require(int value, int min, int max, string name)
     {

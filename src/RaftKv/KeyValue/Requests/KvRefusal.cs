@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// Why the state machine did not apply a command, as numbers. Replicas of different releases must agree on the reason,
-/// but they may word it differently. <see cref="ToString"/> gives the text.
+/// Why a command was not applied, as numbers. Replicas of different releases must agree on the reason, but they may
+/// word it differently. <see cref="ToString"/> gives the text.
 /// </summary>
 /// <param name="Reason">The reason.</param>
 /// <param name="Actual">The size, number or id that caused it.</param>
@@ -14,7 +14,8 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
     /// <inheritdoc/>
     public override string ToString() => Reason switch
     {
-        KvReason.ValueTooLong => Text($"the value would have {Actual} bytes; the limit is {Limit}"),
+        KvReason.ValueTooLong or KvReason.GivenValueTooLong => Text(
+            $"the value would have {Actual} bytes; the limit is {Limit}"),
         KvReason.ReadsTooMuch => Text($"the transaction would read {Actual} bytes; the limit is {Limit}"),
         KvReason.SessionHoldsTooMuch => Text(
             $"this session's unacknowledged results have {Actual} bytes of values; the limit is {Limit}"),
@@ -43,14 +44,28 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             + "delete keys and compact, then run `etcdctl alarm disarm`",
         KvReason.Corrupt => "the alarm CORRUPT is raised; replace the damaged member, then run `etcdctl alarm disarm`",
         KvReason.TooManyAlarms => Text($"there would be {Actual} alarms; the limit is {Limit}"),
+        // Older followers recognise the following reasons by their wording, see OlderRefusals.
+        KvReason.KeyTooLong => TooManyBytes("key"),
+        KvReason.PrefixTooLong => TooManyBytes("prefix"),
+        KvReason.RangeStartTooLong => TooManyBytes("beginning"),
+        KvReason.RangeEndTooLong => TooManyBytes("end"),
+        KvReason.TransactionTooLarge => TooManyBytes("transaction"),
+        KvReason.CommandTooLarge => TooManyBytes("command"),
+        KvReason.TooManyOperations => Text(
+            $"the transaction has {Actual} compares and operations; the limit is {Limit}"),
+        KvReason.NestedTooDeep => Text($"transactions are nested more than {Limit} deep"),
+        KvReason.InvalidLeaseId => Text($"{unchecked((long)Actual)} is no id of a lease"),
+        KvReason.LearnerSilent => Text($"node {Actual} has not answered for {Limit / 1000.0:0.0} s"),
         _ => Text($"reason {(byte)Reason} ({Actual}, {Limit})"),
     };
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    private string TooManyBytes(string what) => Text($"the {what} has {Actual} bytes; the limit is {Limit}");
 }
 
 /// <summary>
-/// Why the state machine did not apply a command. Snapshots contain these numbers: never change or reuse one.
+/// Why a command was not applied. Snapshots contain these numbers: never change or reuse one.
 /// </summary>
 public enum KvReason : byte
 {
@@ -116,4 +131,39 @@ public enum KvReason : byte
 
     /// <summary>The store cannot keep another alarm.</summary>
     TooManyAlarms = 20,
+
+    // A server gives the reasons from 64 on before anything enters the log.
+
+    /// <summary>The key is longer than the limit.</summary>
+    KeyTooLong = 64,
+
+    /// <summary>The prefix of a range is longer than a key may be.</summary>
+    PrefixTooLong = 65,
+
+    /// <summary>The start of a range is longer than a key may be.</summary>
+    RangeStartTooLong = 66,
+
+    /// <summary>The end of a range is longer than a key may be.</summary>
+    RangeEndTooLong = 67,
+
+    /// <summary>The keys and values in a transaction have more bytes than the limit.</summary>
+    TransactionTooLarge = 68,
+
+    /// <summary>A transaction has more compares and operations than the limit.</summary>
+    TooManyOperations = 69,
+
+    /// <summary>Transactions are nested deeper than the limit.</summary>
+    NestedTooDeep = 70,
+
+    /// <summary>The command does not fit into a message between the servers.</summary>
+    CommandTooLarge = 71,
+
+    /// <summary>No lease can have this id.</summary>
+    InvalidLeaseId = 72,
+
+    /// <summary>The learner that is to vote does not answer. The numbers are its id and its silence in ms.</summary>
+    LearnerSilent = 73,
+
+    /// <summary>A value in the request is longer than the limit.</summary>
+    GivenValueTooLong = 74,
 }

@@ -37,12 +37,6 @@ public sealed record KvTransaction(
         }
     }
 
-    /// <summary>
-    /// Why a transaction must not have this many compares and operations; <see langword="null"/> if it may.
-    /// </summary>
-    internal static string? CountProblem(int count, int max) =>
-        count > max ? $"the transaction has {count} compares and operations; the limit is {max}" : null;
-
     /// <inheritdoc/>
     public override string ToString() =>
         $"Transaction if ({string.Join(", ", Compares)}) then ({string.Join(", ", Then)}) "

@@ -225,9 +225,9 @@ public sealed class KvServer : IDisposable
         if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
             command = command with { Request = command.Request with { Forbidden = null } };
         var limits = LimitsOf(command.Request);
-        if ((limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
+        if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
-            return new(new KvReply(KvStatus.Rejected, problem));
+            return new(new KvReply(problem.ToResult()));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         _chores.BeginHistory();
         if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
@@ -271,9 +271,8 @@ public sealed class KvServer : IDisposable
             command = _space.Refuse(command);
         var bytes = KvCommandCodec.Encode(command);
         // The options are checked against the size of a message, but etcd's requests can be larger.
-        if (bytes.Length > Replica.MaxCommandBytes)
-            return new KvReply(
-                KvStatus.Rejected, $"the command has {bytes.Length} bytes; the limit is {Replica.MaxCommandBytes}");
+        if (KvProblem.IfAbove(Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
+            return new KvReply(tooLarge.ToResult());
         var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(_referral);
@@ -309,8 +308,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Answers when there are changes, or when the time is over.</summary>
     private async ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client)
     {
-        if (LimitsOf(request).Problem(request) is { } problem)
-            return new KvReply(KvStatus.Rejected, problem);
+        if (LimitsOf(request).Check.Of(request) is { } problem)
+            return new KvReply(problem.ToResult());
         var deadline = Deadline.After(Node.Time, request.Time);
         var revision = request.Revision;
         var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;

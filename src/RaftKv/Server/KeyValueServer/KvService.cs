@@ -11,12 +11,11 @@ internal sealed class KvService(KvServer server) : IRpcService
 
     public void OnRequest(in Frame request, RpcReply reply)
     {
-        var maxOperations = server.Limits.MaxTransactionOperations;
-        if (CommandCodec.TryRead(request.Body, maxOperations, out var command, out var problem))
-            Answer(command, reply);
-        else
+        if (CommandCodec.Read(request.Body, server.Limits.MaxTransactionOperations, out var command) is { } problem)
             // Every server would reject this command, so the client must not try the next one.
-            reply.Send(new KvReply(KvStatus.Rejected, problem));
+            reply.Send(new KvReply(problem.ToResult()));
+        else
+            Answer(command!, reply);
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.

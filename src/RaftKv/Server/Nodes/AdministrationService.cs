@@ -93,6 +93,8 @@ internal sealed class AdministrationService(
             if (!request.Force && await CheckNewMembersAsync(replica, request.Changes) is { } objection)
                 return objection;
             var outcome = await replica.ChangeMembershipAsync(request.Changes, request.Force);
+            if (outcome.Status == ProposalStatus.Refused && RefusalOfPromotion(raft, request.Changes) is { } silent)
+                return new KvReply(new KvResult(KvStatus.Rejected) { Refusal = silent });
             if (outcome.Status != ProposalStatus.Applied)
                 return outcome.ToReply(new Referral(node, replica));
         }
@@ -108,6 +110,12 @@ internal sealed class AdministrationService(
             new KvResult(KvStatus.Ok, ConfigurationCodec.Encode(raft.Configuration)),
             node.Links.AddressOf(raft.Leader, raft.Configuration));
     }
+
+    /// <summary>The etcd API has an error of its own for a learner that cannot be promoted yet.</summary>
+    private static KvRefusal? RefusalOfPromotion(Raft raft, IReadOnlyList<MemberChange> changes) =>
+        changes is [{ Kind: MemberChangeKind.Promote, Id: var id }] && raft.SilenceOfLostLearner(id) is { } silence
+            ? new KvRefusal(KvReason.LearnerSilent, (ulong)id.Value, (ulong)silence.TotalMilliseconds)
+            : null;
 
     private bool AllReadNotes(Raft raft) => raft.Configuration.HasNotes || raft.Configuration.Members.All(member =>
         (member.Id == raft.Id ? self.Versions.Newest : node.Links.VersionOf(member.Id)) >= ProtocolVersions.WithNotes);

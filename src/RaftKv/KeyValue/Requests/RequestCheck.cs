@@ -1,0 +1,143 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Finds what makes a request invalid in any state. The leader checks a write before it proposes it, and replicas apply
+/// the log without this check. Each method returns <see langword="null"/> if it finds nothing.
+/// </summary>
+internal readonly struct RequestCheck(KvLimits limits)
+{
+    public KvProblem? Of(KvCommand command)
+    {
+        if (Of(command.Request) is { } problem)
+            return problem;
+        var first = command.FirstUnacknowledged.Value;
+        var requestId = command.RequestId.Value;
+        if (first == 0 || first > requestId)
+            return $"the first unacknowledged request {first} is not between 1 and the request {requestId}";
+        if (requestId - first >= (ulong)limits.MaxPendingPerSession)
+            return $"request {requestId} is {requestId - first} ahead of the first unacknowledged one; "
+                + $"the limit is {limits.MaxPendingPerSession - 1}";
+        return null;
+    }
+
+    public KvProblem? Of(KvRequest request) => request.Operation switch
+    {
+        KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession => null,
+        KvOperation.Scan or KvOperation.Watch => OfScan(request.Range),
+        KvOperation.DeleteRange => OfDeletion(request.Range),
+        KvOperation.Transaction => OfTransaction(request.Transaction),
+        KvOperation.Compact => request.Revision < 1 ? $"revision {request.Revision} is not positive" : null,
+        KvOperation.GrantLease => OfLeaseId(request.Lease, lowest: 0) ?? OfTimeToLive(request.Time),
+        KvOperation.KeepLease or KvOperation.RevokeLease => OfLeaseId(request.Lease, lowest: 1),
+        KvOperation.ReadLeases => OfLeaseId(request.Lease, lowest: 0),
+        KvOperation.Alarm => KvAlarm.Read(request.Value.Span) is null ? "the alarm is of an unknown kind" : null,
+        KvOperation.CompareAndSwap => OfSingleKey(request) ?? OfValue(request.Expected?.Length ?? 0),
+        >= KvOperation.Get and < KvOperation.CompareAndSwap => OfSingleKey(request),
+        _ => $"operation {(byte)request.Operation} is unknown",
+    };
+
+    private static KvProblem? OfLeaseId(long id, long lowest) =>
+        id < lowest ? new KvRefusal(KvReason.InvalidLeaseId, unchecked((ulong)id)) : null;
+
+    private static KvProblem? OfTimeToLive(TimeSpan time) =>
+        time < TimeSpan.FromMilliseconds(1) || time > KvLimits.LongestLease
+            ? $"a lease of {time} is not between 1 ms and {KvLimits.LongestLease.TotalSeconds} s"
+            : null;
+
+    private static KvProblem? OfOptions(KvRequest request)
+    {
+        if (!request.HasOptions)
+            return null;
+        var hasOptionOfPut = request.Lease != 0 || request.KeepValue || request.KeepLease;
+        var mayHaveThem = request.Operation == KvOperation.Put
+            || (request.Operation == KvOperation.Delete && !hasOptionOfPut);
+        if (!mayHaveThem)
+            return $"a {request.Operation} has an option of another operation";
+        if (request.KeepValue && !request.Value.IsEmpty)
+            return "a Put that keeps the value has a value";
+        if (request.KeepLease && request.Lease != 0)
+            return "a Put that keeps the lease has a lease";
+        return OfLeaseId(request.Lease, lowest: 0);
+    }
+
+    private KvProblem? OfSingleKey(KvRequest request)
+    {
+        if ((OfKey(request.Key) ?? OfOptions(request)) is { } problem)
+            return problem;
+        if (request.Operation is KvOperation.Get or KvOperation.Delete && !request.Value.IsEmpty)
+            return $"a {request.Operation} has a value";
+        return OfValue(request.Value.Length);
+    }
+
+    private KvProblem? OfValue(int bytes) => KvProblem.IfAbove(limits.MaxValueBytes, bytes, KvReason.GivenValueTooLong);
+
+    private KvProblem? OfKey(KvKey key) => key.Length == 0 ? "the key is empty" : OfLength(key, KvReason.KeyTooLong);
+
+    private KvProblem? OfLength(KvKey key, KvReason reason) =>
+        KvProblem.IfAbove(limits.MaxKeyBytes, key.Length, reason);
+
+    private KvProblem? OfScan(KvScan? range)
+    {
+        if (range is null)
+            return "a Scan has no range";
+        if (range.Limit < 0)
+            return $"the limit of a Scan is {range.Limit}";
+        if (range.Revision < 0)
+            return $"the revision of a Scan is {range.Revision}";
+        // The end of the range of one key is a byte longer than the key.
+        if (range.Single is { } key && key.Length <= limits.MaxKeyBytes)
+            return null;
+        return OfLength(range.Prefix, KvReason.PrefixTooLong) ?? OfLength(range.From, KvReason.RangeStartTooLong)
+            ?? OfLength(range.To ?? KvKey.Empty, KvReason.RangeEndTooLong);
+    }
+
+    private KvProblem? OfDeletion(KvScan? range) => range is { Limit: not 0 } or { HasOptions: true }
+        ? "a DeleteRange has a limit or a revision"
+        : OfScan(range);
+
+    private KvProblem? OfTransaction(KvTransaction? transaction)
+    {
+        if (transaction is null)
+            return "a Transaction has no operations";
+        long bytes = 0;
+        return KvProblem.IfAbove(limits.MaxTransactionOperations, transaction.Count, KvReason.TooManyOperations)
+            ?? OfParts(transaction, ref bytes, depth: 1)
+            ?? KvProblem.IfAbove(limits.MaxTransactionBytes, bytes, KvReason.TransactionTooLarge);
+    }
+
+    private KvProblem? OfParts(KvTransaction transaction, ref long bytes, int depth)
+    {
+        if (KvProblem.IfAbove(KvTransaction.MaxDepth, depth, KvReason.NestedTooDeep) is { } tooDeep)
+            return tooDeep;
+        foreach (var compare in transaction.Compares)
+        {
+            var expectedBytes = compare.Expected?.Length ?? 0;
+            if ((OfCompare(compare) ?? OfValue(expectedBytes)) is { } problem)
+                return problem;
+            bytes += compare.Key.Length + expectedBytes;
+        }
+
+        foreach (var part in transaction.Then.Concat(transaction.Else))
+        {
+            if (!part.CanBePart)
+                return $"a {part.Operation} is part of a transaction";
+            var problem = part.Transaction is { } nested ? OfParts(nested, ref bytes, depth + 1) : Of(part);
+            if (problem is not null)
+                return problem;
+            bytes += part.Key.Length + part.Value.Length;
+        }
+
+        return null;
+    }
+
+    private KvProblem? OfCompare(KvCompare compare)
+    {
+        if (!Enum.IsDefined(compare.Target) || !Enum.IsDefined(compare.Relation))
+            return "a compare is of an unknown kind";
+        if (compare.Range is null)
+            return OfKey(compare.Key);
+        if (compare.Range.HasOptions || compare.Range.Limit != 0)
+            return "the range of a compare has a limit or a revision";
+        return OfScan(compare.Range);
+    }
+}
