@@ -261,7 +261,9 @@ internal sealed class Machine
     /// <summary>Fails the run if the node goes on after its disk has reported an error.</summary>
     private void RequireExit()
     {
-        if (_service is null)
+        // The file of the health check holds no data, so the node only reports its error.
+        var isOfProbe = Host.DiskFaults.ReportedError?.Message.Contains("probe.tmp", StringComparison.Ordinal) == true;
+        if (_service is null || isOfProbe)
             return;
         var loop = Host.Platform!.Loop;
         var deadline = Options.Replica.Raft.ElectionTimeout;

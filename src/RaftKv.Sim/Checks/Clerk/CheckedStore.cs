@@ -64,8 +64,11 @@ internal sealed class CheckedStore
         if (Users is not null && message.Contains("permission denied", StringComparison.Ordinal))
         {
             ClerkUsers.Denied(call, Oracle);
+            return;
         }
-        else if (refusal is null)
+
+        // These reasons do not depend on the state.
+        if (refusal is null or { Reason: >= KvReason.KeyTooLong })
         {
             if (Oracle.Limits.All(limits => RequestRules.IsValid(request, limits))
                 && (shard is not null || RequestRules.ScansAllShards(request)))
