@@ -12,7 +12,7 @@ internal sealed record EtcdLimits
     /// <summary>The most compares of a transaction, and the most operations in each of its branches.</summary>
     public int MaxTransactionOperations { get; init; } = 128;
 
-    /// <summary>The most memory for the responses of large ranges. One range alone may have any size.</summary>
+    /// <summary>The most memory for the responses of large ranges. One range alone may exceed it.</summary>
     public long MaxRangeMemoryBytes { get; init; } = long.MaxValue;
 
     /// <summary>Whether a caller without a token is the user that its certificate names.</summary>

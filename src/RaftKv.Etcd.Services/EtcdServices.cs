@@ -64,6 +64,9 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>The ids of the cluster and its members.</summary>
     public ClusterIdentity Identity => _store.Identity;
 
+    /// <summary>The account of the node's memory. Any thread may use it.</summary>
+    public KeyValue.MemoryAccount Memory => _store.Server.Node.Memory;
+
     /// <summary>Asks the other members.</summary>
     public OtherMembers Others => _others;
 

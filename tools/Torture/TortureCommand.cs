@@ -35,7 +35,7 @@ internal static class TortureCommand
         };
         var command = new RootCommand("Runs a real cluster under faults and checks what its clients see.")
         {
-            minutes, seed, electionTimeout, olderBuild, leaseReads,
+            minutes, seed, electionTimeout, olderBuild, leaseReads, Soak.SoakCommand.Create(output),
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),
@@ -68,6 +68,13 @@ internal static class TortureCommand
         var isOver = await Task.WhenAny(running, Task.Delay(Timeout.Infinite, cancellationToken)) == running;
         cluster.Dispose();
         log.Say("run", $"{run.Rounds} rounds with {log.Counts}");
+        return Conclude(log, directory, isOver);
+    }
+
+    /// <summary>Gives the verdict, and deletes the files unless something failed.</summary>
+    /// <returns>The exit code.</returns>
+    public static int Conclude(EventLog log, string directory, bool isOver)
+    {
         if (log.Failure is { } failure)
         {
             log.Say("run", $"FAILED: {failure}");

@@ -11,6 +11,9 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// <summary>Creates an exception with etcd's prefix.</summary>
     public static EtcdException Of(GrpcStatus status, string message) => new(status, $"etcdserver: {message}");
 
+    /// <summary>The member lacks the memory for the call now. Clients retry later.</summary>
+    public static EtcdException TooManyRequests() => Of(GrpcStatus.ResourceExhausted, "too many requests");
+
     /// <summary>The request is too large.</summary>
     public static EtcdException TooLarge() => Of(GrpcStatus.InvalidArgument, "request is too large");
 

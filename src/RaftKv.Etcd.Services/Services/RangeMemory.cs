@@ -1,20 +1,30 @@
 using RaftKv.Etcd.Calls;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>Limits the memory of the large ranges that a member reads and sends at the same time.</summary>
 /// <param name="maxBytes">See <see cref="EtcdLimits.MaxRangeMemoryBytes"/>.</param>
-internal sealed class RangeMemory(long maxBytes)
+/// <param name="account">The account of the node.</param>
+internal sealed class RangeMemory(long maxBytes, MemoryAccount account)
 {
     private long _reservedBytes;
 
-    /// <summary>Changes the memory of one range. A range that is alone may have any size.</summary>
-    /// <exception cref="EtcdException">Other ranges use the memory that this one needs.</exception>
+    /// <summary>Changes the memory of one range. A range that is alone may take all that the node can spare.</summary>
+    /// <exception cref="EtcdException">The member does not have the memory.</exception>
     public void Change(long from, long to)
     {
         var others = _reservedBytes - from;
-        if (to > from && others > 0 && to > maxBytes - others)
-            throw EtcdException.Of(GrpcStatus.ResourceExhausted, "too many requests");
+        if (to <= from)
+            account.Add(MemoryUse.Answers, to - from);
+        else if (others > 0 && to > maxBytes - others)
+            throw EtcdException.TooManyRequests();
+        else if (!account.TryAdd(MemoryUse.Answers, to - from, isSmall: false))
+            throw others > 0 ? EtcdException.TooManyRequests() : TooLarge(to);
         _reservedBytes = others + to;
     }
+
+    private static EtcdException TooLarge(long bytes) => EtcdException.Of(
+        GrpcStatus.ResourceExhausted,
+        $"this member has no memory for a response of more than {bytes} bytes; read the range in pages, with a limit");
 }

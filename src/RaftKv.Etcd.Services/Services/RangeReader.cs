@@ -171,6 +171,8 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         if (page.Rest is not { } view)
         {
             selection.Add(page.Items);
+            if (selection.Bytes > MemoryAccount.SmallBytes && !_hasWritten)
+                Reserve(0, selection.Bytes);
             return selection.Finish();
         }
 

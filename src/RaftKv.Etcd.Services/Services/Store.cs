@@ -27,7 +27,7 @@ internal sealed class Store
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
         Identity = new ClusterIdentity(node.ClusterId, server);
-        Memory = new RangeMemory(limits.MaxRangeMemoryBytes);
+        Memory = new RangeMemory(limits.MaxRangeMemoryBytes, server.Node.Memory);
         _stale = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [node.Address] };
         Clerk = Clerk.InNode(
             platform,

@@ -11,6 +11,9 @@ namespace RaftKv.Etcd.Services;
 /// <param name="start">The first revision whose changes are wanted.</param>
 internal sealed class Watch(long id, WatchCreateRequest request, long start)
 {
+    /// <summary>The approximate memory of a watch and its wait, without the keys of its range.</summary>
+    private const int ObjectsBytes = 768;
+
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput);
     private readonly bool _wantsDeletes = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete);
     private readonly bool _wantsPrevious = request.PrevKv;
@@ -20,6 +23,12 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
     private long _bytes;
 
     public long Id => id;
+
+    /// <summary>See <see cref="MemoryOf"/>.</summary>
+    public long MemoryBytes { get; } = MemoryOf(request);
+
+    /// <summary>The approximate memory of the events in the next response, as objects and encoded.</summary>
+    public long UnsentBytes { get; private set; }
 
     public KvScan Range { get; } = RangeConversion.ToScan(request.Key, request.RangeEnd);
 
@@ -44,12 +53,18 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
     /// <summary>Whether the watch has read all its changes up to the store's present revision.</summary>
     public bool IsCurrent => Waiting is { List: not null };
 
+    /// <summary>The approximate memory of a watch without events.</summary>
+    public static long MemoryOf(WatchCreateRequest request) =>
+        ObjectsBytes + (2L * (request.Key.Length + request.RangeEnd.Length));
+
     /// <summary>Adds changes to the next response, in fragments if it is large and the client wants that.</summary>
     /// <param name="changes">The changes, before the filters.</param>
     /// <param name="header">The header, to know its size.</param>
     /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
-    public void Add(IEnumerable<KvEvent> changes, ResponseHeader header, int fragmentBytes)
+    /// <returns>The growth of <see cref="UnsentBytes"/>.</returns>
+    public long Add(IEnumerable<KvEvent> changes, ResponseHeader header, int fragmentBytes)
     {
+        var before = UnsentBytes;
         foreach (var change in changes.Where(change => change.IsDelete ? _wantsDeletes : _wantsPuts))
         {
             var converted = ToEvent(change);
@@ -62,13 +77,18 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
 
             _unsent[^1].Events.Add(converted);
             _bytes += more;
+            var content = (long)change.Key.Length + converted.Kv.Value.Length + (converted.PrevKv?.Value.Length ?? 0);
+            UnsentBytes += KvEvent.ObjectsBytes + (2 * content);
         }
+
+        return UnsentBytes - before;
     }
 
     /// <summary>Ends the response. There is none if no change has passed the filters.</summary>
     public IReadOnlyList<WatchResponse> TakeResponse(ResponseHeader header)
     {
         (var fragments, _unsent) = (_unsent, null);
+        UnsentBytes = 0;
         fragments?.ForEach(fragment => fragment.Header = header);
         fragments?[^1].Fragment = false;
         return fragments ?? [];

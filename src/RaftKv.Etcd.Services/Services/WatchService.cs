@@ -10,11 +10,13 @@ internal sealed class WatchService(Store store)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
+    private readonly EventMemory _events = new(store);
+
     public IEnumerable<Method> Methods =>
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            using var watches = new WatchSet(store);
+            using var watches = new WatchSet(store, _events);
             await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches));
         }),
     ];
@@ -33,15 +35,23 @@ internal sealed class WatchService(Store store)
         }
     }
 
-    private static async Task SendAsync(Call call, WatchSet watches)
+    private async Task SendAsync(Call call, WatchSet watches)
     {
         while (true)
         {
-            var responses = await watches.TakeAsync(call.Cancellation);
-            responses.ForEach(call.Write);
-            if (responses.Count > 0)
-                await call.FlushAsync();
+            await watches.WaitAsync(call.Cancellation);
+            await _events.WaitForRoomAsync(call.Cancellation);
+            var sending = await store.ReadStateAsync(() => SendNextAsync(call, watches), call.Cancellation);
+            await sending;
         }
+    }
+
+    /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
+    private Task SendNextAsync(Call call, WatchSet watches)
+    {
+        var responses = watches.Take();
+        responses.ForEach(call.Write);
+        return responses.Count > 0 ? _events.FlushAsync(call, watches.TakenBytes) : Task.CompletedTask;
     }
 
     private static string? Denial(Call call, WatchCreateRequest request)

@@ -1,5 +1,6 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
@@ -8,9 +9,13 @@ namespace RaftKv.Etcd.Services;
 /// The watches of one stream. All responses are made in the order in which they are sent, so progress is neither ahead
 /// of an event nor behind one.
 /// </summary>
-/// <remarks>Nothing is read until the caller asks for more, so a slow client costs no memory.</remarks>
-internal sealed class WatchSet(Store store) : IDisposable
+/// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
+internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposable
 {
+    private readonly MemoryHold _memory = new(store.Server.Node.Memory, MemoryUse.Watches);
+
+    // The responses to a revision that takes several turns to read.
+    private readonly MemoryHold _unsent = new(store.Server.Node.Memory, MemoryUse.Answers);
     private readonly Handoff<(WatchRequest Request, string? Denial)> _requests = new(store.Limits.WatchesPerTurn);
     private readonly Dictionary<long, Watch> _watches = [];
     private readonly Queue<Watch> _behind = [];
@@ -20,6 +25,9 @@ internal sealed class WatchSet(Store store) : IDisposable
     private bool _isProgressAsked;
     private bool _isProgressDue;
 
+    /// <summary>The approximate memory of the events that <see cref="Take"/> has returned last.</summary>
+    public long TakenBytes { get; private set; }
+
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
     /// <param name="denial">Why the client may not create the watch; <see langword="null"/> if it may.</param>
@@ -27,14 +35,13 @@ internal sealed class WatchSet(Store store) : IDisposable
     public ValueTask AskAsync(WatchRequest request, string? denial, CancellationToken cancellationToken) =>
         _requests.AddAsync((request, denial), cancellationToken);
 
-    /// <summary>Waits for the next responses. There may be none. Call it once at a time.</summary>
-    public async ValueTask<List<WatchResponse>> TakeAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until <see cref="Take"/> may have responses. Call it once at a time.</summary>
+    public async ValueTask WaitAsync(CancellationToken cancellationToken)
     {
         // Work from the last turn must wait for the next one.
         if (_behind.Count > 0)
             await Task.Yield();
         await _requests.Added.WaitAsync(cancellationToken);
-        return await store.ReadStateAsync(Take, cancellationToken);
     }
 
     /// <summary>Ends all watches.</summary>
@@ -52,9 +59,11 @@ internal sealed class WatchSet(Store store) : IDisposable
     /// <summary>Says that there may be something to send.</summary>
     private void Signal() => _requests.Added.Set();
 
-    private List<WatchResponse> Take()
+    /// <summary>Makes the next responses. There may be none. The state must be that of an applied entry.</summary>
+    public List<WatchResponse> Take()
     {
-        (var limits, _responses) = (store.Limits, []);
+        var limits = store.Limits;
+        TakenBytes = 0;
         while (_requests.Count > 0)
         {
             var asked = _requests.Take();
@@ -67,7 +76,7 @@ internal sealed class WatchSet(Store store) : IDisposable
 
         var (revisions, bytes) = (0L, 0L);
         for (var i = 0; i < limits.WatchesPerTurn && revisions < limits.RevisionsPerTurn && bytes < limits.BytesPerTurn
-            && _behind.TryDequeue(out var watch); i++)
+            && eventMemory.HasRoom && _behind.TryDequeue(out var watch); i++)
         {
             if (!watch.HasEnded)
                 Read(watch, ref revisions, ref bytes);
@@ -76,7 +85,10 @@ internal sealed class WatchSet(Store store) : IDisposable
         ReportProgress();
         if (_behind.Count > 0)
             Signal();
-        return _responses;
+        // An idle stream must not keep its last events in memory.
+        var responses = _responses;
+        _responses = [];
+        return responses;
     }
 
     private void Create(WatchCreateRequest request, string? denial)
@@ -86,6 +98,8 @@ internal sealed class WatchSet(Store store) : IDisposable
             : request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
             ? "mvcc: duplicate watch ID provided on the WatchStream"
             : null);
+        if (problem is null && !_memory.TryResize(_memory.Bytes + Watch.MemoryOf(request)))
+            problem = "etcdserver: too many requests";
         if (problem is not null)
         {
             Send(-1, new WatchResponse { Created = true, Canceled = true, CancelReason = problem });
@@ -114,23 +128,23 @@ internal sealed class WatchSet(Store store) : IDisposable
         var result = Server.StateMachine.ReadEvents(watch.Range, watch.Next, watch.Seen);
         if (result.Events is not { } events)
         {
-            // The header has no revision, so that no client resumes behind the lost events. As in etcd, the id stays
-            // in use until the client cancels it.
-            watch.HasEnded = true;
-            watch.TakeResponse(store.Header());
-            _responses.Add(new WatchResponse
-            {
-                Header = new ResponseHeader(store.Header()) { Revision = 0 },
-                WatchId = watch.Id,
-                Canceled = true,
-                CompactRevision = Server.StateMachine.OldestRevision,
-            });
+            Abandon(watch, Server.StateMachine.OldestRevision);
             return;
         }
 
         var header = store.Header(events.Revision);
-        watch.Add(events.Changes, header, store.Limits.MaxRequestBytes);
-        if (events.Seen == 0 && watch.TakeResponse(header) is { Count: > 0 } fragments)
+        var added = watch.Add(events.Changes, header, store.Limits.MaxRequestBytes);
+        var unsent = _unsent.Bytes + added;
+        var hasRoom = events.Seen == 0 || _unsent.TryResize(unsent);
+        _unsent.Resize(unsent);
+        if (!hasRoom)
+        {
+            // The revision does not fit into the memory. The client must list the keys, as after a compaction.
+            Abandon(watch, events.Revision + 2);
+            return;
+        }
+
+        if (events.Seen == 0 && TakeResponse(watch, header) is { Count: > 0 } fragments)
         {
             _responses.AddRange(fragments);
             watch.IsSilent = false;
@@ -142,6 +156,35 @@ internal sealed class WatchSet(Store store) : IDisposable
             change => (long)change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0));
         (watch.Next, watch.Seen) = (events.Revision + 1, events.Seen);
         Continue(watch);
+    }
+
+    /// <summary>Ends a watch that cannot get the changes before a revision.</summary>
+    private void Abandon(Watch watch, long compactRevision)
+    {
+        // The header has no revision, so that no client resumes behind the lost events. As in etcd, the id stays in
+        // use until the client cancels it.
+        watch.HasEnded = true;
+        DropUnsent(watch);
+        _responses.Add(new WatchResponse
+        {
+            Header = new ResponseHeader(store.Header()) { Revision = 0 },
+            WatchId = watch.Id,
+            Canceled = true,
+            CompactRevision = compactRevision,
+        });
+    }
+
+    private IReadOnlyList<WatchResponse> TakeResponse(Watch watch, ResponseHeader header)
+    {
+        TakenBytes += watch.UnsentBytes;
+        _unsent.Resize(_unsent.Bytes - watch.UnsentBytes);
+        return watch.TakeResponse(header);
+    }
+
+    private void DropUnsent(Watch watch)
+    {
+        _unsent.Resize(_unsent.Bytes - watch.UnsentBytes);
+        watch.TakeResponse(new ResponseHeader());
     }
 
     /// <summary>Lets a watch read on, or wait for a change if it has read everything.</summary>
@@ -203,6 +246,8 @@ internal sealed class WatchSet(Store store) : IDisposable
     {
         watch.HasEnded = true;
         _watches.Remove(watch.Id);
+        DropUnsent(watch);
+        _memory.Resize(_memory.Bytes - watch.MemoryBytes);
         if (watch.Waiting is { } waiting)
             Server.Watches.Cancel(waiting);
     }

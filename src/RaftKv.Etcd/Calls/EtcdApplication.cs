@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Metrics;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 
 namespace RaftKv.Etcd.Calls;
@@ -78,6 +79,8 @@ internal sealed class EtcdApplication(
         using HttpCall call = isGrpc
             ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
+        if (!ReferenceEquals(method, health))
+            call.Memory = new MemoryHold(services.Memory, isStream ? MemoryUse.Watches : MemoryUse.Requests);
         await RunAsync(method, call, request.Path);
     }
 

@@ -8,7 +8,8 @@ namespace RaftKv.Etcd.Calls;
 /// <summary>The node's health check, as gRPC defines it for all servers and as etcd's pages show it.</summary>
 internal sealed class HealthService(HealthProbe probe, Raft raft)
 {
-    public Method Check => Method.Open("/grpc.health.v1.Health/Check", "", HealthCheckRequest.Parser, CheckAsync);
+    public Method Check =>
+        Method.SelfChecking("/grpc.health.v1.Health/Check", "", HealthCheckRequest.Parser, CheckAsync);
 
     public Dictionary<string, Func<string, Task<Page>>> Pages => new()
     {

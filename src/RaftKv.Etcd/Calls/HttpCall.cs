@@ -4,6 +4,7 @@ using System.Net;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
@@ -13,6 +14,12 @@ internal abstract class HttpCall : IDisposable
 {
     /// <summary>The bytes of a long response that are sent at a time.</summary>
     private const int ChunkBytes = 64 * 1024;
+
+    /// <summary>The approximate memory of a call without its request.</summary>
+    private const int CallBytes = 8 * 1024;
+
+    /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
+    private const int CopiesOfRequest = 3;
 
     private readonly IFeatureCollection _features;
     private readonly PipeReader _reader;
@@ -38,6 +45,9 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>See <see cref="EtcdOptions.MaxRequestBytes"/>.</summary>
     public required int MaxRequestBytes { get; init; }
+
+    /// <summary>The call's part in the account of the node; <see langword="null"/>: it is never refused.</summary>
+    public MemoryHold? Memory { get; set; }
 
     /// <summary>The token that the client got from <c>Authenticate</c>; <see langword="null"/>: none.</summary>
     public abstract string? Token { get; }
@@ -69,10 +79,11 @@ internal abstract class HttpCall : IDisposable
     /// <param name="requests">An empty queue for them. It stays empty when the client sends no more.</param>
     /// <param name="most">The most requests to read.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="EtcdException">The first request is malformed or too large.</exception>
+    /// <exception cref="EtcdException">The first request is malformed or too large, or memory is short.</exception>
     public async Task ReadAsync(
         MessageParser parser, Queue<IMessage> requests, int most, CancellationToken cancellationToken)
     {
+        Reserve(requestBytes: 0);
         try
         {
             ReadResult read;
@@ -117,8 +128,12 @@ internal abstract class HttpCall : IDisposable
     /// <param name="failure">Why it failed; <see langword="null"/> if it succeeded.</param>
     public abstract ValueTask EndAsync(EtcdException? failure);
 
-    /// <summary>Releases the timer of the deadline.</summary>
-    public void Dispose() => _ending?.Dispose();
+    /// <summary>Releases the memory, and the timer of the deadline.</summary>
+    public void Dispose()
+    {
+        Memory?.Dispose();
+        _ending?.Dispose();
+    }
 
     /// <summary>The failure that a client sees when its call was cancelled.</summary>
     public EtcdException Cancelled() => Cancellation.IsCancellationRequested && !_aborted.IsCancellationRequested
@@ -134,11 +149,18 @@ internal abstract class HttpCall : IDisposable
     protected abstract IMessage? TryParse(
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length);
 
+    private void Reserve(long requestBytes)
+    {
+        if (Memory?.TryResize(CallBytes + (CopiesOfRequest * requestBytes)) == false)
+            throw EtcdException.TooManyRequests();
+    }
+
     private void Decode(in ReadResult read, MessageParser parser, Queue<IMessage> requests, int most)
     {
         var rest = read.Buffer;
         try
         {
+            Reserve(rest.Length);
             while (requests.Count < most && TryParse(parser, rest, read.IsCompleted, out var length) is { } request)
             {
                 requests.Enqueue(request);

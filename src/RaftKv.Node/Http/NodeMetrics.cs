@@ -29,6 +29,9 @@ internal sealed class NodeMetrics : IDisposable
             () => GC.GetTotalPauseDuration().TotalSeconds);
         Counter(
             "process_cpu_seconds_total", "CPU time of the process.", () => Environment.CpuUsage.TotalTime.TotalSeconds);
+        Gauge(
+            "raftkv_live_heap_bytes", "Memory of the objects that have survived the last full garbage collection.",
+            () => LastFullCollection().PromotedBytes);
         Gauge("process_resident_memory_bytes", "Memory of the process.", () => Environment.WorkingSet);
         using var process = Process.GetCurrentProcess();
         var started = new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
@@ -58,6 +61,13 @@ internal sealed class NodeMetrics : IDisposable
         _server?.Dispose();
         _meter.Dispose();
         _text.Dispose();
+    }
+
+    private static GCMemoryInfo LastFullCollection()
+    {
+        var blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking);
+        var background = GC.GetGCMemoryInfo(GCKind.Background);
+        return blocking.Index > background.Index ? blocking : background;
     }
 
     private void Gauge(string name, string description, Func<double> read) =>

@@ -162,6 +162,8 @@ internal sealed class NodeHost : IDisposable
                 && _certificates?.Fault(hasPeers: true) is { } unfit)
                 NodeLog.Remark(log, unfit);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
+            if (NodeMemory.CapOf(options.KeyValue) is { } cap)
+                NodeLog.MemoryCap(log, cap);
             var store = new StoreNodeOptions(options, _options.DataDirectory, fault => _ended.TrySetResult(fault))
             {
                 Shards = _options.Shards,

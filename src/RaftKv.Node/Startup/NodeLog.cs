@@ -21,6 +21,9 @@ internal static partial class NodeLog
     [LoggerMessage(21, LogLevel.Warning, "{Remark}")]
     public static partial void Remark(ILogger logger, string remark);
 
+    [LoggerMessage(30, LogLevel.Information, "{Cap}")]
+    public static partial void MemoryCap(ILogger logger, string cap);
+
     [LoggerMessage(4, LogLevel.Critical, "stopped because of a fault")]
     public static partial void Fault(ILogger logger, Exception fault);
 }

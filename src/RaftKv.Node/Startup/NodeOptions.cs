@@ -146,7 +146,7 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(1, 7 * 1024 * 1024)]
     public int MaxValueBytes { get; set; } = 1024 * 1024;
 
-    [Description("Memory quota in MiB for keys, values and sessions; further writes are refused. The leader's setting "
+    [Description("Quota in MiB for keys, values and sessions; further writes are refused. The leader's setting "
         + "applies. 0: 30 % of the memory that the process may use.")]
     [Range(0, 1024 * 1024 * 1024)]
     public int MaxStoreMegabytes { get; set; }
@@ -167,8 +167,8 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(0, int.MaxValue)]
     public int CompareStatesSeconds { get; set; }
 
-    [Description("Memory in MiB for values and history; the others are on the disk. Needs MaxStoreMegabytes. 0: "
-        + "everything is in memory.")]
+    [Description("Most memory in MiB for values and history; the others are on the disk. Needs MaxStoreMegabytes. "
+        + "0: what the node can spare.")]
     [Range(0, 1024 * 1024 * 1024)]
     public int ValueMemoryMegabytes { get; set; }
 
@@ -298,7 +298,7 @@ internal sealed class NodeOptions : IValidatableObject
     public KvServerOptions ToServerOptions(bool joins = false, Func<IScratchFile>? createScratchFile = null)
     {
         var rpc = new RpcOptions();
-        return new KvServerOptions
+        var server = new KvServerOptions
         {
             ClusterId = ClusterId,
             Address = Members[$"{Id}"],
@@ -318,7 +318,6 @@ internal sealed class NodeOptions : IValidatableObject
                     ElectionPriority = ElectionPriority,
                 },
                 SnapshotEveryEntries = SnapshotEveryEntries,
-                MaxLogBytes = ShareOfMemory(),
                 FirstStart = joins ? FirstStart.Joins : FirstStart.Refused,
             },
             Storage = new() { SegmentBytes = SegmentBytes },
@@ -330,26 +329,19 @@ internal sealed class NodeOptions : IValidatableObject
                 KeepHistoryFor = TimeSpan.FromSeconds(KeepHistorySeconds),
                 KeepRevisions = KeepRevisions,
                 CompareStatesEvery = TimeSpan.FromSeconds(CompareStatesSeconds),
-                ValueMemory = ValueMemoryMegabytes > 0 && createScratchFile is not null
-                    ? new ValueMemory((long)ValueMemoryMegabytes << 20, createScratchFile) : null,
                 Limits = new()
                 {
                     MaxKeyBytes = MaxKeyBytes,
                     MaxValueBytes = MaxValueBytes,
-                    MaxStoreBytes = MaxStoreMegabytes > 0 ? (long)MaxStoreMegabytes << 20 : ShareOfMemory(),
+                    MaxStoreBytes =
+                        MaxStoreMegabytes > 0 ? (long)MaxStoreMegabytes << 20 : NodeMemory.DefaultQuotaBytes,
                     MaxSessions = MaxSessions,
                     SessionTimeout = TimeSpan.FromSeconds(SessionTimeoutSeconds),
                 },
             },
         };
+        return NodeMemory.Fit(server, this, createScratchFile);
     }
-
-    /// <summary>
-    /// The default memory for the store, and the most for the log while a snapshot is being saved. The rest is for a
-    /// second store while a snapshot is restored, and for garbage. The runtime knows the limits of a container and of
-    /// <c>DOTNET_GCHeapHardLimit</c>.
-    /// </summary>
-    private static long ShareOfMemory() => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 10 * 3;
 
     /// <summary>The host and port on which the node listens for other nodes and for Clerks.</summary>
     private string ListensAt()

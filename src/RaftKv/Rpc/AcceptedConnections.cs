@@ -57,6 +57,9 @@ internal sealed class AcceptedConnections : IDisposable
             ? null
             : Refuse($"all {_all.Count} connections are in use");
 
+    /// <summary>Enters the memory of the connections in the node's account.</summary>
+    public void CountIn(KeyValue.MemoryAccount account) => _clients.Account = _servers.Account = account;
+
     /// <summary>Adds a connection.</summary>
     public void Add(RpcServerConnection connection)
     {

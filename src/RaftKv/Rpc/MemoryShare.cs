@@ -1,3 +1,5 @@
+using RaftKv.KeyValue;
+
 namespace RaftKv.Rpc;
 
 /// <summary>The memory limit that the connections of one kind share.</summary>
@@ -6,7 +8,19 @@ internal sealed class MemoryShare(long maxBytes)
     public long MaxBytes => maxBytes;
 
     /// <summary>The memory in use when each connection was last measured. It may be less now.</summary>
-    public long Bytes { get; set; }
+    public long Bytes
+    {
+        get;
+        set
+        {
+            if (value != field)
+                Account?.Add(MemoryUse.Connections, value - field);
+            field = value;
+        }
+    }
+
+    /// <summary>The account of the node, if it has one.</summary>
+    public MemoryAccount? Account { get; set; }
 
     public bool IsExceeded => Bytes > maxBytes;
 }

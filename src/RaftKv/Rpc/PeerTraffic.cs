@@ -11,6 +11,9 @@ internal sealed class PeerTraffic(NodeId peer)
     /// <summary>The bytes that the connection has accepted.</summary>
     public long SentBytes { get; set; }
 
+    /// <summary>The memory limit that the other node has reported with its last message; 0: none.</summary>
+    public long MemoryBytes { get; set; }
+
     /// <summary>The bytes that have arrived.</summary>
     public long ReceivedBytes { get; set; }
 

@@ -21,6 +21,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>See <see cref="Hello.MemoryBytes"/>.</summary>
+    public long MemoryBytes { get; init; }
+
     /// <summary>The protocol versions that this side supports.</summary>
     public ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
@@ -28,7 +31,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// Creates the hello for the server <paramref name="expected"/>, or for any server with <see cref="NodeId.None"/>.
     /// </summary>
     public Hello Introduce(NodeId expected) =>
-        new(Versions, ClusterId, Node, expected, Address, Founding) { IsSharded = IsSharded };
+        new(Versions, ClusterId, Node, expected, Address, Founding) { IsSharded = IsSharded, MemoryBytes = MemoryBytes };
 
     /// <summary>Whether two fingerprints prove that their owners belong to different clusters.</summary>
     public static bool AreForeign(ulong one, ulong other) => one != 0 && other != 0 && one != other;

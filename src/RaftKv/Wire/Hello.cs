@@ -26,6 +26,9 @@ internal sealed record Hello(
     /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>The memory limit of the dialling server; 0 if it has none, or runs an older release.</summary>
+    public long MemoryBytes { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -33,6 +36,7 @@ internal sealed record Hello(
             NewestVersion = (uint)Versions.Newest,
             OldestVersion = (uint)Versions.Oldest,
             ClusterId = ClusterId,
+            MemoryBytes = MemoryBytes,
             NodeId = From.Value,
             ExpectedNodeId = Expected.Value,
             Address = Address,
@@ -62,6 +66,7 @@ internal sealed record Hello(
                 new(oldest, newest), parsed.ClusterId, new(parsed.NodeId), new(parsed.ExpectedNodeId), parsed.Address,
                 parsed.Founding)
             {
+                MemoryBytes = Math.Clamp(parsed.MemoryBytes, 0, 1L << 50),
                 IsSharded = parsed.Sharded,
             };
         return hello is not null;

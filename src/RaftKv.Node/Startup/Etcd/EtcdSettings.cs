@@ -185,7 +185,7 @@ internal sealed class EtcdSettings
         };
         var options = NodeOptionsLoader.Load(null, values.ToDictionary(
             each => each.Key, each => Convert.ToString(each.Value, CultureInfo.InvariantCulture)));
-        if (quota == 0 && options.ToServerOptions().KeyValue.Limits.MaxStoreBytes >> 20 > DefaultQuotaMegabytes)
+        if (quota == 0)
             options.MaxStoreMegabytes = DefaultQuotaMegabytes;
         return options;
     }

@@ -18,14 +18,23 @@ internal sealed class KvAlarms
     /// About the bytes by which a request makes the store and its history grow, whichever branch runs. It is 0 for the
     /// requests that a full store accepts. Among them are changes of the users.
     /// </summary>
-    public static long CostOf(KvRequest request) => request.Operation switch
+    /// <param name="request">The request.</param>
+    /// <param name="overheadBytes">The bytes of each write beside its key and value.</param>
+    /// <param name="freeFrom">Values of this length or more do not count.</param>
+    public static long CostOf(KvRequest request, int overheadBytes = OverheadBytes, int freeFrom = int.MaxValue)
     {
-        KvOperation.Put or KvOperation.Append or KvOperation.CompareAndSwap =>
-            request.Key.IsInternal ? 0 : OverheadBytes + request.Key.Length + request.Value.Length,
-        KvOperation.GrantLease => OverheadBytes,
-        KvOperation.Transaction => Math.Max(CostOf(request.Transaction!.Then), CostOf(request.Transaction.Else)),
-        _ => 0,
-    };
+        var valueBytes = request.Value.Length < freeFrom ? request.Value.Length : 0;
+        return request.Operation switch
+        {
+            KvOperation.Put or KvOperation.Append or KvOperation.CompareAndSwap =>
+                request.Key.IsInternal ? 0 : overheadBytes + request.Key.Length + valueBytes,
+            KvOperation.GrantLease => overheadBytes,
+            KvOperation.Transaction => Math.Max(
+                CostOf(request.Transaction!.Then, overheadBytes, freeFrom),
+                CostOf(request.Transaction.Else, overheadBytes, freeFrom)),
+            _ => 0,
+        };
+    }
 
     /// <summary>Whether an alarm of a kind is raised.</summary>
     public bool Has(KvAlarmKind kind)
@@ -89,11 +98,11 @@ internal sealed class KvAlarms
     private static KvAlarm[] Ordered(IEnumerable<KvAlarm> alarms) =>
         [.. alarms.OrderBy(alarm => alarm.Kind).ThenBy(alarm => alarm.Member)];
 
-    private static long CostOf(IReadOnlyList<KvRequest> operations)
+    private static long CostOf(IReadOnlyList<KvRequest> operations, int overheadBytes, int freeFrom)
     {
         long cost = 0;
         for (var i = 0; i < operations.Count; i++)
-            cost += CostOf(operations[i]);
+            cost += CostOf(operations[i], overheadBytes, freeFrom);
         return cost;
     }
 }

@@ -34,12 +34,15 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
     }
 
     /// <summary>Reads the changes in a range from a revision on, all of a revision or none.</summary>
-    /// <returns>The changes. There may be none yet, although there are some later.</returns>
+    /// <returns>
+    /// The changes. There may be none yet, although there are some later. <see langword="null"/> if a revision has
+    /// more than <paramref name="mostBytesAtOnce"/>.
+    /// </returns>
     /// <remarks>
     /// With <paramref name="seen"/>, the read may end within a large revision (see <see cref="KvEvents.Seen"/>), and it
     /// leaves out so many records of the first one.
     /// </remarks>
-    public KvEvents ReadEvents(KvScan range, long revision, int mostBytes, long? seen = null)
+    public KvEvents? ReadEvents(KvScan range, long revision, int mostBytes, long mostBytesAtOnce, long? seen)
     {
         var events = new List<KvEvent>();
         var (bytes, visited, last) = (0L, 0, revision - 1);
@@ -52,8 +55,10 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
                 && (bytes > mostBytes || visited > state.Sizes.VisitedRecords || (seen > 0 && visited > 0)))
                 return new KvEvents(events, last);
             ofLast = record.Revision > last ? 0 : ofLast + 1;
-            if (seen is { } before && ofLast == state.Sizes.DeletedPerTurn)
+            if (seen is { } before && (ofLast == state.Sizes.DeletedPerTurn || bytes > mostBytes))
                 return new KvEvents(events, last - 1) { Seen = before + ofLast };
+            if (ofLast > 0 && bytes + (events.Count * KvEvent.ObjectsBytes) > mostBytesAtOnce)
+                return null;
             (last, visited) = (record.Revision, visited + 1);
             if (!range.Contains(record.KeyBytes))
                 continue;
@@ -145,9 +150,10 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
         for (var number = state.History.FirstOf(range.Revision + 1); number < state.History.End;
             number = state.History.After(number))
         {
-            var record = state.History.Read(number);
-            if ((record.IsCreation || record.IsDelete) && range.Contains(record.KeyBytes))
-                count += record.IsDelete ? 1 : -1;
+            // Most changes are updates, whose records can stay on the disk.
+            var isDelete = state.History.IsDelete(number);
+            if ((isDelete || state.History.IsCreation(number)) && range.Contains(state.History.Read(number).KeyBytes))
+                count += isDelete ? 1 : -1;
         }
 
         return count;

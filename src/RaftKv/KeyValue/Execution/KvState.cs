@@ -23,6 +23,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// </summary>
     private const int DroppedPerWrite = 3;
 
+    private readonly MemoryAccount _account = options.Memory ?? new MemoryAccount();
     private FrozenEntries? _cut;
     private long _untidyWrites;
     private long _entriesBytes;
@@ -52,7 +53,13 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// Entries without a value for the keys whose deletion is the last change in the history. Reads of the past need
     /// them.
     /// </summary>
-    public IKvStore Deleted { get; } = new SortedStore(options.Sizes);
+    public SortedStore Deleted { get; } = new(options.Sizes);
+
+    /// <summary>The state's part in the account of the node.</summary>
+    public StateMemory Memory => field ??= new StateMemory(this, _account);
+
+    /// <summary>See <see cref="FrozenEntries.SavedBytes"/>.</summary>
+    public long SavedBytes => _cut?.SavedBytes ?? 0;
 
     public KvHistory History { get; } = new(options.Sizes, space);
 
@@ -110,6 +117,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         EntriesDigest += entry.StateDigest;
         _entriesBytes += entry.MemoryBytes;
         entry.LetMove(space);
+        Memory.EntriesBytes += entry.ResidentBytes;
     }
 
     /// <summary>Begins to keep history.</summary>
@@ -230,8 +238,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
             return;
         }
 
-        var maxChangedBytes = Math.Max(Sizes.FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
-        if (KnowsChanges && History.BytesFrom(_firstChange) > maxChangedBytes)
+        if (KnowsChanges && HasTooManyChanges())
             MarkChanges(long.MaxValue);
         DropCompacted(records);
     }
@@ -339,6 +346,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public void Close()
     {
         IsClosed = true;
+        Memory.Dispose();
         if (_firstInCut == long.MaxValue)
             space?.Close();
     }
@@ -348,6 +356,13 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         SnapshotRevision = Revision;
         MarkChanges(HasHistory ? History.BeginBlock() : long.MaxValue);
+    }
+
+    private bool HasTooManyChanges()
+    {
+        var mostBytes = Math.Max(Sizes.FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
+        var mostRecords = MemoryAccount.StoreShareOf(_account.LimitBytes) / ChangedPart / HistoryBlock.IndexBytes;
+        return History.BytesFrom(_firstChange) > mostBytes || History.CountFrom(_firstChange) > mostRecords;
     }
 
     private void MarkChanges(long first)
@@ -368,6 +383,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         EntriesDigest -= entry.StateDigest;
         _entriesBytes -= entry.MemoryBytes;
+        Memory.EntriesBytes -= entry.ResidentBytes;
     }
 
     private KvItem Complete(in KvItem item) => item.ModRevision > 0 || !HasHistory

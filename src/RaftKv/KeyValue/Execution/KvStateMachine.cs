@@ -20,8 +20,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private KvResult _result;
     private long _unseen;
 
-    // The oldest revision when its changes were last measured, and their bytes.
-    private (long Revision, long Bytes) _oldest;
+    // The oldest revision when its changes were last measured, their bytes and their number.
+    private (long Revision, long Bytes, long Records) _oldest;
 
     /// <summary>Creates an empty store.</summary>
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
@@ -280,14 +280,18 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// none although there are some later.
     /// </summary>
     /// <returns>The changes, or why they cannot be read.</returns>
-    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null) =>
-        !HasHistory ? KvResult.Refused(KvStatus.Busy, KvReason.NoHistory)
-        : revision < OldestRevision ? KvResult.Refused(
-            KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision)
-        : KvResult.Applied(Revision) with
-        {
-            Events = new KvScanner(_state).ReadEvents(range, revision, _options.Limits.MaxScanBytes, seen),
-        };
+    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null)
+    {
+        if (!HasHistory)
+            return KvResult.Refused(KvStatus.Busy, KvReason.NoHistory);
+        if (revision < OldestRevision)
+            return KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision);
+        var mostAtOnce = _options.Memory?.ShareOf(MemoryUse.Events) ?? long.MaxValue;
+        var events = new KvScanner(_state).ReadEvents(range, revision, _options.Limits.MaxScanBytes, mostAtOnce, seen);
+        return events is null
+            ? KvResult.Rejected($"the changes of one revision need more than {mostAtOnce} bytes of memory")
+            : KvResult.Applied(Revision) with { Events = events };
+    }
 
     /// <summary>The current value of a key; <see langword="null"/> if it is absent.</summary>
     public ReadOnlyMemory<byte>? Read(KvKey key) => _state.Store.Find(key)?.Value;
@@ -331,12 +335,24 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>
     internal void Close() => _state.Close();
 
+    /// <summary>Frees a slice of the compacted history. No command may be in progress.</summary>
+    internal void DropCompacted()
+    {
+        _state.DropCompacted(Sizes.DeletedPerTurn);
+        MeasureHistory();
+    }
+
     private void MeasureHistory()
     {
         SettledHistoryBytes = HistoryBytes;
         if (_oldest.Revision != OldestRevision)
-            _oldest = (OldestRevision, SettledHistoryBytes - History.BytesFrom(History.FirstOf(OldestRevision + 1)));
+        {
+            var next = History.FirstOf(OldestRevision + 1);
+            _oldest = (OldestRevision, HistoryBytes - History.BytesFrom(next), History.Count - History.CountFrom(next));
+        }
+
         CompactableBytes = SettledHistoryBytes - _oldest.Bytes;
+        _state.Memory.Measure(compactableRecords: History.Count - _oldest.Records);
     }
 
     private void Replace(KvState state)

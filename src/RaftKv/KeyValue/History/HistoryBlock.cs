@@ -10,6 +10,12 @@ namespace RaftKv.KeyValue;
 /// <param name="expectedRecords">How many records fit before the index of the block must grow.</param>
 internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int capacity, int expectedRecords = 0)
 {
+    /// <summary>The memory of a record that stays when its bytes move: links, offset, and room to grow.</summary>
+    public const int IndexBytes = 44;
+
+    /// <summary>The memory of a block without its records.</summary>
+    public const int ObjectBytes = 400;
+
     private const int FewRecords = 4;
 
     private byte[] _bytes = new byte[capacity];
@@ -66,7 +72,8 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
     /// <summary>Lets the records move to the disk, because no more are added.</summary>
     public void Close(ScratchSpace? space)
     {
-        if (space is not null && Used >= space.Memory.SmallestBytes)
+        // A block that a large record has ended early may be almost empty.
+        if (space is not null && Capacity >= space.Memory.SmallestBytes)
             (_movable, _bytes) = (new MovableBytes(space, _bytes, Used), []);
     }
 

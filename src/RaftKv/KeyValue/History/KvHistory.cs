@@ -51,6 +51,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <summary>The bytes of the records that belong to the state.</summary>
     public long Bytes => BytesFrom(Start);
 
+    /// <summary>The memory that cannot move to the disk, also of records that are compacted but not dropped.</summary>
+    public long ResidentBytes => (HistoryBlock.IndexBytes * CountFrom(_first))
+        + ((long)HistoryBlock.ObjectBytes * _blocks.Count) + (space is null ? BytesFrom(_first) : Last.Capacity);
+
     /// <summary>Whether <see cref="Drop"/> has work.</summary>
     public bool CanDrop => _first < Math.Min(Start, Kept);
 
@@ -135,7 +139,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
             Lease = (long)reader.Varint("lease"),
         };
         if (record.Form == HistoryRecord.Whole)
-            return state with { Value = record.Bytes[record.HeadBytes..][reader.Bytes("value")] };
+            return state with { Value = Detach(record.Bytes[record.HeadBytes..][reader.Bytes("value")]) };
         // The old value is the beginning of every later one, up to the next record with a whole value.
         var length = (int)reader.Varint("length");
         var next = number;
@@ -150,7 +154,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         reader = new SpanReader(record.Bytes.Span[record.HeadBytes..], "history");
         for (var field = 0; field < 4; field++)
             reader.Varint("old state");
-        return state with { Value = record.Bytes[record.HeadBytes..][reader.Bytes("value")][..length] };
+        return state with { Value = Detach(record.Bytes[record.HeadBytes..][reader.Bytes("value")][..length]) };
     }
 
     /// <summary>
@@ -166,6 +170,9 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
 
     /// <summary>Whether a change deleted its key.</summary>
     public bool IsDelete(long number) => LinksOf(number).IsDelete;
+
+    /// <summary>Whether a change created its key.</summary>
+    public bool IsCreation(long number) => LinksOf(number).Form == HistoryRecord.Absent;
 
     /// <summary>The next record of the same key; 0 if there is none.</summary>
     public long NextOfKey(long number) => LinksOf(number).Next;
@@ -195,16 +202,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <summary>The first record of a revision or a later one; <see cref="End"/> if there is none.</summary>
     public long FirstOf(long revision)
     {
-        var (low, high) = ((int)((Start >> PlaceBits) - _firstBlock), _blocks.Count - 1);
-        while (low < high)
-        {
-            var middle = high - ((high - low) / 2);
-            if (_blocks[middle].Count == 0 || _blocks[middle].FirstRevision >= revision)
-                high = middle - 1;
-            else
-                low = middle;
-        }
-
+        var low = LastBlockWhere(block => block.Count > 0 && block.FirstRevision < revision);
         var (first, end) = (0, _blocks[low].Count);
         while (first < end)
         {
@@ -222,16 +220,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long RevisionWithin(long bytes)
     {
         var position = Last.BytesBefore + Last.Used - bytes;
-        var (low, high) = ((int)((Start >> PlaceBits) - _firstBlock), _blocks.Count - 1);
-        while (low < high)
-        {
-            var middle = high - ((high - low) / 2);
-            if (_blocks[middle].BytesBefore > position)
-                high = middle - 1;
-            else
-                low = middle;
-        }
-
+        var low = LastBlockWhere(block => block.BytesBefore <= position);
         var place = 0;
         while (place < _blocks[low].Count && _blocks[low].BytesBefore + _blocks[low].OffsetOf(place) < position)
             place++;
@@ -313,10 +302,31 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
 
     private static int PlaceOf(long number) => (int)(number & ((1 << PlaceBits) - 1));
 
+    /// <summary>Copies a short value. Otherwise its reader would keep a whole block from the disk in memory.</summary>
+    private ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> value) =>
+        space is not null && value.Length < sizes.HistoryBlockBytes / 2 ? value.ToArray() : value;
+
     private byte FormOfExtension(long previous)
     {
         var before = previous == 0 ? HistoryRecord.Whole : Math.Max(HistoryRecord.Whole, LinksOf(previous).Form);
         return before > sizes.AppendsInRow ? HistoryRecord.Whole : (byte)(before + 1);
+    }
+
+    /// <summary>The index of the last block that meets a condition, or else of the block of the start.</summary>
+    private int LastBlockWhere(Func<HistoryBlock, bool> holds)
+    {
+        var low = (int)((Start >> PlaceBits) - _firstBlock);
+        var high = _blocks.Count - 1;
+        while (low < high)
+        {
+            var middle = high - ((high - low) / 2);
+            if (holds(_blocks[middle]))
+                low = middle;
+            else
+                high = middle - 1;
+        }
+
+        return low;
     }
 
     private bool IsAfter(long number, long revision) => number >= Start && RevisionOf(number) > revision;

@@ -20,6 +20,9 @@ internal sealed class SortedStore : IKvStore
     /// <inheritdoc/>
     public int Count { get; private set; }
 
+    /// <summary>The length of all keys.</summary>
+    public long KeyBytes { get; private set; }
+
     /// <inheritdoc/>
     public KvEntry? Find(KvKey key) => _sorted.Find(key) is var number and not 0 ? _entries[number] : null;
 
@@ -30,6 +33,7 @@ internal sealed class SortedStore : IKvStore
             throw new ArgumentException("The key is in the store already.", nameof(entry));
         _sorted.Add(_entries.Add(entry));
         Count++;
+        KeyBytes += entry.Key.Length;
     }
 
     /// <inheritdoc/>
@@ -40,6 +44,7 @@ internal sealed class SortedStore : IKvStore
         var entry = _entries[number];
         _entries.Remove(number);
         Count--;
+        KeyBytes -= key.Length;
         return entry;
     }
 

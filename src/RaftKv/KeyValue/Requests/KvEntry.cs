@@ -38,6 +38,9 @@ internal sealed class KvEntry
     /// <summary>The additional memory of an entry with the fields that only a store with history needs.</summary>
     public const int MetadataBytes = 40;
 
+    /// <summary>The memory that the objects of an entry really take, without the bytes of its key and value.</summary>
+    public const int ObjectsBytes = 208;
+
     /// <summary>Creates an entry with an empty value.</summary>
     public KvEntry(KvKey key)
     {
@@ -97,6 +100,10 @@ internal sealed class KvEntry
     /// The approximate memory of the entry. Quotas use it, so it must depend on key and value only.
     /// </summary>
     public long MemoryBytes => OverheadBytes + (long)Key.Length + _length;
+
+    /// <summary>The memory of the entry that cannot move to the disk. It differs between replicas.</summary>
+    public long ResidentBytes =>
+        ObjectsBytes + (long)Key.Length + (_movable is null ? _buffer.Length : MovableBytes.ObjectBytes);
 
     /// <summary>
     /// The entry for a snapshot. The value is valid until the entry is written again. If it is on the disk, it stays

@@ -8,6 +8,9 @@ namespace RaftKv.KeyValue;
 /// <param name="Previous">The key before the change; <see langword="null"/> if the change created it.</param>
 public sealed record KvEvent(KvItem Item, KvItem? Previous)
 {
+    /// <summary>The approximate memory of an event without the bytes of its key and values.</summary>
+    internal const long ObjectsBytes = 256;
+
     /// <summary>Whether the key was deleted, by a client or because its lease ended.</summary>
     public bool IsDelete => Item.Version == 0;
 

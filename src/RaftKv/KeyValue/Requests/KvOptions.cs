@@ -57,6 +57,9 @@ public sealed record KvOptions
     /// </summary>
     public ValueMemory? ValueMemory { get; init; }
 
+    /// <summary>The account of the node; <see langword="null"/>: the memory has no limit.</summary>
+    internal MemoryAccount? Memory { get; init; }
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the options.</summary>

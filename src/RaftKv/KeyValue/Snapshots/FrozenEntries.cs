@@ -20,11 +20,17 @@ internal sealed class FrozenEntries : IEntriesCut
     /// <inheritdoc/>
     public KvItem Current { get; private set; }
 
+    /// <summary>The memory of the saved entries that cannot move to the disk.</summary>
+    public long SavedBytes { get; private set; }
+
     /// <summary>Saves the old entry before a key is changed, added or removed; null if the key was absent.</summary>
     public void BeforeWrite(KvKey key, KvEntry? entry)
     {
-        if ((_last is null || key > _last) && !_saved.ContainsKey(key))
-            _saved.Add(key, entry?.Copy(_space));
+        if ((_last is not null && key <= _last) || _saved.ContainsKey(key))
+            return;
+        var copy = entry?.Copy(_space);
+        _saved.Add(key, copy);
+        SavedBytes += copy?.ResidentBytes ?? 0;
     }
 
     /// <summary>Frees what was not read.</summary>
@@ -60,6 +66,7 @@ internal sealed class FrozenEntries : IEntriesCut
 
         var (key, entry) = saved.Current;
         _saved.Remove(key);
+        SavedBytes -= entry?.ResidentBytes ?? 0;
         Current = entry?.LiveItem ?? default;
         entry?.Drop();
         _last = key;

@@ -84,6 +84,7 @@ internal sealed class KvSnapshotReader
         }
 
         reader.End();
+        _state.Memory.MeasureRestore();
     }
 
     /// <exception cref="InvalidDataException">Blocks are missing.</exception>

@@ -5,9 +5,14 @@ namespace RaftKv.KeyValue;
 /// <summary>A value or a block of history that is in memory or in a scratch file. Its bytes never change.</summary>
 internal sealed class MovableBytes
 {
+    /// <summary>The memory of this object while its bytes are on the disk, less that of an entry's buffer.</summary>
+    public const int ObjectBytes = 40;
+
     private readonly ScratchSpace _space;
     private readonly int _length;
-    private readonly LinkedListNode<MovableBytes> _node;
+
+    // Both are null while the bytes are on the disk only.
+    private LinkedListNode<MovableBytes>? _node;
     private byte[]? _bytes;
     private int? _place;
     private ulong _checksum;
@@ -18,8 +23,9 @@ internal sealed class MovableBytes
     /// <param name="length">The number of bytes.</param>
     public MovableBytes(ScratchSpace space, byte[] bytes, int length)
     {
-        (_space, _bytes, _length, _node) = (space, bytes, length, new(this));
-        space.Memory.Add(_node, bytes.Length);
+        _space = space;
+        _length = length;
+        Enter(bytes);
     }
 
     /// <summary>Returns the bytes, and keeps them in memory from now on.</summary>
@@ -28,8 +34,8 @@ internal sealed class MovableBytes
         _wasRead = true;
         if (_bytes is { } bytes)
             return bytes;
-        _bytes = bytes = ReadFile();
-        _space.Memory.Add(_node, bytes.Length);
+        bytes = ReadFile();
+        Enter(bytes);
         return bytes;
     }
 
@@ -74,12 +80,20 @@ internal sealed class MovableBytes
         Leave();
     }
 
+    private void Enter(byte[] bytes)
+    {
+        _bytes = bytes;
+        _node = new LinkedListNode<MovableBytes>(this);
+        _space.Memory.Add(_node, bytes.Length);
+    }
+
     private void Leave()
     {
         if (_bytes is null)
             return;
-        _space.Memory.Remove(_node, _bytes.Length);
+        _space.Memory.Remove(_node!, _bytes.Length);
         _bytes = null;
+        _node = null;
     }
 
     private byte[] ReadFile()

@@ -27,15 +27,20 @@ public sealed class ValueMemory(
 
     internal int SmallestBytes => smallestBytes;
 
+    /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>
+    internal MemoryAccount Account { get; init; } = new();
+
     internal IScratchFile CreateFile() => createFile();
 
     /// <summary>Counts bytes that are in memory now. Others may have to move, or even these.</summary>
     internal void Add(LinkedListNode<MovableBytes> added, int bytes)
     {
         Bytes += bytes;
+        Account.Add(MemoryUse.Values, bytes);
         _inMemory.AddLast(added);
         var spared = 0;
-        while (Bytes > maxBytes && _inMemory.First is { } next)
+        var most = Math.Min(maxBytes, Account.RoomForValues);
+        while (Bytes > most && _inMemory.First is { } next)
         {
             if (next.Value.TakeChance() && spared++ < MostSpared)
             {
@@ -52,6 +57,7 @@ public sealed class ValueMemory(
     internal void Remove(LinkedListNode<MovableBytes> removed, int bytes)
     {
         Bytes -= bytes;
+        Account.Add(MemoryUse.Values, -bytes);
         _inMemory.Remove(removed);
     }
 }

@@ -8,8 +8,17 @@ internal sealed class HistoryCleaner(KvServer server)
 {
     private bool _isScheduled;
 
+    /// <summary>Cleans up for a store as long as it runs.</summary>
+    public static void Start(KvServer server)
+    {
+        var cleaner = new HistoryCleaner(server);
+        server.StateMachine.RecordsReleased = cleaner.Schedule;
+        server.StateMachine.Restored += cleaner.Schedule;
+        cleaner.Schedule();
+    }
+
     /// <summary>Frees a slice soon, and further ones until nothing is left.</summary>
-    public void Schedule()
+    private void Schedule()
     {
         if (_isScheduled || !server.StateMachine.History.CanDrop)
             return;
@@ -25,7 +34,7 @@ internal sealed class HistoryCleaner(KvServer server)
             return;
         try
         {
-            server.StateMachine.State.DropCompacted(server.StateMachine.Sizes.DeletedPerTurn);
+            server.StateMachine.DropCompacted();
         }
         catch (IOException fault)
         {

@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 /// Says which history the options no longer want. Every member notes when it reached its revisions, so that a new
 /// leader need not wait for a whole period.
 /// </summary>
-internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine, TimeProvider time)
+internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine, MemoryGuard memory, TimeProvider time)
 {
     /// <summary>As in etcd, a member notes its revision ten times in a period, and at least every 6 minutes.</summary>
     private readonly TimeSpan _noteInterval = new(Math.Min(options.KeepHistoryFor.Ticks, TimeSpan.TicksPerHour) / 10);
@@ -24,8 +24,8 @@ internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine
         get
         {
             var most = options.MaxHistoryBytes;
-            var revision = most > 0 && machine.HistoryBytes > most
-                ? Math.Max(_expired, machine.History.RevisionWithin(most / 4 * 3))
+            var revision = most > 0 && (machine.HistoryBytes > most || memory.IsHistoryTooLarge)
+                ? Math.Max(_expired, machine.History.RevisionWithin(Math.Min(most, machine.HistoryBytes) / 4 * 3))
                 : _expired;
             return revision > machine.OldestRevision ? revision : 0;
         }

@@ -36,12 +36,11 @@ public sealed class KvServer : IDisposable
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
         Turns = new TurnBudget(node.Loop);
-        _space = new SpaceGuard(this);
+        Memory = new MemoryGuard(this, options);
+        _space = new SpaceGuard(this, Memory, HistoryCounts);
+        replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         _chores = new LeaderChores(this, options, electionTimeout / 3);
-        var cleaner = new HistoryCleaner(this);
-        machine.RecordsReleased = cleaner.Schedule;
-        machine.Restored += cleaner.Schedule;
-        cleaner.Schedule();
+        HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;
@@ -74,6 +73,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
+
+    /// <summary>Says how much memory the members have left for the store.</summary>
+    internal MemoryGuard Memory { get; }
 
     /// <summary>Returns the id under which an alarm names a member.</summary>
     internal Func<NodeId, ulong> AlarmIdOf { get; set; } = static member => (ulong)member.Value;
@@ -134,7 +136,7 @@ public sealed class KvServer : IDisposable
         Func<KvStateMachine, ReplicaObserver>? observer = null)
     {
         options.Validate();
-        var machine = new KvStateMachine(options);
+        var machine = new KvStateMachine(options with { Memory = node.Memory });
         var server = new KvServer(
             node, group, options, replica.Raft.ElectionTimeout,
             await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine)), machine);
@@ -267,14 +269,17 @@ public sealed class KvServer : IDisposable
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
         command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
-        if (HistoryCounts && StateMachine.HasHistory && _space.Overflows(command.Request))
-            command = _space.Refuse(command);
-        var bytes = KvCommandCodec.Encode(command);
+        var memoryCost = Memory.CostOf(command.Request);
+        if (_space.Admit(command, memoryCost) is not { } admitted)
+            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
+        var bytes = KvCommandCodec.Encode(admitted);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (bytes.Length > Replica.MaxCommandBytes)
             return new KvReply(
                 KvStatus.Rejected, $"the command has {bytes.Length} bytes; the limit is {Replica.MaxCommandBytes}");
+        Memory.PendingBytes += memoryCost;
         var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
+        Memory.PendingBytes -= memoryCost;
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(_referral);
         if (outcome.Result.Status == default)

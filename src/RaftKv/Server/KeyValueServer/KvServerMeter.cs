@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
 
@@ -39,6 +40,7 @@ public sealed class KvServerMeter : IDisposable
         AddElections();
         AddLog();
         AddClients();
+        AddMemory();
     }
 
     /// <summary>The meter. Add further instruments of the same node to it.</summary>
@@ -152,6 +154,19 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "etcd_server_quota_backend_bytes", "Size at which the store refuses to grow. The leader's limit applies.",
             () => _server.Limits.MaxStoreBytes, "By");
+    }
+
+    private void AddMemory()
+    {
+        var account = _server.Node.Memory;
+        Meter.CreateObservableGauge(
+            "raftkv_memory_bytes",
+            () => LabelNames<MemoryUse>.All.Select(use => Labelled(account.BytesOf(use.Value), "use", use.Label)),
+            "By",
+            "Memory that the node holds for each use, by its own estimate.");
+        Gauge(
+            "raftkv_memory_limit_bytes", "Memory that the node's heap may take; 0: no limit.",
+            () => account.LimitBytes, "By");
     }
 
     private static Measurement<long> Labelled(long value, string name, string label) =>

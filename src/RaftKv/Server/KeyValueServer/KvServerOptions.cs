@@ -46,6 +46,7 @@ public sealed record KvServerOptions
         Rpc = Rpc,
         NodesReturn = NodesReturn,
         Versions = Versions,
+        Memory = KeyValue.Memory,
     };
 
     /// <summary>Checks the settings.</summary>

@@ -24,7 +24,7 @@ internal sealed class LeaderChores : IDisposable
     public LeaderChores(KvServer server, KvOptions options, TimeSpan interval)
     {
         (_server, _interval) = (server, interval);
-        _retention = new HistoryRetention(options, server.StateMachine, server.Node.Time);
+        _retention = new HistoryRetention(options, server.StateMachine, server.Memory, server.Node.Time);
         _comparison = new StateComparison(server, options.CompareStatesEvery);
         _timer = server.Node.Time.CreateTimer(_ => OnTimer(), null, interval, Timeout.InfiniteTimeSpan);
     }

@@ -22,7 +22,7 @@ internal sealed class ConsensusService(NodeId self, ReceiveFromPeer receive, Fun
             return error;
         if (nodeOf(message.From) != sender.From || nodeOf(message.To) != self)
             return $"{sender.From} sent a message from {message.From} to {message.To}";
-        Links?.CountReceived(sender.From, Frame.HeaderBytes + frame.Body.Length);
+        Links?.CountReceived(sender, Frame.HeaderBytes + frame.Body.Length);
         receive(frame.Route.Group, message, sender);
         return null;
     }

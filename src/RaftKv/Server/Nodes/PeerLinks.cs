@@ -64,7 +64,13 @@ internal sealed class PeerLinks(
     }
 
     /// <summary>Counts a message from a node.</summary>
-    public void CountReceived(NodeId server, int bytes) => TrafficOf(server)?.ReceivedBytes += bytes;
+    public void CountReceived(Wire.Hello sender, int bytes)
+    {
+        if (TrafficOf(sender.From) is not { } traffic)
+            return;
+        traffic.ReceivedBytes += bytes;
+        traffic.MemoryBytes = sender.MemoryBytes;
+    }
 
     /// <summary>The address of a replica; <see langword="null"/> if it is unknown.</summary>
     public string? AddressOf(NodeId replica, Configuration configuration) =>

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Storage;
@@ -37,8 +38,10 @@ public sealed class RaftNode : IDisposable
         (_options, _disk) = (options, new MeteredDisk(platform.Disk));
         (_platform, _openDisk) = (platform, new OpenDisk(_disk));
         _identity = new NodeIdentity(_groups.Values);
+        Memory = options.Memory ?? new MemoryAccount();
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
+            MemoryBytes = Memory.LimitBytes,
             Versions = options.Versions,
             IsSharded = options.NodesReturn,
         };
@@ -56,6 +59,7 @@ public sealed class RaftNode : IDisposable
             Refused = RefusedServers.Add,
             Welcomed = RefusedServers.Forget,
         };
+        Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
         Audit = new AuditLog(platform);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
@@ -72,6 +76,10 @@ public sealed class RaftNode : IDisposable
     public ulong Founding => _identity.Stored;
 
     internal RaftNodeOptions Options => _options;
+
+    internal MemoryAccount Memory { get; }
+
+    internal int GroupCount => _groups.Count;
 
     internal NodePlatform Platform => _platform;
 

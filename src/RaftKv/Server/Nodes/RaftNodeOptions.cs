@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Storage;
 using RaftKv.Wire;
@@ -42,6 +43,9 @@ public sealed record RaftNodeOptions
 
     /// <summary>The protocol versions that the node supports. Tests run older releases in this way.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
+
+    /// <summary>The account of the node's memory; <see langword="null"/>: the memory has no limit.</summary>
+    internal MemoryAccount? Memory { get; init; }
 
     /// <summary>The node of a replica.</summary>
     internal NodeId NodeOf(NodeId replica) => NodesReturn ? ReplicaId.NodeOf(replica) : replica;

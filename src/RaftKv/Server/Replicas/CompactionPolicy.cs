@@ -23,10 +23,16 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// </summary>
     private const int ChangesFactor = 16;
 
+    // The log since the last snapshot that was due, and since the last one that was begun or received.
     private long _bytes;
+    private long _uncutBytes;
 
-    /// <summary>Restarts the count after a snapshot was received.</summary>
-    public void Restart() => _bytes = 0;
+    /// <summary>The approximate memory of a log.</summary>
+    public static long MemoryOf(RaftLog log) =>
+        log.PayloadBytes + (EntryOverheadBytes * (log.LastIndex - log.BaseIndex));
+
+    /// <summary>Restarts the count, because a snapshot was received or is begun because it is due.</summary>
+    public void Restart() => _bytes = _uncutBytes = 0;
 
     /// <summary>Counts an applied entry.</summary>
     /// <param name="entry">The entry.</param>
@@ -36,10 +42,14 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     public bool Applied(in LogEntry entry, long stateBytes, bool canCutChanges = false)
     {
         _bytes += entry.Data.Length + EntryOverheadBytes;
+        _uncutBytes += entry.Data.Length + EntryOverheadBytes;
+        // The other half is for the entries that arrive while the snapshot is saved.
+        if (_uncutBytes >= options.MaxLogBytes / 2)
+            return true;
         if ((entry.Index.Value % options.SnapshotEveryEntries != 0 && _bytes < options.SnapshotEveryBytes)
             || _bytes < stateBytes / 100 * options.SnapshotLogPercent / (canCutChanges ? ChangesFactor : 1))
             return false;
-        Restart();
+        _bytes = 0;
         return true;
     }
 

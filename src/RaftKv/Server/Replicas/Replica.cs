@@ -90,6 +90,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal PendingProposals<TResult> Proposals => _pending;
 
+    /// <summary>The log's part in the account of the node.</summary>
+    internal KeyValue.MemoryHold? LogMemory { get; set; }
+
     /// <summary>The largest command that fits into a message.</summary>
     internal int MaxCommandBytes { get; set; } = int.MaxValue;
 
@@ -118,7 +121,16 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>
     /// Whether the log could use up the memory before the snapshot is saved that lets this replica shorten it.
     /// </summary>
-    private bool IsLogTooLong => Snapshots.IsSaving && _raft.Log.PayloadBytes >= _options.MaxLogBytes;
+    private bool IsLogTooLong => Snapshots.IsSaving && LogBytes >= _options.MaxLogBytes;
+
+    /// <summary>
+    /// Like <see cref="IsLogTooLong"/>, for a follower. It allows a quarter more, so that the leader usually stops
+    /// first, which costs less than entries that are sent again.
+    /// </summary>
+    private bool RefusesEntries =>
+        (Snapshots.IsSaving || Snapshots.IsRestoring) && LogBytes - (LogBytes / 5) >= _options.MaxLogBytes;
+
+    private long LogBytes => CompactionPolicy.MemoryOf(_raft.Log);
 
     /// <summary>
     /// Handles a message from a peer. Drops it if it has a command that the state machine cannot read, as if it were
@@ -128,7 +140,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
-            if (!_raft.Accepts(message))
+            if (!_raft.Accepts(message) || RefusesEntries)
                 return;
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
@@ -242,6 +254,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (_stopped)
             return;
         _stopped = true;
+        LogMemory?.Dispose();
         _inbox.Dispose();
         _persister.Dispose();
         _pending.Stop();

@@ -43,9 +43,9 @@ public sealed record ReplicaOptions
     public long TrailingBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The most payload bytes in the log while a snapshot is being saved. Beyond it, commands get
-    /// <see cref="ProposalStatus.Busy"/>: otherwise clients that write faster than the disk saves snapshots could use
-    /// up the memory.
+    /// The most memory for the log. At half of it a snapshot is taken, whatever <see cref="SnapshotLogPercent"/> says.
+    /// If the log is full before the snapshot is saved, commands get <see cref="ProposalStatus.Busy"/>, and a follower
+    /// accepts no entries. Otherwise clients that write faster than the disk saves snapshots could use up the memory.
     /// </summary>
     public long MaxLogBytes { get; init; } = long.MaxValue;
 

@@ -55,6 +55,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         if (!_compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges) || IsSaving)
             return false;
+        _compaction.Restart();
         _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
         return true;
     }

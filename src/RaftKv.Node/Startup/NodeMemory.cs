@@ -1,0 +1,56 @@
+using RaftKv.KeyValue;
+using RaftKv.Server;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>Fits the settings of a node to the memory of its process.</summary>
+internal static class NodeMemory
+{
+    /// <summary>The runtime knows the limits of a container and of <c>DOTNET_GCHeapHardLimit</c>.</summary>
+    public static long LimitBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>The default quota of <c>serve</c>. A store of this size stays in memory.</summary>
+    public static long DefaultQuotaBytes => LimitBytes / 10 * 3;
+
+    /// <summary>Gives a server an account, and lowers the limits that are too high for it.</summary>
+    /// <param name="server">The settings of the server.</param>
+    /// <param name="node">The options that they come from.</param>
+    /// <param name="createScratchFile">Creates files for values; <see langword="null"/>: they stay in memory.</param>
+    public static KvServerOptions Fit(KvServerOptions server, NodeOptions node, Func<IScratchFile>? createScratchFile)
+    {
+        var account = new MemoryAccount(LimitBytes);
+        var replica = server.Replica;
+        var logBytes = account.ShareOf(MemoryUse.Log) / Math.Max(1, node.Shards);
+        var uncommittedBytes = Math.Min(replica.Raft.MaxUncommittedBytes, logBytes / 4);
+        var bufferedBytes = Math.Min(server.Rpc.MaxBufferedBytes, account.ShareOf(MemoryUse.Connections));
+        var valueBytes = node.ValueMemoryMegabytes > 0 ? (long)node.ValueMemoryMegabytes << 20 : long.MaxValue;
+        return server with
+        {
+            Replica = replica with
+            {
+                Raft = replica.Raft with { MaxUncommittedBytes = uncommittedBytes },
+                TrailingBytes = Math.Min(replica.TrailingBytes, logBytes / 4),
+                MaxLogBytes = logBytes,
+            },
+            Rpc = server.Rpc with { MaxBufferedBytes = bufferedBytes },
+            KeyValue = server.KeyValue with
+            {
+                Memory = account,
+                ValueMemory = createScratchFile is null
+                    ? null
+                    : new ValueMemory(valueBytes, createScratchFile) { Account = account },
+            },
+        };
+    }
+
+    /// <summary>A line for the log if the memory may be full before the quota is; otherwise null.</summary>
+    public static string? CapOf(KvOptions store)
+    {
+        var capBytes = MemoryAccount.StoreShareOf(LimitBytes);
+        return store.Limits.MaxStoreBytes <= capBytes
+            ? null
+            : $"the quota is {store.Limits.MaxStoreBytes >> 20} MiB and the heap may take {LimitBytes >> 20} MiB, so "
+                + "values of 1 KiB or more move to the disk when necessary. Keys, shorter values and the index of the "
+                + $"history are capped at {capBytes >> 20} MiB";
+    }
+}

@@ -1,0 +1,85 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// What a node holds in memory, and how much each use may take. All figures are estimates. They decide which work the
+/// node accepts and where values are, but never a result. Any thread may use the account.
+/// </summary>
+/// <remarks>
+/// The shares add up to more than the limit, because few uses are at their peak together. Values give way first. Then
+/// work for clients is refused. The rest of the memory is for the runtime and for garbage.
+/// </remarks>
+/// <param name="limitBytes">The memory for the process's heap; 0: no limit.</param>
+internal sealed class MemoryAccount(long limitBytes = 0)
+{
+    /// <summary>Work up to this size is refused last, so that a full node still serves reads and deletions.</summary>
+    public const int SmallBytes = 64 * 1024;
+
+    /// <summary>A follower that restores a snapshot needs this share twice.</summary>
+    private const int StorePercent = 35;
+
+    /// <summary>Values fill what the other uses leave of this share.</summary>
+    private const int ValuesUpToPercent = 45;
+    private const int LeastValuesPercent = 2;
+
+    /// <summary>Work for clients is refused when all uses but values would exceed these shares.</summary>
+    private const int LargeWorkUpToPercent = 65;
+    private const int SmallWorkUpToPercent = 75;
+
+    private readonly long[] _bytes = new long[Enum.GetValues<MemoryUse>().Length];
+
+    /// <summary>The memory for the process's heap; 0: no limit.</summary>
+    public long LimitBytes => limitBytes;
+
+    /// <summary>The memory that <see cref="MemoryUse.Values"/> may take now.</summary>
+    public long RoomForValues => Math.Max(Share(LeastValuesPercent), Share(ValuesUpToPercent) - UnmovableBytes);
+
+    private long UnmovableBytes
+    {
+        get
+        {
+            long sum = 0;
+            foreach (var bytes in _bytes)
+                sum += bytes;
+            return sum - BytesOf(MemoryUse.Values);
+        }
+    }
+
+    /// <summary>The most bytes of <see cref="MemoryUse.Keys"/> and <see cref="MemoryUse.History"/> together.</summary>
+    /// <param name="limitBytes">The <see cref="LimitBytes"/> of any node.</param>
+    public static long StoreShareOf(long limitBytes) => PercentOf(limitBytes, StorePercent);
+
+    /// <summary>The present memory of a use.</summary>
+    public long BytesOf(MemoryUse use) => _bytes[(int)use];
+
+    /// <summary>The most memory for a use.</summary>
+    public long ShareOf(MemoryUse use) => Share(use switch
+    {
+        MemoryUse.Log => 12,
+        MemoryUse.Requests or MemoryUse.Watches => 25,
+        MemoryUse.Connections or MemoryUse.Events => 10,
+        _ => 100,
+    });
+
+    /// <summary>Adds to a use, or subtracts from it. It needs no room: the memory is in use already.</summary>
+    public void Add(MemoryUse use, long bytes) => Interlocked.Add(ref _bytes[(int)use], bytes);
+
+    /// <summary>Adds to a use if there is room.</summary>
+    /// <param name="use">The use.</param>
+    /// <param name="bytes">The additional memory.</param>
+    /// <param name="isSmall">Whether the whole work has at most <see cref="SmallBytes"/>.</param>
+    public bool TryAdd(MemoryUse use, long bytes, bool isSmall)
+    {
+        // Large work leaves a quarter of its share to small work.
+        var share = isSmall ? ShareOf(use) : ShareOf(use) / 4 * 3;
+        var ceiling = Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent);
+        if (BytesOf(use) + bytes > share || UnmovableBytes + bytes > ceiling)
+            return false;
+        Add(use, bytes);
+        return true;
+    }
+
+    private static long PercentOf(long limitBytes, int percent) =>
+        limitBytes == 0 ? long.MaxValue : limitBytes * percent / 100;
+
+    private long Share(int percent) => PercentOf(limitBytes, percent);
+}

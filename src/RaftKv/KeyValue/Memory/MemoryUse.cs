@@ -1,0 +1,35 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>A line of the <see cref="MemoryAccount"/>. The names are labels of a metric.</summary>
+internal enum MemoryUse
+{
+    /// <summary>Keys, leases, sessions, and the values that cannot move to the disk.</summary>
+    Keys,
+
+    /// <summary>The part of the history that cannot move to the disk: its index and the deleted keys.</summary>
+    History,
+
+    /// <summary>Values and blocks of history that move to the disk when others need the memory.</summary>
+    Values,
+
+    /// <summary>The entries of the log.</summary>
+    Log,
+
+    /// <summary>The second state during a restore, and the entries that a snapshot in progress has saved.</summary>
+    Snapshots,
+
+    /// <summary>The buffers of connections.</summary>
+    Connections,
+
+    /// <summary>Calls of the etcd API that are in progress.</summary>
+    Requests,
+
+    /// <summary>Large responses, while they are collected and sent.</summary>
+    Answers,
+
+    /// <summary>Open streams and their watches.</summary>
+    Watches,
+
+    /// <summary>Changes that watchers have not read yet.</summary>
+    Events,
+}

@@ -1,0 +1,48 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>Measures the memory of a state that cannot move to the disk, and enters it in the node's account.</summary>
+internal sealed class StateMemory(KvState state, MemoryAccount account) : IDisposable
+{
+    private readonly MemoryHold _keys = new(account, MemoryUse.Keys);
+    private readonly MemoryHold _history = new(account, MemoryUse.History);
+    private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
+
+    /// <summary>The sum of <see cref="KvEntry.ResidentBytes"/> of the present keys.</summary>
+    public long EntriesBytes { get; set; }
+
+    /// <summary>The state's part of <see cref="MemoryUse.History"/>.</summary>
+    public long HistoryBytes => _history.Bytes;
+
+    /// <summary>
+    /// The part of <see cref="HistoryBytes"/> that has not been compacted. Like the quota, it leaves out the changes of
+    /// the oldest revision, which no compaction can free.
+    /// </summary>
+    public long CompactableBytes { get; private set; }
+
+    private long KeysBytes => EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes;
+
+    private long DeletedBytes => ((long)KvEntry.ObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
+
+    /// <summary>Updates the account for a state in service.</summary>
+    /// <param name="compactableRecords">The number of records after the oldest revision.</param>
+    public void Measure(long compactableRecords)
+    {
+        _keys.Resize(KeysBytes);
+        _history.Resize(state.History.ResidentBytes + DeletedBytes);
+        _snapshots.Resize(state.SavedBytes);
+        var deletedKeys = Math.Min(state.Deleted.Count, compactableRecords);
+        var bytesPerDeletedKey = DeletedBytes / Math.Max(1, state.Deleted.Count);
+        CompactableBytes = (compactableRecords * HistoryBlock.IndexBytes) + (deletedKeys * bytesPerDeletedKey);
+    }
+
+    /// <summary>Updates the account for a state that is being read from a snapshot.</summary>
+    public void MeasureRestore() => _snapshots.Resize(KeysBytes + state.History.ResidentBytes + DeletedBytes);
+
+    /// <summary>Removes the state from the account.</summary>
+    public void Dispose()
+    {
+        _keys.Dispose();
+        _history.Dispose();
+        _snapshots.Dispose();
+    }
+}

@@ -1,0 +1,104 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Tells the leader how much the store may still grow in the part that cannot move to the disk. The member with the
+/// least memory decides, unless it is absent or does not report its memory.
+/// </summary>
+/// <param name="server">The store.</param>
+/// <param name="options">The options of the store.</param>
+internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
+{
+    /// <summary>A history that the leader compacts by itself gets this part of the store's memory.</summary>
+    private const int HistoryPart = 7;
+
+    /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
+    private const int WriteBytes = KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes;
+
+    private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(1);
+
+    private readonly MemoryAccount _account = server.Node.Memory;
+    private readonly int _movableFrom = options.ValueMemory?.SmallestBytes ?? int.MaxValue;
+    private long? _warnedAt;
+
+    /// <summary>The cost of the writes that are proposed and not applied yet.</summary>
+    public long PendingBytes { get; set; }
+
+    /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
+    public bool IsHistoryTooLarge => !HistoryCounts
+        && State.CompactableBytes > MemoryAccount.StoreShareOf(Smallest().Bytes) / HistoryPart / Groups;
+
+    /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
+    public long RoomBytes
+    {
+        get
+        {
+            var share = MemoryAccount.StoreShareOf(Smallest().Bytes);
+            var keys = _account.BytesOf(MemoryUse.Keys);
+            var history = _account.BytesOf(MemoryUse.History);
+            var counted = keys + (HistoryCounts ? State.CompactableBytes : share / HistoryPart);
+            // Slow readers keep compacted records. With those, the store may exceed its share by half.
+            return share - Math.Max(counted, (keys + history) / 3 * 2);
+        }
+    }
+
+    private bool HistoryCounts => options.MaxHistoryBytes == 0;
+
+    private int Groups => Math.Max(1, server.Node.GroupCount);
+
+    private StateMemory State => server.StateMachine.State.Memory;
+
+    /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
+    public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
+
+    /// <summary>Logs that the memory is full, unless it has done so recently.</summary>
+    /// <returns>The member whose memory it is.</returns>
+    public NodeId Warn()
+    {
+        var (member, bytes) = Smallest();
+        var time = server.Node.Time;
+        if (_warnedAt is { } last && time.GetElapsedTime(last) < _warningInterval)
+            return member;
+        _warnedAt = time.GetTimestamp();
+        var log = server.Node.Platform.Logging.CreateLogger("RaftKv.Memory");
+        LogFull(log, MemoryAccount.StoreShareOf(bytes) >> 20, member);
+        return member;
+    }
+
+    /// <summary>The member with the least memory, and its limit; 0 if none has a limit.</summary>
+    private (NodeId Member, long Bytes) Smallest()
+    {
+        var raft = server.Replica.Raft;
+        var smallest = (Member: raft.Id, Bytes: _account.LimitBytes);
+        var peers = server.Node.Links.Traffic;
+        for (var i = 0; i < peers.Count; i++)
+        {
+            var bytes = peers[i].MemoryBytes;
+            var isSmaller = bytes > 0 && (smallest.Bytes == 0 || bytes < smallest.Bytes);
+            if (isSmaller && PresentMemberOn(peers[i].Peer) is { } member)
+                smallest = (member, bytes);
+        }
+
+        return smallest;
+    }
+
+    private NodeId? PresentMemberOn(NodeId node)
+    {
+        foreach (var member in server.Replica.Raft.Configuration.Members)
+        {
+            if (server.Node.Options.NodeOf(member.Id) == node && server.Node.Links.WhyUnreachable(member.Id) is null)
+                return member.Id;
+        }
+
+        return null;
+    }
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "keys, short values and the index of the history have filled the {Megabytes} MiB that {Member} has for them, "
+        + "so the store refuses to grow. Delete keys and compact, or give that member more memory")]
+    private static partial void LogFull(ILogger logger, long megabytes, NodeId member);
+}
