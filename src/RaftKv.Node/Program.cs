@@ -2,6 +2,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 
+CollectorSettings.FitHeapToContainer();
 if (args is ["bench", ..])
     CollectorSettings.Reset(args);
 

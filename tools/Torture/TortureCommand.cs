@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Torture.Processes;
+using RaftKv.Torture.Soak;
 
 namespace RaftKv.Torture;
 
@@ -35,7 +36,8 @@ internal static class TortureCommand
         };
         var command = new RootCommand("Runs a real cluster under faults and checks what its clients see.")
         {
-            minutes, seed, electionTimeout, olderBuild, leaseReads, Soak.SoakCommand.Create(output),
+            minutes, seed, electionTimeout, olderBuild, leaseReads,
+            SoakCommands.Soak(output), SoakCommands.LargeStore(output),
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),

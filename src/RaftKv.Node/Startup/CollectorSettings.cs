@@ -10,6 +10,9 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static partial class CollectorSettings
 {
+    /// <summary>The memory of a busy node beside its heap: the runtime, compiled code and stacks.</summary>
+    private const long BesideHeapBytes = 104L << 20;
+
     private static readonly string[] _names = ["DOTNET_GCGen0MaxBudget", "DOTNET_GCGen1MaxBudget"];
 
     /// <summary>
@@ -24,6 +27,23 @@ internal static partial class CollectorSettings
             .Select(variable => $"{variable.Key}={variable.Value}")
             .Concat(_names.Select(name => $"{name}=0"));
         _ = Execute(Environment.ProcessPath!, [.. NodeProcess.Program, .. arguments, null], [.. variables, null]);
+    }
+
+    /// <summary>
+    /// Lowers the limit of the heap in a small container. The runtime leaves a quarter of the container for everything
+    /// else, and lets garbage fill the rest. Below 416 MiB, that quarter is too little.
+    /// </summary>
+    public static void FitHeapToContainer()
+    {
+        var memory = GC.GetGCMemoryInfo();
+        // The runtime does not tell the size of the container, but its threshold is 90 % of that.
+        var containerBytes = memory.HighMemoryLoadThresholdBytes / 9 * 10;
+        var heapBytes = Math.Max(containerBytes - BesideHeapBytes, containerBytes / 2);
+        var isContainer = memory.TotalAvailableMemoryBytes < memory.HighMemoryLoadThresholdBytes;
+        if (!isContainer || heapBytes >= memory.TotalAvailableMemoryBytes)
+            return;
+        AppContext.SetData("GCHeapHardLimit", (ulong)heapBytes);
+        GC.RefreshMemoryLimit();
     }
 
     [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]

@@ -7,7 +7,7 @@ namespace RaftKv.Torture.Soak;
 /// <summary>One kind of client: what it does, and how often it begins that.</summary>
 internal sealed record Activity(string Name, double PerSecond, int AtOnce, Func<CancellationToken, Task> RunAsync);
 
-/// <summary>The clients of a soak. After <see cref="FillAsync"/>, they keep the store at about 40 MB.</summary>
+/// <summary>The clients of a soak. After <see cref="FillAsync"/>, the keys and values stay at about 40 MB.</summary>
 /// <param name="ports">The client ports of the members.</param>
 internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
 {
@@ -32,7 +32,7 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
         new("lists in pages", 0.1, 1, end => ListAsync("objects/", limit: 500, end)),
         new("whole lists", 0.2, 1, end => ListAsync($"objects/{Random.Shared.Next(10)}", limit: 0, end)),
         new("snapshots", 0.1, 1, SaveSnapshotAsync),
-        new("compactions", 0.2, 1, CompactAsync),
+        new("compactions", 0.1, 1, CompactAsync),
     ];
 
     private GrpcClient Any => _clients[Random.Shared.Next(_clients.Length)];

@@ -27,12 +27,14 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
 
     private string DataDirectory => Path.Combine(directory, name);
 
-    /// <summary>Starts the process.</summary>
+    /// <summary>Starts the process. If it runs, it is killed first.</summary>
     /// <param name="members">All members.</param>
     /// <param name="limit">Its memory.</param>
-    public void Start(IEnumerable<SoakMember> members, MemoryLimit limit)
+    /// <param name="joins">Whether it has been added to a running cluster.</param>
+    public void Start(IEnumerable<SoakMember> members, MemoryLimit limit, bool joins = false)
     {
-        _cgroup = limit.CreateGroup(name);
+        Kill();
+        _cgroup ??= limit.CreateGroup(name);
         string[] command =
         [
             .. _cgroup is null ? [] : (string[])["sh", "-c", "echo $$ > \"$0/cgroup.procs\" && exec \"$@\"", _cgroup],
@@ -40,7 +42,7 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
             "--listen-client-urls", ClientUrl, "--advertise-client-urls", ClientUrl,
             "--listen-peer-urls", PeerUrl, "--initial-advertise-peer-urls", PeerUrl,
             "--initial-cluster", string.Join(',', members.Select(member => $"{member.Name}={member.PeerUrl}")),
-            "--quota-backend-bytes", $"{8L << 30}",
+            "--quota-backend-bytes", $"{8L << 30}", "--initial-cluster-state", joins ? "existing" : "new",
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
@@ -89,13 +91,19 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     /// <summary>Ends the process.</summary>
     public void Dispose()
     {
-        _process?.Kill();
-        _process?.WaitForExit();
-        _process?.Dispose();
+        Kill();
         if (_cgroup is not null)
             Directory.Delete(_cgroup);
         _http.Dispose();
         _output.Dispose();
+    }
+
+    private void Kill()
+    {
+        _process?.Kill();
+        _process?.WaitForExit();
+        _process?.Dispose();
+        _process = null;
     }
 
     /// <summary>A file that the member deletes meanwhile does not count.</summary>
