@@ -18,7 +18,11 @@ internal sealed class EventMemory(Store store)
     /// <summary>Whether a stream may read further changes.</summary>
     public bool HasRoom => _account.BytesOf(MemoryUse.Events) < _account.ShareOf(MemoryUse.Events);
 
-    private TimeSpan StallTimeout => store.Limits.RequestTimeout / 2;
+    /// <summary>The bytes of changes that a stream may read. The more streams wait, the less each takes.</summary>
+    public long BytesPerTurn =>
+        Math.Min(store.Limits.BytesPerTurn, 1 + (_account.ShareOf(MemoryUse.Events) / 4 / (_waiting.Count + 1)));
+
+    private TimeSpan StallTimeout => store.Limits.RequestTimeout / 5;
 
     /// <summary>Waits until there is room, and the streams that came earlier have had their turn.</summary>
     public async ValueTask WaitForRoomAsync(CancellationToken cancellationToken)

@@ -75,8 +75,9 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
         }
 
         var (revisions, bytes) = (0L, 0L);
-        for (var i = 0; i < limits.WatchesPerTurn && revisions < limits.RevisionsPerTurn && bytes < limits.BytesPerTurn
-            && eventMemory.HasRoom && _behind.TryDequeue(out var watch); i++)
+        var mostBytes = eventMemory.HasRoom ? eventMemory.BytesPerTurn : 0;
+        for (var i = 0; i < limits.WatchesPerTurn && revisions < limits.RevisionsPerTurn && bytes < mostBytes
+            && _behind.TryDequeue(out var watch); i++)
         {
             if (!watch.HasEnded)
                 Read(watch, ref revisions, ref bytes);
@@ -125,7 +126,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
 
     private void Read(Watch watch, ref long revisions, ref long bytes)
     {
-        var result = Server.StateMachine.ReadEvents(watch.Range, watch.Next, watch.Seen);
+        var result = Server.StateMachine.ReadEvents(watch.Range, watch.Next, watch.Seen, eventMemory.BytesPerTurn);
         if (result.Events is not { } events)
         {
             Abandon(watch, Server.StateMachine.OldestRevision);

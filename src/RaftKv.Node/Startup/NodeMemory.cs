@@ -29,7 +29,7 @@ internal static class NodeMemory
             Replica = replica with
             {
                 Raft = replica.Raft with { MaxUncommittedBytes = uncommittedBytes },
-                TrailingBytes = Math.Min(replica.TrailingBytes, logBytes / 4),
+                TrailingBytes = Math.Min(replica.TrailingBytes, logBytes / 8),
                 MaxLogBytes = logBytes,
             },
             Rpc = server.Rpc with { MaxBufferedBytes = bufferedBytes },

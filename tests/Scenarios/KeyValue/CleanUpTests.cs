@@ -16,7 +16,7 @@ public sealed class CleanUpTests
         var number = 0UL;
         for (var round = 0; round < 50; round++)
         {
-            var revision = Run(LoneServer.Puts(deletes ? $"{round}/" : "k", 100, 10)).Revision;
+            var revision = Run(SmallCluster.Puts(deletes ? $"{round}/" : "k", 100, 10)).Revision;
             if (deletes)
                 Run(KvRequest.DeleteRange(new KvScan()));
             Run(KvRequest.Compact(revision));
@@ -34,19 +34,19 @@ public sealed class CleanUpTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void An_idle_server_frees_all_compacted_records(bool hasReader) => LoneServer.Run(same => same, async store =>
+    public void An_idle_server_frees_the_rest(bool hasReader) => SmallCluster.Run([same => same], async store =>
     {
         for (var round = 0; round < 50; round++)
-            await store.ExecuteAsync(LoneServer.Puts($"{round}/", 100, 10));
+            await store.ExecuteAsync(SmallCluster.Puts($"{round}/", 100, 10));
         var reader = hasReader ? new KvView(store.State, new KvScan()) : null;
         await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
         var last = await store.ExecuteAsync(KvRequest.Put("k", default));
         await store.ExecuteAsync(KvRequest.Compact(last.Revision));
-        await store.IdleAsync(TimeSpan.FromSeconds(1));
+        await store.IdleAsync(1);
         Assert.Equal(hasReader ? 5_000 : 0, store.State.Deleted.Count);
 
         reader?.Dispose();
-        await store.IdleAsync(TimeSpan.FromSeconds(1));
+        await store.IdleAsync(1);
 
         Assert.Equal(0, store.State.Deleted.Count);
         Assert.False(store.State.History.CanDrop);

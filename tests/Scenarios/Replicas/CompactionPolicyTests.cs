@@ -38,6 +38,14 @@ public sealed class CompactionPolicyTests
     }
 
     [Fact]
+    public void A_log_that_has_half_of_its_memory_needs_a_snapshot_whatever_the_state()
+    {
+        var policy = new CompactionPolicy(_options with { MaxLogBytes = 40_000 });
+        // It stays due until one is begun.
+        Assert.Equal([20, 21, 22], Due(policy, bytes: 936, through: 22, stateBytes: 1_000_000));
+    }
+
+    [Fact]
     public void All_replicas_take_their_snapshots_at_the_same_entries()
     {
         static long GrowingState(long index) => 500 * index;

@@ -31,7 +31,7 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
         await StepAsync("written", founders, () => WriteAllAsync(client, round: 1, end));
         await StepAsync("updated", founders, () => WriteAllAsync(client, round: 2, end));
         await StepAsync("listed in pages", founders, () => ListAsync(founders[1], end));
-        await StepAsync("refused to list at once", founders, () => ListAtOnceAsync(client, end));
+        await StepAsync("refused to list at once", founders, () => ListAtOnceAsync(founders[1], end));
         await StepAsync("saved", founders, () => SaveAsync(client, end));
         await StepAsync("listed by a new member", _members, () => AddMemberAsync(client, end));
         await StepAsync("listed after a kill", _members, () => RestartAsync(_members[2], end));
@@ -42,8 +42,9 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
 
     private static RangeRequest Everything(int limit) => new() { Key = _prefix, RangeEnd = _prefixEnd, Limit = limit };
 
-    private static async Task ListAtOnceAsync(GrpcClient client, CancellationToken end)
+    private static async Task ListAtOnceAsync(SoakMember member, CancellationToken end)
     {
+        using var client = new GrpcClient(member.Port);
         try
         {
             await client.CallAsync("KV/Range", Everything(limit: 0), RangeResponse.Parser, end);
@@ -59,6 +60,8 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
     private async Task StepAsync(string name, SoakMember[] members, Func<Task> step)
     {
         await step();
+        foreach (var member in members)
+            await Eventually.HoldsAsync($"{member.Name} has caught up", member.IsReadyAsync);
         log.Say("store", name);
         foreach (var member in members)
         {

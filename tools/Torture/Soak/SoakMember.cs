@@ -64,13 +64,16 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
         try
         {
             using var response = await _http.GetAsync(new Uri($"{ClientUrl}/readyz"));
-            return response.IsSuccessStatusCode;
+            if (response.IsSuccessStatusCode)
+                return true;
         }
         catch (HttpRequestException)
         {
-            await Task.Delay(200);
-            return false;
+            // It does not listen yet.
         }
+
+        await Task.Delay(200);
+        return false;
     }
 
     /// <summary>Measures what the member uses now.</summary>

@@ -33,31 +33,37 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
         return new KvPage([], count > 0 && !range.CountOnly ? range.First : null) { Count = count };
     }
 
-    /// <summary>Reads the changes in a range from a revision on, all of a revision or none.</summary>
+    /// <summary>Reads the changes in a range from a revision on.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="revision">The first revision.</param>
+    /// <param name="mostBytes">After so many bytes, the read ends before the next revision.</param>
+    /// <param name="mostOfRevision">The most memory for the changes of one revision.</param>
+    /// <param name="seen">
+    /// The number of records of the first revision to leave out. With it, the read may end within a large revision (see
+    /// <see cref="KvEvents.Seen"/>).
+    /// </param>
     /// <returns>
-    /// The changes. There may be none yet, although there are some later. <see langword="null"/> if a revision has
-    /// more than <paramref name="mostBytesAtOnce"/>.
+    /// The changes. There may be none yet, although there are some later. <see langword="null"/> if a revision needs
+    /// too much memory, and the read must not end within it.
     /// </returns>
-    /// <remarks>
-    /// With <paramref name="seen"/>, the read may end within a large revision (see <see cref="KvEvents.Seen"/>), and it
-    /// leaves out so many records of the first one.
-    /// </remarks>
-    public KvEvents? ReadEvents(KvScan range, long revision, int mostBytes, long mostBytesAtOnce, long? seen)
+    public KvEvents? ReadEvents(KvScan range, long revision, long mostBytes, long mostOfRevision, long? seen)
     {
         var events = new List<KvEvent>();
         var (bytes, visited, last) = (0L, 0, revision - 1);
         var ofLast = 0;
+        var memoryOfLast = 0L;
         for (var number = Skip(state.History.FirstOf(revision), seen ?? 0); number < state.History.End;
             number = state.History.After(number))
         {
             var record = state.History.Read(number);
-            if (record.Revision > last
-                && (bytes > mostBytes || visited > state.Sizes.VisitedRecords || (seen > 0 && visited > 0)))
+            var isNext = record.Revision > last;
+            if (isNext && (bytes > mostBytes || visited > state.Sizes.VisitedRecords || (seen > 0 && visited > 0)))
                 return new KvEvents(events, last);
-            ofLast = record.Revision > last ? 0 : ofLast + 1;
-            if (seen is { } before && (ofLast == state.Sizes.DeletedPerTurn || bytes > mostBytes))
+            ofLast = isNext ? 0 : ofLast + 1;
+            memoryOfLast = isNext ? 0 : memoryOfLast;
+            if (seen is { } before && (ofLast == state.Sizes.DeletedPerTurn || memoryOfLast > mostOfRevision))
                 return new KvEvents(events, last - 1) { Seen = before + ofLast };
-            if (ofLast > 0 && bytes + (events.Count * KvEvent.ObjectsBytes) > mostBytesAtOnce)
+            if (memoryOfLast > mostOfRevision)
                 return null;
             (last, visited) = (record.Revision, visited + 1);
             if (!range.Contains(record.KeyBytes))
@@ -71,7 +77,9 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
             }
 
             events.Add(change);
-            bytes += change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
+            var content = change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
+            bytes += content;
+            memoryOfLast += KvEvent.ObjectsBytes + content;
         }
 
         return new KvEvents(events, Math.Max(last, state.Revision));

@@ -280,16 +280,18 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// none although there are some later.
     /// </summary>
     /// <returns>The changes, or why they cannot be read.</returns>
-    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null)
+    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null, long mostBytes = int.MaxValue)
     {
         if (!HasHistory)
             return KvResult.Refused(KvStatus.Busy, KvReason.NoHistory);
         if (revision < OldestRevision)
             return KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision);
-        var mostAtOnce = _options.Memory?.ShareOf(MemoryUse.Events) ?? long.MaxValue;
-        var events = new KvScanner(_state).ReadEvents(range, revision, _options.Limits.MaxScanBytes, mostAtOnce, seen);
+        var pageBytes = _options.Limits.MaxScanBytes;
+        var mostOfRevision = seen is null ? _options.Memory?.ShareOf(MemoryUse.Events) ?? long.MaxValue : pageBytes;
+        var events = new KvScanner(_state).ReadEvents(
+            range, revision, Math.Min(mostBytes, pageBytes), mostOfRevision, seen);
         return events is null
-            ? KvResult.Rejected($"the changes of one revision need more than {mostAtOnce} bytes of memory")
+            ? KvResult.Rejected($"the changes of one revision need more than {mostOfRevision} bytes of memory")
             : KvResult.Applied(Revision) with { Events = events };
     }
 

@@ -54,7 +54,7 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Share(use switch
     {
-        MemoryUse.Log => 12,
+        MemoryUse.Log => 15,
         MemoryUse.Requests or MemoryUse.Watches => 25,
         MemoryUse.Connections or MemoryUse.Events => 10,
         _ => 100,

@@ -45,7 +45,7 @@ public sealed partial class Replica<TResult>
                 Storage.MoveLog();
             if (!_stopped)
             {
-                LogMemory?.Resize(LogBytes);
+                LogMemory?.Resize(Snapshots.LogBytes);
                 _inbox.WakeAt(_raft.NextDeadline);
                 Notices.TurnEnded();
             }

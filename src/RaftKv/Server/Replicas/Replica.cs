@@ -119,20 +119,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     public bool IsStopped => _stopped;
 
     /// <summary>
-    /// Whether the log could use up the memory before the snapshot is saved that lets this replica shorten it.
-    /// </summary>
-    private bool IsLogTooLong => Snapshots.IsSaving && LogBytes >= _options.MaxLogBytes;
-
-    /// <summary>
-    /// Like <see cref="IsLogTooLong"/>, for a follower. It allows a quarter more, so that the leader usually stops
-    /// first, which costs less than entries that are sent again.
-    /// </summary>
-    private bool RefusesEntries =>
-        (Snapshots.IsSaving || Snapshots.IsRestoring) && LogBytes - (LogBytes / 5) >= _options.MaxLogBytes;
-
-    private long LogBytes => CompactionPolicy.MemoryOf(_raft.Log);
-
-    /// <summary>
     /// Handles a message from a peer. Drops it if it has a command that the state machine cannot read, as if it were
     /// lost. Otherwise every server that applies the command would stop, and again at each start.
     /// </summary>
@@ -140,7 +126,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
-            if (!_raft.Accepts(message) || RefusesEntries)
+            if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
                 return;
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
@@ -175,7 +161,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Task.FromResult(Stopped<TResult>());
-        if (IsLogTooLong)
+        if (Snapshots.IsLogTooLong)
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)

@@ -12,12 +12,17 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
 {
     public const int LengthBytes = 4;
 
+    private readonly CountingWriter _counter = new();
     private bool _begun;
+
+    /// <summary>The bytes of the state machine's content so far.</summary>
+    public long WrittenBytes => _counter.Bytes;
 
     public bool WriteNext(IBufferWriter<byte> writer)
     {
+        _counter.Destination = writer;
         if (_begun)
-            return state.WriteNext(writer);
+            return state.WriteNext(_counter);
         _begun = true;
         var bytes = ConfigurationCodec.Encode(configuration);
         BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(LengthBytes), bytes.Length);
@@ -27,4 +32,21 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     }
 
     public void Dispose() => state.Dispose();
+
+    private sealed class CountingWriter : IBufferWriter<byte>
+    {
+        public IBufferWriter<byte>? Destination { get; set; }
+
+        public long Bytes { get; private set; }
+
+        public void Advance(int count)
+        {
+            Bytes += count;
+            Destination!.Advance(count);
+        }
+
+        public Memory<byte> GetMemory(int sizeHint = 0) => Destination!.GetMemory(sizeHint);
+
+        public Span<byte> GetSpan(int sizeHint = 0) => Destination!.GetSpan(sizeHint);
+    }
 }

@@ -12,11 +12,17 @@ internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
     ReplicaNotices notices, SnapshotId recovered)
 {
+    /// <summary>A snapshot begins with half of the log and the trailing entries, so about this part is free.</summary>
+    private const int PacedPartOfLog = 3;
+
     private readonly CompactionPolicy _compaction = new(options);
 
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
     private SnapshotId _lastCut = recovered;
     private bool _storing;
+
+    // The whole snapshot that is being saved, and the size of the state at its beginning.
+    private (ReplicaCut Cut, long StateBytes)? _whole;
 
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
@@ -29,6 +35,32 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <summary>Whether a snapshot of this replica's state is on its way to the disk.</summary>
     public bool IsSaving { get; private set; }
+
+    /// <summary>
+    /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
+    /// that shortens it. A whole snapshot may take long, so its progress releases the room bit by bit. Then all writes
+    /// slow down, instead of timing out at its end.
+    /// </summary>
+    public bool IsLogTooLong
+    {
+        get
+        {
+            if (!IsSaving)
+                return false;
+            var unsaved = _whole is var (cut, stateBytes) ? 1 - ((double)cut.WrittenBytes / stateBytes) : 0;
+            var withheldBytes = Math.Max(0, unsaved) * options.MaxLogBytes / PacedPartOfLog;
+            return LogBytes + withheldBytes >= options.MaxLogBytes;
+        }
+    }
+
+    /// <summary>
+    /// Whether a follower must accept no entries. It allows a quarter more than the leader, so that the leader usually
+    /// stops first, which costs less than entries that are sent again.
+    /// </summary>
+    public bool RefusesEntries => (IsSaving || IsRestoring) && LogBytes - (LogBytes / 5) >= options.MaxLogBytes;
+
+    /// <summary>The approximate memory of the log.</summary>
+    public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
 
     /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
     public long NewestBytes => persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
@@ -102,6 +134,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             _lastCut = snapshot;
             using var cut = new ReplicaCut(
                 raft.ConfigurationAt(snapshot.Index), isChanges ? machine.CutChanges() : machine.Cut());
+            _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes));
             var bytes = await persister.SaveSnapshotAsync(
                 snapshot, cut, static async () => await Task.Yield(), isChanges);
             if (bytes is null || replica.IsStopped)
@@ -121,6 +154,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         finally
         {
             IsSaving = false;
+            _whole = null;
         }
     }
 

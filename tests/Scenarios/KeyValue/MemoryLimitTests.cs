@@ -1,0 +1,184 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using Xunit;
+using static RaftKv.Scenarios.KeyValue.SmallCluster;
+
+namespace RaftKv.Scenarios.KeyValue;
+
+/// <summary>Servers without a quota, whose memory is limited.</summary>
+public sealed class MemoryLimitTests
+{
+    private const long Limit = 2_000_000;
+
+    private static readonly long _storeShare = MemoryAccount.StoreShareOf(Limit);
+
+    [Fact]
+    public void Values_and_history_beyond_the_memory_move_to_the_disk() => Run([WithMemory(Limit)], async store =>
+    {
+        for (var round = 0; round < 100; round++)
+        {
+            Assert.Equal(KvStatus.Ok, (await store.ExecuteAsync(Puts($"{round % 50}/", 10, 8_000))).Status);
+            Assert.InRange(Enum.GetValues<MemoryUse>().Sum(store.Leader.Node.Memory.BytesOf), 0, Limit * 0.6);
+        }
+
+        Assert.InRange(store.Leader.StateMachine.StateBytes, 4 * Limit, long.MaxValue);
+        Assert.Equal(new byte[8_000], store.Leader.StateMachine.Read("0/0")!.Value.ToArray());
+    });
+
+    [Theory]
+    [InlineData(true, KvReason.NoSpace)]
+    [InlineData(false, KvReason.StoreFull)]
+    public void Short_values_are_refused_until_keys_are_deleted(bool historyCounts, KvReason reason) =>
+        Run([WithMemory(Limit, historyCounts)], async store =>
+        {
+            Assert.Equal(reason, (await FillAsync(store)).Refusal?.Reason);
+            Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare);
+
+            var deletion = await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
+            await store.ExecuteAsync(KvRequest.Compact(deletion.Revision));
+            foreach (var alarm in store.Leader.StateMachine.Alarms.Raised)
+                await store.ExecuteAsync(alarm.ToRequest(isRaised: false));
+
+            Assert.Equal(KvStatus.Ok, (await store.ExecuteAsync(Puts("new/", 100, 100))).Status);
+        });
+
+    [Fact]
+    public void Writes_that_arrive_together_do_not_exceed_the_memory() => Run([WithMemory(Limit)], async store =>
+    {
+        var writes = Enumerable.Range(0, 100)
+            .Select(round => store.ExecuteAsync(Puts($"{round}/", 100, 0), firstUnacknowledged: 1));
+        var results = await Task.WhenAll([.. writes]);
+
+        Assert.Contains(results, result => result.Status == KvStatus.Ok);
+        // The cost of a write leaves out the result that its session remembers.
+        Assert.InRange(StoreBytes(store.Leader) - store.State.Sessions.MemoryBytes, 0, _storeShare);
+    });
+
+    [Theory]
+    [InlineData(Limit, false, true)]
+    [InlineData(Limit, true, false)]
+    [InlineData(0, false, false)]
+    public void The_smallest_member_decides_unless_it_is_absent_or_names_no_limit(
+        long limit, bool isAbsent, bool decides) =>
+        Run([WithMemory(4 * Limit), WithMemory(4 * Limit), WithMemory(limit)], async store =>
+        {
+            if (isAbsent)
+                store.Members[3].Server.Node.Loop.Post(_ => store.Members[3].Server.Dispose(), null);
+            await store.IdleAsync(1);
+
+            await FillAsync(store);
+
+            var share = decides ? _storeShare : 4 * _storeShare;
+            Assert.InRange(StoreBytes(store.Leader), share * 0.8, share + Sizes.Default.HistoryBlockBytes);
+            Assert.Equal([new KvAlarm(KvAlarmKind.NoSpace, decides ? 3UL : 1UL)], store.State.Alarms.Raised);
+        });
+
+    [Fact]
+    public void A_history_of_small_changes_is_compacted_before_its_index_fills_the_memory() =>
+        Run([WithMemory(Limit, historyCounts: false)], async store =>
+        {
+            for (var round = 0; round < 500; round++)
+            {
+                Assert.Equal(KvStatus.Ok, (await store.ExecuteAsync(Puts("k", 100, 1))).Status);
+                await store.IdleAsync(0.05);
+            }
+
+            Assert.InRange(StoreBytes(store.Leader), 0, _storeShare);
+        });
+
+    [Fact]
+    public void A_block_of_history_that_is_almost_empty_can_move_to_the_disk()
+    {
+        var values = new ValueMemory(long.MaxValue, () => throw new InvalidOperationException("Nothing moves."));
+        var state = new KvState(new KvOptions { ValueMemory = values });
+        state.BeginHistory();
+        Put("large", 100_000);
+        Put("large", 100_000);
+        Put("small", 0);
+        var before = values.Bytes;
+
+        Put("large", 100_000);
+
+        Assert.Equal(Sizes.Default.HistoryBlockBytes, values.Bytes - before);
+
+        void Put(KvKey key, int bytes) => state.Write(key, state.Store.Find(key), new byte[bytes], KvChange.Replace, 0);
+    }
+
+    [Fact]
+    public void A_follower_with_less_memory_keeps_its_log_short_and_catches_up() =>
+        Run([WithMemory(100 * Limit), WithMemory(100 * Limit), WithMemory(10 * Limit)], async store =>
+        {
+            var small = store.Members[3].Server;
+            var longest = 0L;
+            for (var round = 0; round < 400; round++)
+            {
+                await store.ExecuteAsync(Puts($"{round}/", 1, 100_000));
+                longest = Math.Max(longest, small.Node.Memory.BytesOf(MemoryUse.Log));
+            }
+
+            await store.IdleAsync(30);
+            Assert.InRange(longest, 1, 1.6 * small.Node.Memory.ShareOf(MemoryUse.Log));
+            Assert.Equal(store.Leader.StateMachine.StateHash, small.StateMachine.StateHash);
+        });
+
+    [Fact]
+    public void Writes_slow_down_evenly_while_a_whole_snapshot_is_saved() => Run([WithMemory(Limit)], async store =>
+    {
+        for (var round = 0; round < 100; round++)
+            await store.ExecuteAsync(Puts($"{round}/", 1, 100_000));
+        await store.IdleAsync(10);
+        var snapshots = store.Leader.Replica.Snapshots;
+        while (snapshots.LogBytes < store.Leader.Node.Memory.ShareOf(MemoryUse.Log) / 2 - 5_000)
+            await store.ExecuteAsync(Puts("k", 1, 2_000));
+        var time = store.Leader.Node.Time;
+        var began = time.GetTimestamp();
+        var longestWait = TimeSpan.Zero;
+
+        snapshots.TakeNow(mustBeWhole: true);
+        while (snapshots.IsSaving)
+        {
+            var sent = time.GetTimestamp();
+            await store.ExecuteAsync(Puts("k", 1, 20_000));
+            longestWait = TimeSpan.FromTicks(Math.Max(longestWait.Ticks, time.GetElapsedTime(sent).Ticks));
+        }
+
+        Assert.InRange(longestWait, TimeSpan.Zero, time.GetElapsedTime(began) / 3);
+    });
+
+    [Fact]
+    public void A_restore_counts_both_states_and_then_only_the_new_one()
+    {
+        var account = new MemoryAccount(Limit);
+        var rig = new KvRig(new KvOptions(), clients: 1, KvCommands.Of(KvRequest.BeginHistory));
+        rig.Apply(KvCommands.Of(Puts("k", 100, 100)));
+        var machine = new KvStateMachine(new KvOptions { Memory = account });
+        SnapshotTests.RestoreParts(machine, [rig.Snapshot]);
+        var keys = account.BytesOf(MemoryUse.Keys);
+
+        var restore = machine.BeginRestore();
+        restore.Read(rig.Snapshot);
+        Assert.InRange(account.BytesOf(MemoryUse.Snapshots), keys, 2 * keys);
+        restore.Complete();
+
+        Assert.Equal(0, account.BytesOf(MemoryUse.Snapshots));
+        Assert.Equal(keys, account.BytesOf(MemoryUse.Keys));
+        Assert.InRange(keys, 100 * 300, 100 * 600);
+    }
+
+    private static long StoreBytes(KvServer server) =>
+        server.Node.Memory.BytesOf(MemoryUse.Keys) + server.Node.Memory.BytesOf(MemoryUse.History);
+
+    /// <returns>The result of the first write that is refused.</returns>
+    private static async Task<KvResult> FillAsync(SmallCluster store)
+    {
+        for (var round = 0; round < 1_000; round++)
+        {
+            var result = await store.ExecuteAsync(Puts($"{round}/", 50, 100));
+            if (result.Status != KvStatus.Ok)
+                return result;
+        }
+
+        throw new InvalidOperationException("No write was refused.");
+    }
+}

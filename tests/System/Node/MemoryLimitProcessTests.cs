@@ -1,0 +1,52 @@
+using Google.Protobuf;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Torture;
+using RaftKv.Torture.Soak;
+using Xunit;
+
+namespace RaftKv.Scenarios.Node;
+
+/// <summary>Real members with little memory.</summary>
+public sealed class MemoryLimitProcessTests
+{
+    [Fact]
+    public async Task Nothing_keeps_growing_in_a_short_soak()
+    {
+        using var output = new StringWriter();
+
+        var exitCode = await TortureCommand.RunAsync(["soak", "--minutes", "1.5"], output, output);
+
+        Assert.True(exitCode == 0, output.ToString());
+    }
+
+    [Fact]
+    public async Task More_large_requests_than_the_memory_holds_are_refused_and_the_member_goes_on()
+    {
+        using var directory = new TemporaryDirectory();
+        using var member = new SoakMember("n1", directory.Path);
+        member.Start([member], new MemoryLimit(Megabytes: 200, Cgroup: null));
+        await Eventually.HoldsAsync("the member is ready", member.IsReadyAsync);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[1 << 20]) };
+
+        var failures = await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => PutAsync()));
+
+        Assert.Contains("etcdserver: too many requests", failures);
+        await Eventually.HoldsAsync(
+            "a put succeeds", async () => member.ExitCode is not null || await PutAsync() is null);
+        Assert.Null(member.ExitCode);
+
+        async Task<string?> PutAsync()
+        {
+            using var client = new Torture.Soak.GrpcClient(member.Port);
+            try
+            {
+                await client.CallAsync("KV/Put", put, PutResponse.Parser, CancellationToken.None);
+                return null;
+            }
+            catch (Exception failure) when (failure is IOException or HttpRequestException)
+            {
+                return failure.Message;
+            }
+        }
+    }
+}
