@@ -44,3 +44,17 @@ jobs:
         with:
           merge-multiple: true
       - run: dotnet run -c Release --project src/RaftKv.Sim -- merge result-*.txt
+  soak:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: dotnet run -c Release --project tools/Torture -- soak --minutes 60
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: soak
+          path: /tmp/raftkv-soak-*/*.log

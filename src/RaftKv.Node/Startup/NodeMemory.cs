@@ -1,3 +1,4 @@
+using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 
@@ -41,6 +42,17 @@ internal static class NodeMemory
                     : new ValueMemory(valueBytes, createScratchFile) { Account = account },
             },
         };
+    }
+
+    /// <summary>Settings for a store that a command reads without a data directory, such as a backup.</summary>
+    public static KvOptions ForReading()
+    {
+        var account = new MemoryAccount(LimitBytes);
+        var values = new ValueMemory(long.MaxValue, static () => new ScratchFile(Path.GetTempFileName()))
+        {
+            Account = account,
+        };
+        return new KvOptions { Memory = account, ValueMemory = values };
     }
 
     /// <summary>A line for the log if the memory may be full before the quota is; otherwise null.</summary>

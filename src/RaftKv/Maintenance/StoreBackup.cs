@@ -104,18 +104,27 @@ internal static class StoreBackup
     /// <param name="disk">The directory of the file.</param>
     /// <param name="name">The name of the file.</param>
     /// <param name="inspect">Looks at the content of each part.</param>
+    /// <param name="options">Settings for that content; <see langword="null"/>: all of it is in memory.</param>
     /// <exception cref="IOException">The file cannot be read or is damaged.</exception>
     public static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(
-        IDisk disk, string name, Action<KvStateMachine>? inspect = null)
+        IDisk disk, string name, Action<KvStateMachine>? inspect = null, KvOptions? options = null)
     {
         using var backup = await BackupFile.OpenAsync(disk, name);
         var parts = new List<VerifiedPart>();
         foreach (var (shard, file) in backup.Parts)
         {
-            var store = new KvStateMachine(new KvOptions());
-            var members = await ClusterBackup.ReadAsync(file, store);
-            inspect?.Invoke(store);
-            parts.Add(new(shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+            var store = new KvStateMachine(options ?? new KvOptions());
+            try
+            {
+                var members = await ClusterBackup.ReadAsync(file, store);
+                inspect?.Invoke(store);
+                parts.Add(new(
+                    shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+            }
+            finally
+            {
+                store.Close();
+            }
         }
 
         return parts;

@@ -30,8 +30,11 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>
     /// Creates the hello for the server <paramref name="expected"/>, or for any server with <see cref="NodeId.None"/>.
     /// </summary>
-    public Hello Introduce(NodeId expected) =>
-        new(Versions, ClusterId, Node, expected, Address, Founding) { IsSharded = IsSharded, MemoryBytes = MemoryBytes };
+    public Hello Introduce(NodeId expected) => new(Versions, ClusterId, Node, expected, Address, Founding)
+    {
+        IsSharded = IsSharded,
+        MemoryBytes = MemoryBytes,
+    };
 
     /// <summary>Whether two fingerprints prove that their owners belong to different clusters.</summary>
     public static bool AreForeign(ulong one, ulong other) => one != 0 && other != 0 && one != other;

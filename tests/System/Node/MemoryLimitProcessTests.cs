@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Node;
 
 /// <summary>Real members with little memory.</summary>
+[Collection(nameof(RealProcesses))]
 public sealed class MemoryLimitProcessTests
 {
     [Fact]
@@ -14,7 +15,7 @@ public sealed class MemoryLimitProcessTests
     {
         using var output = new StringWriter();
 
-        var exitCode = await TortureCommand.RunAsync(["soak", "--minutes", "1.5"], output, output);
+        var exitCode = await TortureCommand.RunAsync(["soak", "--minutes", "1.4"], output, output);
 
         Assert.True(exitCode == 0, output.ToString());
     }

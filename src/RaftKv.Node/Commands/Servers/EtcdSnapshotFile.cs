@@ -24,7 +24,7 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
     }
 
     /// <summary>Reads the whole file, and describes it.</summary>
-    public Task VerifyAsync() => LoadAsync(new KvOptions(), (_, _) => Task.CompletedTask);
+    public Task VerifyAsync() => LoadAsync(NodeMemory.ForReading(), (_, _) => Task.CompletedTask);
 
     /// <summary>Makes a node's data directory. It reads the whole file before it writes.</summary>
     public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump, bool disablesAuth) =>

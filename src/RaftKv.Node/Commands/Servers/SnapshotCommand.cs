@@ -173,17 +173,20 @@ internal static class SnapshotCommand
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
     {
         var users = new List<string>();
-        var parts = await StoreBackup.VerifyAsync(PlainFiles.Of(path, out var name), name, store =>
-        {
-            if (store.Read(UserRules.Key) is not null)
-                users.AddRange(UsersInBackup.Describe(store));
-        });
+        var disk = PlainFiles.Of(path, out var name);
+        var parts = await StoreBackup.VerifyAsync(disk, name, NoteUsers, NodeMemory.ForReading());
         await output.WriteLineAsync($"{path} is whole:");
         foreach (var part in parts)
             await output.WriteLineAsync(Describe(part));
         foreach (var line in users)
             await output.WriteLineAsync(line);
         return parts;
+
+        void NoteUsers(KeyValue.KvStateMachine store)
+        {
+            if (store.Read(UserRules.Key) is not null)
+                users.AddRange(UsersInBackup.Describe(store));
+        }
     }
 
     private static string Describe(VerifiedPart part)

@@ -24,7 +24,7 @@ internal static class EtcdFlags
         .. Used("heartbeat-interval#=100", "Milliseconds between heartbeats."),
         .. Used("election-timeout#=1000", "Milliseconds of silence before an election; at least five heartbeats."),
         .. Used("snapshot-count#=10000", "Commands between snapshots, if the log has also grown enough."),
-        .. Used("quota-backend-bytes#=0", "Memory for keys, values and history. 0: 2 GiB, at most 30 % of the memory."),
+        .. Used("quota-backend-bytes#=0", "The most bytes of keys, values and history. 0: 2 GiB."),
         .. Used("auto-compaction-mode=periodic", "`periodic` or `revision`."),
         .. Used("auto-compaction-retention=0", "History to keep: hours, a duration, or revisions. 0: all."),
         .. Used("+corrupt-check-time~=0s", "How often the leader compares the members' data. 0s: never."),

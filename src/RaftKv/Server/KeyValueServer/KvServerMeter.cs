@@ -146,7 +146,7 @@ public sealed class KvServerMeter : IDisposable
             "raftkv_history_bytes", "Size of the old values that clients can still read.",
             () => machine.SettledHistoryBytes, "By");
         Gauge(
-            "etcd_mvcc_db_total_size_in_bytes", "Memory of the store that counts towards the quota.",
+            "etcd_mvcc_db_total_size_in_bytes", "Size of the store that counts towards the quota.",
             () => _server.UsedBytes, "By");
         Gauge(
             "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the store has nothing to defragment.",
