@@ -111,9 +111,11 @@ public sealed class MemoryLimitTests
         {
             var small = store.Members[3].Server;
             var longest = 0L;
+            store.SlowDisk(3, 0.005);
             for (var round = 0; round < 400; round++)
             {
                 await store.ExecuteAsync(Puts($"{round}/", 1, 100_000));
+                await store.IdleAsync(0.01);
                 longest = Math.Max(longest, small.Node.Memory.BytesOf(MemoryUse.Log));
             }
 
@@ -125,8 +127,10 @@ public sealed class MemoryLimitTests
     [Fact]
     public void Writes_slow_down_evenly_while_a_whole_snapshot_is_saved() => Run([WithMemory(Limit)], async store =>
     {
-        for (var round = 0; round < 100; round++)
-            await store.ExecuteAsync(Puts($"{round}/", 1, 100_000));
+        for (var round = 0; round < 80; round++)
+            await store.ExecuteAsync(Puts($"{round}/", 5, 100_000));
+        await store.IdleAsync(10);
+        await store.ExecuteAsync(Puts("k", 1, 200_000));
         await store.IdleAsync(10);
         var snapshots = store.Leader.Replica.Snapshots;
         while (snapshots.LogBytes < store.Leader.Node.Memory.ShareOf(MemoryUse.Log) / 2 - 5_000)
@@ -135,6 +139,7 @@ public sealed class MemoryLimitTests
         var began = time.GetTimestamp();
         var longestWait = TimeSpan.Zero;
 
+        store.SlowDisk(1, 0.02);
         snapshots.TakeNow(mustBeWhole: true);
         while (snapshots.IsSaving)
         {

@@ -60,6 +60,7 @@ internal sealed class SmallCluster
         {
             Replica = options.Replica with
             {
+                Raft = options.Replica.Raft with { MaxAppendBytes = 100_000, MaxInflightBytes = 200_000 },
                 MaxLogBytes = account.ShareOf(MemoryUse.Log),
                 TrailingBytes = account.ShareOf(MemoryUse.Log) / 8,
             },
@@ -84,6 +85,10 @@ internal sealed class SmallCluster
             await IdleAsync(0.01);
         }
     }
+
+    /// <summary>Makes each operation of a server's disk take about so long.</summary>
+    public void SlowDisk(int id, double seconds) =>
+        ((SimStorage)World.Nodes[id - 1].Storage).Volume.Faults.MeanLatency = TimeSpan.FromSeconds(seconds);
 
     public Task IdleAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Leader.Node.Time);
 
