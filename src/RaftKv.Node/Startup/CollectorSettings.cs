@@ -11,7 +11,7 @@ namespace RaftKv.Node.Startup;
 internal static partial class CollectorSettings
 {
     /// <summary>The memory of a busy node beside its heap: the runtime, compiled code and stacks.</summary>
-    private const long BesideHeapBytes = 104L << 20;
+    private const long BesideHeapBytes = 128L << 20;
 
     private static readonly string[] _names = ["DOTNET_GCGen0MaxBudget", "DOTNET_GCGen1MaxBudget"];
 
@@ -31,7 +31,7 @@ internal static partial class CollectorSettings
 
     /// <summary>
     /// Lowers the limit of the heap in a small container. The runtime leaves a quarter of the container for everything
-    /// else, and lets garbage fill the rest. Below 416 MiB, that quarter is too little.
+    /// else, and lets garbage fill the rest. Below 512 MiB, that quarter is too little.
     /// </summary>
     public static void FitHeapToContainer()
     {
