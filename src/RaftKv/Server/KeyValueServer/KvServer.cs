@@ -227,9 +227,9 @@ public sealed class KvServer : IDisposable
         if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
             command = command with { Request = command.Request with { Forbidden = null } };
         var limits = LimitsOf(command.Request);
-        if ((limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
+        if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
-            return new(new KvReply(KvStatus.Rejected, problem));
+            return new(new KvReply(problem.ToResult()));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         _chores.BeginHistory();
         if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
@@ -274,9 +274,8 @@ public sealed class KvServer : IDisposable
             return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
         var bytes = KvCommandCodec.Encode(admitted);
         // The options are checked against the size of a message, but etcd's requests can be larger.
-        if (bytes.Length > Replica.MaxCommandBytes)
-            return new KvReply(
-                KvStatus.Rejected, $"the command has {bytes.Length} bytes; the limit is {Replica.MaxCommandBytes}");
+        if (KvProblem.IfAbove(Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
+            return new KvReply(tooLarge.ToResult());
         Memory.PendingBytes += memoryCost;
         var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
         Memory.PendingBytes -= memoryCost;
@@ -314,8 +313,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Answers when there are changes, or when the time is over.</summary>
     private async ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client)
     {
-        if (LimitsOf(request).Problem(request) is { } problem)
-            return new KvReply(KvStatus.Rejected, problem);
+        if (LimitsOf(request).Check.Of(request) is { } problem)
+            return new KvReply(problem.ToResult());
         var deadline = Deadline.After(Node.Time, request.Time);
         var revision = request.Revision;
         var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
