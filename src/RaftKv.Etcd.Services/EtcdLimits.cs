@@ -44,4 +44,8 @@ internal sealed record EtcdLimits
     /// to say that it has no leader.
     /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The limits with which a request outlasts an election.</summary>
+    public EtcdLimits AllowingFor(TimeSpan electionTimeout) =>
+        3 * electionTimeout > RequestTimeout ? this with { RequestTimeout = 3 * electionTimeout } : this;
 }

@@ -34,9 +34,10 @@ public sealed record EtcdOptions
     public Func<string>? Metrics { get; init; }
 
     /// <summary>
-    /// The most connections. While all are in use, further ones are closed and the health check fails. Default 1,024.
+    /// The most connections. While all are in use, the health check fails, and a few more serve only pages and the
+    /// calls of administrators. Default: as many as fit into a quarter of the memory, and at least 1,024.
     /// </summary>
-    public int MaxConnections { get; init; } = 1024;
+    public int MaxConnections { get; init; } = ConnectionsInMemory;
 
     /// <summary>
     /// The longest request, at most 7 MiB. Default 1.5 MiB. The store's <see cref="KvLimits"/> for keys, values and
@@ -54,6 +55,10 @@ public sealed record EtcdOptions
     /// unless it is the only one. Default: a fifth of the memory that the process may use.
     /// </summary>
     public long MaxRangeMemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5;
+
+    /// <summary>The default of <see cref="MaxConnections"/>.</summary>
+    internal static int ConnectionsInMemory => (int)Math.Clamp(
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / Calls.ConnectionLimit.BytesPerConnection, 1024, 1_000_000);
 
     /// <summary>All end points, each with or without <see cref="Tls"/>. Default: <see cref="EndPoint"/>.</summary>
     internal IReadOnlyList<(IPEndPoint EndPoint, bool UsesTls)> Listeners

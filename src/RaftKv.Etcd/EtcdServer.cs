@@ -1,11 +1,13 @@
 using System.Net.Security;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Metrics;
 using RaftKv.Etcd.Services;
@@ -45,8 +47,9 @@ public sealed class EtcdServer : IDisposable
     {
         options.Validate();
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
+        var limits = options.Limits.AllowingFor(node.Replica.Raft.ElectionTimeout);
         var services = new EtcdServices(
-            server, node, platform, options.Limits, new PasswordHasher(), options.Url, options.Peers);
+            server, node, platform, limits, new PasswordHasher(), options.Url, options.Peers);
         var health = new HealthService(
             new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health }, server.Replica.Raft);
         var limit = new ConnectionLimit(options, log);
@@ -56,6 +59,7 @@ public sealed class EtcdServer : IDisposable
         var application = new EtcdApplication(
             services, platform.Loop, health.Check, Pages(health, options.Metrics), options.MaxRequestBytes, log)
         {
+            Connections = limit,
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
         };
         var etcd = new EtcdServer(CreateHost(options, limit), services, platform.Loop)
@@ -131,16 +135,16 @@ public sealed class EtcdServer : IDisposable
             limits.MinRequestBodyDataRate = null;
             limits.MinResponseDataRate = null;
             foreach (var (endPoint, usesTls) in options.Listeners)
-                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null, limit));
+                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null));
         });
+        builder.Services.RemoveAll<IConnectionListenerFactory>();
+        builder.Services.AddSingleton<IConnectionListenerFactory>(new AdmittingTransport(limit.Admit));
         return builder.Build();
     }
 
-    private static void Configure(
-        ListenOptions listen, Func<SslServerAuthenticationOptions>? tls, ConnectionLimit limit)
+    private static void Configure(ListenOptions listen, Func<SslServerAuthenticationOptions>? tls)
     {
         listen.Protocols = HttpProtocols.Http1AndHttp2;
-        listen.Use(next => connection => limit.ServeAsync(connection, next));
         if (tls is not null)
             listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls()) });
         else

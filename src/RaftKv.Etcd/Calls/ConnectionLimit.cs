@@ -1,41 +1,102 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
 
 /// <summary>
-/// Limits the connections of the etcd port. Kestrel's own limit would tell neither the log nor the health check.
+/// Limits the connections of the etcd port. Beyond the limit, <see cref="SpareConnections"/> serve health checks and
+/// administrators, and tell other clients why they are refused. Any thread may use it.
 /// </summary>
 internal sealed class ConnectionLimit(EtcdOptions options, ILogger log)
 {
+    /// <summary>The memory of an idle connection with a watch.</summary>
+    public const int BytesPerConnection = 64 * 1024;
+
+    private static readonly string[] _spareServices =
+    [
+        "/grpc.health.v1.Health/", "/etcdserverpb.Maintenance/", "/etcdserverpb.Cluster/", "/etcdserverpb.Auth/",
+    ];
+
     private readonly ThrottledWarnings _warnings = new(log, TimeProvider.System, "Refused");
+    private readonly SpareConnections _spares = new();
+    private readonly Lock _gate = new();
     private int _open;
+
+    /// <summary>The number of connections, without the spare ones.</summary>
+    public int Count => Volatile.Read(ref _open);
 
     private string Full =>
         $"the etcd port {options.EndPoint} refuses connections: all {options.MaxConnections} are in use; raise "
         + "EtcdMaxConnections and the limit of open files, or let each program share one client";
 
-    /// <summary>Why the next connection would be refused; <see langword="null"/> if there is room for it.</summary>
-    public string? Fault() => Volatile.Read(ref _open) >= options.MaxConnections ? Full : null;
+    /// <summary>Why the next client would be refused; <see langword="null"/> if there is room for it.</summary>
+    public string? Fault() => Count >= options.MaxConnections ? Full : null;
 
-    /// <summary>Serves a connection if there is room for it.</summary>
-    public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate serve)
+    /// <summary>Gives a new connection a place, or a spare one.</summary>
+    public void Admit(ConnectionContext connection)
     {
-        try
+        if (TryTakePlace(connection))
+            return;
+        connection.Features.Set(new Spare(connection));
+        _spares.Add(connection);
+    }
+
+    /// <summary>Records that a request begins or ends.</summary>
+    public void Use(IFeatureCollection request, bool isBusy)
+    {
+        if (request.Get<Spare>() is { HasPlace: false } spare)
+            _spares.Use(spare.Connection.ConnectionId, isBusy);
+    }
+
+    /// <summary>
+    /// Decides whether a call may run on its connection. A spare connection gets a place if one has become free.
+    /// Otherwise it closes after the refusal, so that the client tries another member.
+    /// </summary>
+    /// <returns>The refusal; <see langword="null"/> if the call may run.</returns>
+    public EtcdException? Refusal(IFeatureCollection request, Method method)
+    {
+        if (request.Get<Spare>() is not { HasPlace: false } spare)
+            return null;
+        var connection = spare.Connection;
+        lock (_gate)
         {
-            if (Interlocked.Increment(ref _open) <= options.MaxConnections)
+            if (spare.HasPlace || TryTakePlace(connection))
             {
-                await serve(connection);
-                return;
+                spare.HasPlace = true;
+                _spares.Remove(connection.ConnectionId);
+                return null;
             }
 
-            lock (_warnings)
-                _warnings.Add($"{connection.RemoteEndPoint}", Full);
+            if (_spareServices.Any(service => method.Path.StartsWith(service, StringComparison.Ordinal)))
+                return null;
+            _warnings.Add($"{connection.RemoteEndPoint}", Full);
         }
-        finally
+
+        connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        return EtcdException.Of(GrpcStatus.Unavailable, Full);
+    }
+
+    private bool TryTakePlace(ConnectionContext connection)
+    {
+        lock (_gate)
         {
-            Interlocked.Decrement(ref _open);
+            if (Count >= options.MaxConnections)
+                return false;
+            Interlocked.Increment(ref _open);
         }
+
+        connection.ConnectionClosed.UnsafeRegister(_ => Interlocked.Decrement(ref _open), null);
+        return true;
+    }
+
+    /// <summary>Marks a connection that came while the port was full.</summary>
+    private sealed class Spare(ConnectionContext connection)
+    {
+        public ConnectionContext Connection => connection;
+
+        public bool HasPlace { get; set; }
     }
 }

@@ -52,11 +52,17 @@ internal sealed class EtcdApplication(
     /// <summary>Counts the calls; <see langword="null"/> if the node has no metrics.</summary>
     public CallMetrics? Metrics { get; init; }
 
-    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
+    /// <summary>Decides which calls may run while the port is full.</summary>
+    public required ConnectionLimit Connections { get; init; }
 
-    public void DisposeContext(IFeatureCollection context, Exception? exception)
+    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures)
     {
+        Connections.Use(contextFeatures, isBusy: true);
+        return contextFeatures;
     }
+
+    public void DisposeContext(IFeatureCollection context, Exception? exception) =>
+        Connections.Use(context, isBusy: false);
 
     public async Task ProcessRequestAsync(IFeatureCollection context)
     {
@@ -78,7 +84,10 @@ internal sealed class EtcdApplication(
         using HttpCall call = isGrpc
             ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
-        await RunAsync(method, call, request.Path);
+        if (method is not null && Connections.Refusal(context, method) is { } refusal)
+            await call.EndAsync(refusal);
+        else
+            await RunAsync(method, call, request.Path);
     }
 
     private async Task RunAsync(Method? method, HttpCall call, string path)

@@ -38,11 +38,10 @@ internal static class FileHandles
     public static int HighestForConnections => HighestForDialled - ReservedForDialled;
 
     /// <summary>
-    /// How many client connections a node may have, at most <paramref name="wanted"/>. The remaining handles are for
-    /// its files and for its connections to the other members.
+    /// How many client connections a node may have on all its ports. The remaining handles are for its files, its
+    /// spare connections and its connections to the other members.
     /// </summary>
-    public static int ForClients(int wanted) =>
-        Math.Clamp(HighestForConnections - OtherHandles, Math.Min(wanted, 16), wanted);
+    public static int ForClients => HighestForConnections - OtherHandles;
 
     /// <summary>The handle number of a connection.</summary>
     public static int Of(Socket socket) =>

@@ -1,14 +1,17 @@
 using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using RaftKv.Etcd.Calls;
+using RaftKv.Hosting.Sockets;
 
 namespace RaftKv.Node.Http;
 
@@ -18,7 +21,6 @@ namespace RaftKv.Node.Http;
 /// </summary>
 internal sealed class HttpPages : IDisposable
 {
-    private const int MaxConnections = 32;
     private readonly KestrelServer _server;
 
     private HttpPages(KestrelServer server) => _server = server;
@@ -45,10 +47,9 @@ internal sealed class HttpPages : IDisposable
         limits.MaxRequestHeaderCount = 32;
         limits.MaxRequestBufferSize = 16 * 1024;
         limits.MaxRequestBodySize = 0;
-        var connections = new HttpConnections(
-            new SocketTransportFactory(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance),
-            MaxConnections);
-        var server = new KestrelServer(Options.Create(options), connections, NullLoggerFactory.Instance);
+        var connections = new SpareConnections();
+        var transport = new AdmittingTransport(connection => connections.Add(connection, Room(connection)));
+        var server = new KestrelServer(Options.Create(options), transport, NullLoggerFactory.Instance);
         try
         {
             await server.StartAsync(new Application(pages, connections, log), CancellationToken.None);
@@ -67,8 +68,13 @@ internal sealed class HttpPages : IDisposable
     /// <summary>Stops at once. Open requests are aborted.</summary>
     public void Dispose() => _server.Dispose();
 
+    /// <summary>While file handles are scarce, each new connection replaces another one.</summary>
+    private static int Room(ConnectionContext connection) =>
+        connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket
+        && FileHandles.Of(socket) > FileHandles.HighestForConnections ? 1 : SpareConnections.Most;
+
     private sealed class Application(
-        IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, HttpConnections connections, ILogger log)
+        IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, SpareConnections connections, ILogger log)
         : IHttpApplication<HttpContext>
     {
         public HttpContext CreateContext(IFeatureCollection contextFeatures)

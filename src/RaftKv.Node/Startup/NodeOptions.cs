@@ -71,9 +71,9 @@ internal sealed class NodeOptions : IValidatableObject
     [Required]
     public string EtcdAddress { get; set; } = "127.0.0.1";
 
-    [Description("Maximum number of connections to the etcd v3 API. The limit of open files must leave room for them.")]
-    [Range(1, 1_000_000)]
-    public int EtcdMaxConnections { get; set; } = 1024;
+    [Description("Maximum number of connections to the etcd v3 API. 0: as many as memory and open files allow.")]
+    [Range(0, 1_000_000)]
+    public int EtcdMaxConnections { get; set; }
 
     [Description("Longest request of the etcd v3 API in bytes.")]
     [Range(1, KvLimits.HighestEtcdBytes)]
@@ -279,7 +279,7 @@ internal sealed class NodeOptions : IValidatableObject
         var options = new EtcdOptions
         {
             EndPoint = new IPEndPoint(address, EtcdPort),
-            MaxConnections = FileHandles.ForClients(EtcdMaxConnections),
+            MaxConnections = ConnectionRoom.OfProcess.ForEtcd(this),
             AdvertisedHost = isAny ? HostPort.Parse(Members[$"{Id}"]).Host : null,
             CertificatesLogIn = ClientCaFile.Length > 0,
             MaxRequestBytes = EtcdMaxRequestBytes,
@@ -297,7 +297,6 @@ internal sealed class NodeOptions : IValidatableObject
     /// <param name="createScratchFile">Creates files for values; <see langword="null"/>: they stay in memory.</param>
     public KvServerOptions ToServerOptions(bool joins = false, Func<IScratchFile>? createScratchFile = null)
     {
-        var rpc = new RpcOptions();
         return new KvServerOptions
         {
             ClusterId = ClusterId,
@@ -322,7 +321,7 @@ internal sealed class NodeOptions : IValidatableObject
                 FirstStart = joins ? FirstStart.Joins : FirstStart.Refused,
             },
             Storage = new() { SegmentBytes = SegmentBytes },
-            Rpc = rpc with { MaxConnections = FileHandles.ForClients(rpc.MaxConnections) },
+            Rpc = ConnectionRoom.OfProcess.ForNodePort(this),
             KeyValue = new KvOptions
             {
                 Store = Store,

@@ -41,10 +41,23 @@ internal sealed class AcceptedConnections : IDisposable
         _refusal is var (reason, at) && _time.GetElapsedTime(at) < _refusalLasts ? reason : null;
 
     /// <summary>The connections of clients and servers, and the memory they use.</summary>
-    public ServerConnections Counts => new(
-        _all.Values.Count(static connection => connection.Kind == DiallerKind.Client),
-        _all.Values.Count(static connection => connection.Kind == DiallerKind.Server),
-        _all.Values.Sum(static connection => (long)connection.BufferedBytes));
+    public ServerConnections Counts
+    {
+        get
+        {
+            var clients = 0;
+            var servers = 0;
+            long bytes = 0;
+            foreach (var connection in _all.Values)
+            {
+                clients += connection.Kind == DiallerKind.Client ? 1 : 0;
+                servers += connection.Kind == DiallerKind.Server ? 1 : 0;
+                bytes += connection.BufferedBytes;
+            }
+
+            return new ServerConnections(clients, servers, bytes);
+        }
+    }
 
     /// <summary>
     /// Makes room for a new connection. If necessary, it closes the connection that was idle for longest. So a flood of
@@ -73,6 +86,8 @@ internal sealed class AcceptedConnections : IDisposable
         var most = kind == DiallerKind.Server ? ReservedForServers : _options.MaxConnections;
         if (kind == DiallerKind.Server)
             connection.Share = _servers;
+        if (_all.Count <= most)
+            return null;
         var others = _all.Values.Where(other => other.Kind == kind && other != connection).ToArray();
         if (others.Length < most || CloseLongestIdle(others, forMember: connection.IsMember))
             return null;

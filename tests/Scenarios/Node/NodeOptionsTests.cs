@@ -47,7 +47,7 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("Members:2", "127.0.0.1:7001")]
     [InlineData("Members:two", "127.0.0.1:7002")]
     [InlineData("ListenAddress", "7001")]
-    [InlineData("EtcdMaxConnections", "0")]
+    [InlineData("EtcdMaxConnections", "-1")]
     [InlineData("EtcdMaxRequestBytes", "0")]
     [InlineData("EtcdMaxTransactionOperations", "3001")]
     [InlineData("EtcdRangeMegabytes", "-1")]

@@ -40,7 +40,7 @@ public sealed class NodeHealthTests : IDisposable
             using (TcpClient first = new("127.0.0.1", _options.EtcdPort), second = new("127.0.0.1", _options.EtcdPort))
             {
                 await AnswersAsync(_options.HttpPort, "health", 503, "all 2 are in use; raise EtcdMaxConnections");
-                await Assert.ThrowsAsync<HttpRequestException>(() => GetAsync(_options.EtcdPort, "version"));
+                await AnswersAsync(_options.EtcdPort, "health", 503, "all 2 are in use; raise EtcdMaxConnections");
                 await StatusSaysAsync(_port, ExitCode.Failed, "node 1: the etcd port");
             }
 

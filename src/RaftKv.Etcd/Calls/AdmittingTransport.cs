@@ -1,0 +1,65 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+
+namespace RaftKv.Etcd.Calls;
+
+/// <summary>
+/// Kestrel's sockets, with TCP's keep-alive and an admission. Each connection is admitted before the next one is
+/// accepted, so a burst of them cannot use up the file handles.
+/// </summary>
+/// <param name="admit">Gets each new connection. It may close this one or another.</param>
+internal sealed class AdmittingTransport(Action<ConnectionContext> admit) : IConnectionListenerFactory
+{
+    // The connection of a client that has vanished ends a minute after its last packet.
+    private const int IdleSeconds = 30;
+    private const int ProbeSeconds = 10;
+    private const int Probes = 3;
+
+    private readonly SocketTransportFactory _sockets =
+        new(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
+
+    /// <inheritdoc/>
+    public async ValueTask<IConnectionListener> BindAsync(
+        EndPoint endpoint, CancellationToken cancellationToken = default) =>
+        new Listener(await _sockets.BindAsync(endpoint, cancellationToken), admit);
+
+    private static void KeepAlive(Socket socket)
+    {
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeSeconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        }
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
+        {
+            // The client has already left. An exception would end Kestrel's accept loop.
+        }
+    }
+
+    private sealed class Listener(IConnectionListener sockets, Action<ConnectionContext> admit) : IConnectionListener
+    {
+        public EndPoint EndPoint => sockets.EndPoint;
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+        {
+            if (await sockets.AcceptAsync(cancellationToken) is not { } connection)
+                return null;
+            if (connection.Features.Get<IConnectionSocketFeature>() is { } feature)
+                KeepAlive(feature.Socket);
+            admit(connection);
+            return connection;
+        }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) =>
+            sockets.UnbindAsync(cancellationToken);
+
+        public ValueTask DisposeAsync() => sockets.DisposeAsync();
+    }
+}
