@@ -28,6 +28,9 @@ internal sealed class ClientPlatform : IAsyncDisposable
 
     public NodePlatform Platform { get; }
 
+    /// <summary>Lets a silent connection stay open for at least this long. Call it before the first one.</summary>
+    public void AllowSilence(TimeSpan silence) => _network.AllowSilence(silence);
+
     /// <summary>
     /// Closes the connections. Any thread may call this; later callers wait until the first call is done.
     /// </summary>

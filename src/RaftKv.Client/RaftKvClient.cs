@@ -28,6 +28,7 @@ public static class RaftKvClient
         foreach (var endpoint in options.Endpoints)
             HostPort.ParseRemote(endpoint);
         var platform = new ClientPlatform(logging ?? NullLoggerFactory.Instance, options.Tls);
+        platform.AllowSilence(options.AttemptTimeout);
         return new Clerk(platform.Platform, options, platform)
         {
             // Without the caller's synchronization context, which could wait for itself.

@@ -85,6 +85,9 @@ public sealed class LocalMachine : IDisposable
     /// </summary>
     public IScratchFile CreateScratchFile() => _disk.CreateScratchFile();
 
+    /// <inheritdoc cref="SocketNetwork.AllowSilence"/>
+    internal void AllowSilence(TimeSpan silence) => _network.AllowSilence(silence);
+
     /// <summary>Runs an action on the loop. Any thread may call this.</summary>
     /// <returns>Completes when the action is done, with its result or exception.</returns>
     public async Task<TResult> RunAsync<TResult>(Func<NodePlatform, Task<TResult>> action)

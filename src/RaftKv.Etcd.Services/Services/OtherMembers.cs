@@ -12,9 +12,9 @@ namespace RaftKv.Etcd.Services;
 internal sealed class OtherMembers : IDisposable
 {
     private static readonly ServiceId _service = new(2379);
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
 
     private readonly Store _store;
+    private readonly TimeSpan _timeout;
     private readonly ReadOnlyMemory<byte> _own;
     private readonly Dictionary<string, RpcChannel> _channels = [];
     private readonly Dictionary<string, string> _urls = [];
@@ -24,6 +24,7 @@ internal sealed class OtherMembers : IDisposable
     public OtherMembers(Store store, string own)
     {
         (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
+        _timeout = store.AttemptTimeout;
         store.Server.Node.Serve(_service, (_, request) => AnswerAsync(request));
     }
 
@@ -64,7 +65,8 @@ internal sealed class OtherMembers : IDisposable
         if (!_channels.TryGetValue(member.Address, out var channel))
         {
             _channels[member.Address] = channel = new RpcChannel(
-                _store.Platform, _store.Server.Node.AsClient, member.Address, NodeId.None, new RpcOptions());
+                _store.Platform, _store.Server.Node.AsClient, member.Address, NodeId.None,
+                new RpcOptions().ForOneCall(_timeout));
         }
 
         var route = new Route(_service, GroupId.First);

@@ -36,6 +36,7 @@ internal sealed class Store
                 Endpoints = [node.Address],
                 ClusterId = node.ClusterId,
                 Founding = () => server.Node.Founding,
+                AttemptTimeout = AttemptTimeout,
                 OperationTimeout = limits.RequestTimeout,
                 Reads = new ReadOptions { Servers = [node.Address] },
                 Rpc = node.Rpc with { MaxRequestsInFlight = 64 * 1024 },
@@ -56,6 +57,9 @@ internal sealed class Store
 
     /// <summary>The limits of the API.</summary>
     public EtcdLimits Limits { get; }
+
+    /// <summary>How long this member waits for the answer of another one: as long as a health check does.</summary>
+    public TimeSpan AttemptTimeout => Server.Node.Health.LongestWait;
 
     /// <summary>The memory of large ranges.</summary>
     public RangeMemory Memory { get; }

@@ -5,8 +5,7 @@ namespace RaftKv.Hosting.Sockets;
 /// strangers cannot use up the memory. A new one takes the place of the oldest.
 /// </summary>
 /// <param name="time">The clock of the loop.</param>
-/// <param name="timeout">How long a handshake may take.</param>
-internal sealed class HandshakesInProgress(TimeProvider time, TimeSpan timeout)
+internal sealed class HandshakesInProgress(TimeProvider time)
 {
     /// <summary>The most handshakes at a time. Each takes up to 100 KB.</summary>
     internal const int Most = 256;
@@ -16,7 +15,7 @@ internal sealed class HandshakesInProgress(TimeProvider time, TimeSpan timeout)
 
     /// <summary>Runs the server's side of a handshake.</summary>
     /// <returns>Why the connection cannot be used; <see langword="null"/> if it can.</returns>
-    public async ValueTask<string?> RunAsync(SocketConnection connection)
+    public async ValueTask<string?> RunAsync(SocketConnection connection, TimeSpan timeout)
     {
         while (_all.Count >= Most)
         {

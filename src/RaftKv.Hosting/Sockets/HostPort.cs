@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 
 namespace RaftKv.Hosting.Sockets;
 
@@ -40,17 +39,6 @@ internal readonly record struct HostPort(string Host, int Port)
     public static HostPort ParseRemote(string text) => Parse(text) is { Port: > 0 } address
         ? address
         : throw new FormatException($"The port of '{text}' is 0. Give the server's port.");
-
-    /// <summary>Resolves the host to end points, in the resolver's order.</summary>
-    /// <exception cref="SocketException">The name cannot be resolved.</exception>
-    public async ValueTask<IPEndPoint[]> ResolveAsync(CancellationToken cancellationToken)
-    {
-        var port = Port;
-        if (IPAddress.TryParse(Host, out var address))
-            return [new IPEndPoint(address, port)];
-        var addresses = await Dns.GetHostAddressesAsync(Host, cancellationToken);
-        return Array.ConvertAll(addresses, found => new IPEndPoint(found, port));
-    }
 
     /// <inheritdoc/>
     public override string ToString() =>

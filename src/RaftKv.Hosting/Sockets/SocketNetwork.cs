@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 
 namespace RaftKv.Hosting.Sockets;
 
@@ -18,30 +19,26 @@ namespace RaftKv.Hosting.Sockets;
 /// The highest handle number of a connection; by default, what the system allows.
 /// </param>
 /// <param name="credentials">The certificates for TLS; <see langword="null"/>: nothing is encrypted.</param>
-/// <param name="handshakeSeconds">How long the handshake of an accepted connection may take.</param>
 internal sealed partial class SocketNetwork(
     LoopThread loop,
     ILogger logger,
     int maxUnsentBytes = 64 * 1024 * 1024,
     int? highestHandle = null,
-    TlsCredentials? credentials = null,
-    int handshakeSeconds = 10)
+    TlsCredentials? credentials = null)
     : INetwork, IDisposable
 {
     /// <summary>How many connections may wait to be accepted.</summary>
     private const int Backlog = 128;
 
-    /// <summary>
-    /// A connection closes when its peer has acknowledged nothing for this long. TCP_USER_TIMEOUT detects this where it
-    /// exists, and keep-alive probes detect it on idle connections.
-    /// </summary>
-    private const int DeadPeerTimeoutSeconds = 10;
+    /// <summary>The log names the steps of a connection that takes this long to open.</summary>
+    private static readonly TimeSpan _slowDial = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan _betweenWarnings = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<IDisposable> _open = [];
     private readonly CancellationTokenSource _disposed = new();
-    private readonly HandshakesInProgress _handshakes = new(loop.Timers, TimeSpan.FromSeconds(handshakeSeconds));
+    private readonly HandshakesInProgress _handshakes = new(loop.Timers);
+    private readonly ThrottledWarnings _slowDials = new(logger, loop.Timers, "It takes long to connect to");
     private long? _lastWarningAt;
     private long _suppressedWarnings;
     private long? _ranOutOfHandlesAt;
@@ -50,6 +47,14 @@ internal sealed partial class SocketNetwork(
     internal string? Refusal => _ranOutOfHandlesAt is { } at && loop.Timers.GetElapsedTime(at) < _betweenWarnings
         ? $"the node refuses connections: {FileHandles.NearlyAllInUse}; raise the limit (`ulimit -n`)"
         : null;
+
+    /// <summary>
+    /// A connection closes when its peer has acknowledged nothing for this long, or has not finished its handshake.
+    /// </summary>
+    internal TimeSpan PeerTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Finds the addresses of servers.</summary>
+    internal NameResolver Names { get; set; } = new(loop.Timers, Dns.GetHostAddressesAsync);
 
     /// <summary>The certificates for TLS; <see langword="null"/>: nothing is encrypted.</summary>
     internal TlsCredentials? Credentials => credentials;
@@ -87,43 +92,25 @@ internal sealed partial class SocketNetwork(
         if (_disposed.IsCancellationRequested)
             return new ConnectResult(null, "the network is closed");
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposed.Token);
+        var steps = new DialSteps(loop.Timers);
         try
         {
-            SocketException? last = null;
-            var isRefused = false;
             var server = HostPort.Parse(address);
-            foreach (var endPoint in await server.ResolveAsync(cancellation.Token))
-            {
-                var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-                try
-                {
-                    if (FileHandles.Of(socket) > (highestHandle ?? FileHandles.HighestForDialled))
-                        throw new SocketException((int)SocketError.TooManyOpenSockets, FileHandles.NearlyAllInUse);
-                    if (loop.Sockets is { } poller)
-                        await PolledDial.ConnectAsync(poller, socket, endPoint, cancellation.Token);
-                    else
-                        await socket.ConnectAsync(endPoint, cancellation.Token);
-                    cancellation.Token.ThrowIfCancellationRequested();
-                    return await SecureAsync(Adopt(socket), server.Host, cancellation.Token);
-                }
-                catch (Exception exception)
-                {
-                    socket.Dispose();
-                    if (exception is not SocketException refused)
-                        throw;
-                    isRefused = refused.SocketErrorCode == SocketError.ConnectionRefused && (last is null || isRefused);
-                    last = refused;
-                }
-            }
-            return new ConnectResult(null, last?.Message ?? "the name has no addresses") { IsRefused = isRefused };
+            steps.Begin("name look-up");
+            var endPoints = await Names.ResolveAsync(server, cancellation.Token);
+            steps.Begin("TCP");
+            return await AddressRace.RunAsync(
+                endPoints, (endPoint, race) => ConnectAsync(endPoint, server.Host, steps, race), loop.Timers,
+                cancellation.Token);
         }
-        catch (OperationCanceledException)
+        catch (Exception exception) when (IsFailureToConnect(exception))
         {
-            return new ConnectResult(null, "cancelled");
+            return FailureOf(exception);
         }
-        catch (Exception exception) when (SocketFailure.Includes(exception))
+        finally
         {
-            return new ConnectResult(null, exception.Message);
+            if (steps.Elapsed >= _slowDial && !_disposed.IsCancellationRequested)
+                _slowDials.Add(address, $"{steps}");
         }
     }
 
@@ -137,6 +124,10 @@ internal sealed partial class SocketNetwork(
             open.Dispose();
         _disposed.Dispose();
     }
+
+    /// <summary>Raises <see cref="PeerTimeout"/> for the connections that open from now on, to at most a day.</summary>
+    internal void AllowSilence(TimeSpan silence) =>
+        PeerTimeout = new TimeSpan(Math.Clamp(silence.Ticks, PeerTimeout.Ticks, TimeSpan.TicksPerDay));
 
     /// <summary>Whether enough handles are left to accept this connection.</summary>
     internal bool HasRoomFor(Socket accepted)
@@ -153,7 +144,7 @@ internal sealed partial class SocketNetwork(
     {
         if (credentials is null)
             return true;
-        if (await _handshakes.RunAsync(accepted) is not { } problem)
+        if (await _handshakes.RunAsync(accepted, PeerTimeout) is not { } problem)
             return true;
         accepted.Dispose();
         // A dialler gives up when a handshake is slow, as in a process that has just started. It knows why it has left.
@@ -197,6 +188,40 @@ internal sealed partial class SocketNetwork(
         _suppressedWarnings = 0;
     }
 
+    private async Task<ConnectResult> ConnectAsync(
+        IPEndPoint endPoint, string host, DialSteps steps, CancellationToken cancellationToken)
+    {
+        Socket? socket = null;
+        try
+        {
+            socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            if (FileHandles.Of(socket) > (highestHandle ?? FileHandles.HighestForDialled))
+                throw new SocketException((int)SocketError.TooManyOpenSockets, FileHandles.NearlyAllInUse);
+            if (loop.Sockets is { } poller)
+                await PolledDial.ConnectAsync(poller, socket, endPoint, cancellationToken);
+            else
+                await socket.ConnectAsync(endPoint, cancellationToken);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (credentials is not null)
+                steps.Begin("TLS handshake");
+            return await SecureAsync(Adopt(socket), host, cancellationToken);
+        }
+        catch (Exception exception) when (IsFailureToConnect(exception))
+        {
+            socket?.Dispose();
+            return FailureOf(exception);
+        }
+    }
+
+    private static bool IsFailureToConnect(Exception exception) =>
+        exception is OperationCanceledException || SocketFailure.Includes(exception);
+
+    private static ConnectResult FailureOf(Exception exception) =>
+        new(null, exception is OperationCanceledException ? "cancelled" : exception.Message)
+        {
+            IsRefused = exception is SocketException { SocketErrorCode: SocketError.ConnectionRefused },
+        };
+
     private static async ValueTask<ConnectResult> SecureAsync(
         SocketConnection dialled, string host, CancellationToken cancellationToken)
     {
@@ -213,10 +238,12 @@ internal sealed partial class SocketNetwork(
             ? new IPEndPoint(ip, address.Port)
             : new IPEndPoint(Dns.GetHostAddresses(address.Host)[0], address.Port);
 
-    private static void DetectDeadPeer(Socket socket)
+    /// <summary>TCP_USER_TIMEOUT does it where it exists, and keep-alive probes do it on idle connections.</summary>
+    private void DetectDeadPeer(Socket socket)
     {
         const int linuxTcpUserTimeout = 18;
-        const int seconds = DeadPeerTimeoutSeconds / 2;
+        const int longestKeepAliveSeconds = 32_767;
+        var seconds = Math.Clamp((int)PeerTimeout.TotalSeconds / 2, 3, longestKeepAliveSeconds);
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, seconds / 3);
@@ -225,7 +252,7 @@ internal sealed partial class SocketNetwork(
             socket.SetRawSocketOption(
                 (int)SocketOptionLevel.Tcp,
                 linuxTcpUserTimeout,
-                BitConverter.GetBytes(DeadPeerTimeoutSeconds * 1000));
+                BitConverter.GetBytes((int)PeerTimeout.TotalMilliseconds));
     }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Peer} has left during the TLS handshake: {Reason}")]

@@ -14,9 +14,6 @@ namespace RaftKv.Node.Http;
 /// </summary>
 internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
 {
-    /// <summary>How long to wait for another node.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
-
     private static readonly Lazy<HttpPage> _page = new(() =>
     {
         using var file = new StreamReader(typeof(StatusPage).Assembly.GetManifestResourceStream("status.html")!);
@@ -54,11 +51,12 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
         string[] addresses = [.. server.Replica.Raft.Configuration.Members.Select(member => member.Address)];
         if (addresses.Length == 0)
             return [];
+        var timeout = server.Node.Health.LongestWait;
         await using var clerk = new Clerk(machine.Platform, RaftKvClient.Options("", clusterId) with
         {
             Endpoints = addresses,
-            AttemptTimeout = _patience,
-            Rpc = new RpcOptions { ConnectTimeout = _patience },
+            AttemptTimeout = timeout,
+            Rpc = new RpcOptions { ConnectTimeout = timeout },
         });
         return await Task.WhenAll(addresses.Select(address => ServerAnswer.AskAsync(clerk, address)));
     }

@@ -40,6 +40,7 @@ internal sealed class NodeHost : IDisposable
         _forClients = settings?.ClientTls is { } forClients ? new TlsCredentials(forClients, log, isNode: true) : null;
         _machine = new LocalMachine(
             $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault), tls);
+        _machine.AllowSilence(options.ToServerOptions().Rpc.StallTimeout);
         _metrics = new NodeMetrics(_machine);
         var host = HostPort.Parse(options.ToServerOptions().Address).Host;
         if (_machine.Credentials is { } credentials)

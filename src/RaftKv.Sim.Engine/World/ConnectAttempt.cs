@@ -34,12 +34,13 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
             return new(new ConnectResult(null, "cancelled"));
         _cancellation = cancellationToken.UnsafeRegister(
             static attempt => ((ConnectAttempt)attempt!).Settle(null, "cancelled"), this);
-        _timeout = Scheduler.After(fabric.Options.ConnectTimeout, client.Loop, this, (long)Step.TimedOut);
+        var delay = fabric.ConnectDelay;
+        _timeout = Scheduler.After(delay + fabric.Options.ConnectTimeout, client.Loop, this, (long)Step.TimedOut);
         if (fabric.HostOf(address) is { } host)
         {
             _there = fabric.Link(client.Loop.Index, host);
             _back = fabric.Link(host, client.Loop.Index);
-            Scheduler.After(_there.DrawLatency(), null, this, (long)Step.Ask);
+            Scheduler.After(delay + _there.DrawLatency(), null, this, (long)Step.Ask);
         }
 
         return new ValueTask<ConnectResult>(_outcome.Task);

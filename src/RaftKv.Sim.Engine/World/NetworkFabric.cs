@@ -47,6 +47,9 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
 
     public Scheduler Scheduler { get; } = scheduler;
 
+    /// <summary>How long each attempt to connect waits before it begins, as it does for a slow name server.</summary>
+    public TimeSpan ConnectDelay { get; set; }
+
     /// <summary>The rules of a scripted scenario.</summary>
     public List<NetworkRule> Rules { get; } = [];
 

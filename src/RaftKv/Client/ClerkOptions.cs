@@ -101,6 +101,10 @@ public sealed record ClerkOptions
             throw new ArgumentException($"ClerkOptions.{option} {problem}.", option);
     }
 
+    /// <summary>The options of a short-lived Clerk, whose first attempt must have the time to connect.</summary>
+    internal ClerkOptions ForOneCall(TimeSpan timeout) =>
+        this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
+
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() =>
         new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Trust = Trust };

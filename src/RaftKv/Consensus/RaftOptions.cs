@@ -78,6 +78,12 @@ public sealed record RaftOptions
     /// </summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>
+    /// How long a member waits when it asks another one, including the time to connect. A cluster on a slow network has
+    /// a long election time-out.
+    /// </summary>
+    internal TimeSpan MemberCallTimeout => TimeSpan.FromSeconds(1) + (2 * ElectionTimeout);
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the settings.</summary>

@@ -19,9 +19,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private readonly RpcOptions _options;
     private readonly IRpcDialerOwner _owner;
     private readonly ILogger _logger;
-    private readonly ITimer _connectTimer;
+    private readonly ConnectAttempts _attempts;
+    private readonly ITimer _welcomeTimer;
+    private readonly GrowingTimeout _welcomeTimeout;
     private readonly Backoff _backoff;
-    private CancellationTokenSource? _dialling;
     private IConnection? _connection;
     private FrameReader _reader = new(Hello.MaxBodyBytes);
     private byte[] _waiting = [];
@@ -45,11 +46,9 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _logger = platform.Logging.CreateLogger<RpcDialer>();
         _backoff = new Backoff(options.MinBackoff, options.MaxBackoff, platform.Entropy);
         _retryAt = platform.Time.GetTimestamp();
-        _connectTimer = platform.Time.CreateTimer(
-            _ => Fail($"no welcome within {_options.ConnectTimeout.TotalMilliseconds} ms"),
-            null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+        _attempts = new ConnectAttempts(platform, address, options.ConnectTimeout, OnAttemptEnded);
+        _welcomeTimer = platform.Time.CreateIdleTimer(OnNoWelcome);
+        _welcomeTimeout = new GrowingTimeout(options.ConnectTimeout);
     }
 
     /// <summary>Whether the peer has welcomed this connection.</summary>
@@ -60,7 +59,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
 
     /// <summary>Whether <see cref="Send"/> can work. False during the pause after a failure.</summary>
     public bool IsUsable =>
-        !_disposed && (IsReady || _dialling is not null || _connection is not null
+        !_disposed && (IsReady || _attempts.IsConnecting || _connection is not null
             || _platform.Time.GetTimestamp() >= _retryAt);
 
     /// <summary>Why the last connection failed. Valid while <see cref="IsUsable"/> is false.</summary>
@@ -75,8 +74,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>Ends the pause after a failure, and dials.</summary>
     public void DialNow()
     {
-        if (!_disposed && _dialling is null && _connection is null)
-            Dial();
+        if (!_disposed && !_attempts.IsConnecting && _connection is null)
+            _attempts.Begin();
     }
 
     /// <summary>Sends a frame, or queues it until the connection is open.</summary>
@@ -91,8 +90,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
             Array.Resize(ref _waiting, Math.Max(_waitingBytes + frame.Length, _waiting.Length * 2));
         frame.CopyTo(_waiting.AsSpan(_waitingBytes));
         _waitingBytes += frame.Length;
-        if (_dialling is null && _connection is null)
-            Dial();
+        DialNow();
         return true;
     }
 
@@ -126,22 +124,13 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     {
         _disposed = true;
         Reset();
-        _connectTimer.Dispose();
+        _attempts.Dispose();
+        _welcomeTimer.Dispose();
     }
 
-    private async void Dial()
+    private void OnAttemptEnded(ConnectResult result)
     {
-        using var dialling = new CancellationTokenSource();
-        _dialling = dialling;
-        _connectTimer.Change(_options.ConnectTimeout, Timeout.InfiniteTimeSpan);
-        var result = await _platform.Network.ConnectAsync(_address, dialling.Token);
         var (connection, problem) = result;
-        if (_dialling != dialling)
-        {
-            connection?.Dispose();
-            return;
-        }
-        _dialling = null;
         if (connection is null)
         {
             Fail($"unreachable: {problem}", isNotListening: result.IsRefused);
@@ -149,12 +138,20 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         }
         _connection = connection;
         _reader = new FrameReader(Hello.MaxBodyBytes);
+        _welcomeTimer.FireIn(_welcomeTimeout.Current);
         connection.Start(this);
         var self = _self is { Founding: 0, Trust: { } trust }
             ? _self with { Founding = trust.ExpectedAt(_address) }
             : _self;
         if (_connection == connection)
             connection.Send(self.Introduce(_expected).Write(new FrameWriter()));
+    }
+
+    private void OnNoWelcome()
+    {
+        var waited = _welcomeTimeout.Current;
+        _welcomeTimeout.Grow();
+        Fail($"connected, but no welcome within {waited.TotalMilliseconds} ms");
     }
 
     private void HandleHelloReply(in Frame frame)
@@ -186,7 +183,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         (IsReady, Version) = (true, version);
         _backoff.Reset();
         _reader.MaxBodyBytes = _owner.MaxBodyBytes;
-        _connectTimer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _welcomeTimer.Stop();
+        _welcomeTimeout.Reset();
         RpcLog.Connected(_logger, _address);
         var waiting = _waiting.AsSpan(0, DropUnwanted());
         (_waiting, _waitingBytes) = ([], 0);
@@ -233,10 +231,9 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     {
         IsReady = false;
         (_waiting, _waitingBytes) = ([], 0);
-        _connectTimer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        var (connection, dialling) = (_connection, _dialling);
-        (_connection, _dialling) = (null, null);
-        dialling?.Cancel();
+        _welcomeTimer.Stop();
+        var connection = _connection;
+        _connection = null;
         connection?.Dispose();
     }
 }

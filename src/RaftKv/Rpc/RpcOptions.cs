@@ -11,7 +11,10 @@ public sealed record RpcOptions
     /// </summary>
     public int MaxBodyBytes { get; init; } = Frame.DefaultMaxBodyBytes;
 
-    /// <summary>The time-out from the dial to the welcome. Between servers, at most an election time-out.</summary>
+    /// <summary>
+    /// The first time-out for opening a connection, and for the welcome after that. Both grow while they are too short.
+    /// Between servers, they begin at an election time-out if that is less.
+    /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The pause after the first failure to connect. It doubles with each further failure.</summary>
@@ -75,6 +78,10 @@ public sealed record RpcOptions
             throw new ArgumentException(
                 $"StallTimeout ({StallTimeout}) must be positive, and IdleTimeout ({IdleTimeout}) no less.");
     }
+
+    /// <summary>The settings for a connection that serves one call, and so may take all of its time to open.</summary>
+    internal RpcOptions ForOneCall(TimeSpan timeout) =>
+        timeout > ConnectTimeout ? this with { ConnectTimeout = timeout } : this;
 
     /// <summary>Checks that a payload fits into a message.</summary>
     /// <exception cref="ArgumentException">The payload is too large; the message names it.</exception>

@@ -160,7 +160,8 @@ public sealed class HealthTests
     {
         HealthReport? report = null;
         _hosts[at].Post(async void () => report = await _servers[at]!.Node.Health.CheckAsync());
-        Assert.True(_world.RunUntil(() => report is not null, NodeHealth.LongestCheck * 1.1), $"{_world.Failure}");
+        var longest = _servers[at]!.Node.Health.LongestCheck;
+        Assert.True(_world.RunUntil(() => report is not null, longest * 1.1), $"{_world.Failure}");
         return report!;
     }
 

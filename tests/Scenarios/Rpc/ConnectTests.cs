@@ -244,7 +244,7 @@ public sealed class ConnectTests : IDisposable
         var call = channel.CallAsync(RpcWorld.Put(1), 10 * RpcWorld.Second, default);
         _world.Time.Advance(_world.Options.ConnectTimeout);
         Assert.Equal(RpcOutcome.NotSent, call.Now().Outcome);
-        Assert.Contains("no welcome within 1000 ms", call.Now().Reason, StringComparison.Ordinal);
+        Assert.Contains("TCP and TLS took more than 1000 ms", call.Now().Reason, StringComparison.Ordinal);
     }
 
     [Fact]

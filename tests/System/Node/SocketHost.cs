@@ -18,7 +18,10 @@ internal sealed class SocketHost : IDisposable
     {
         Loop = new LoopThread("socket test", Failures.Enqueue);
         var credentials = tls is null ? null : new TlsCredentials(tls, Log);
-        Network = new SocketNetwork(Loop, Log, maxUnsentBytes, highestHandle, credentials, handshakeSeconds);
+        Network = new SocketNetwork(Loop, Log, maxUnsentBytes, highestHandle, credentials)
+        {
+            PeerTimeout = TimeSpan.FromSeconds(handshakeSeconds),
+        };
         Platform = new NodePlatform(Loop, Loop.Timers, Network, null!, new OsEntropy(), NullLoggerFactory.Instance);
     }
 

@@ -20,9 +20,9 @@ internal static class MemberCalls
             ClusterId = options.ClusterId,
             Endpoints = [.. addresses],
             Founding = () => founding,
-            OperationTimeout = TimeSpan.FromSeconds(1) + (2 * options.Replica.Raft.ElectionTimeout),
+            OperationTimeout = options.Replica.Raft.MemberCallTimeout,
             MaxBackoff = TimeSpan.FromMilliseconds(100),
-        });
+        }.ForOneCall(options.Replica.Raft.MemberCallTimeout));
 
     /// <summary>Asks servers for their status, all at once.</summary>
     public static async Task<ServerAnswer[]> AskAsync(

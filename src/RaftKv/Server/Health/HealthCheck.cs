@@ -11,18 +11,21 @@ namespace RaftKv.Server;
 /// <param name="ask">Runs the check. The result is the problem; <see langword="null"/> if there is none.</param>
 internal sealed class HealthCheck(TimeProvider time, string? whileWaiting, Func<Task<string?>> ask)
 {
-    /// <summary>How long a caller waits for the result, and for how long a result is used.</summary>
+    /// <summary>For how long a result is used, and the least time that a caller waits for it.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private TaskCompletionSource<string?>? _result;
     private bool _isRunning;
     private long _began;
 
+    /// <summary>How long a caller waits for the result.</summary>
+    public TimeSpan LongestWait { get; init; } = Timeout;
+
     /// <summary>Formats how long something has lasted.</summary>
     public static string For(string what, TimeSpan duration) =>
         string.Create(CultureInfo.InvariantCulture, $"{what} for {duration.TotalSeconds:0.0} s");
 
-    /// <summary>The problem; <see langword="null"/> if there is none. Takes <see cref="Timeout"/> at most.</summary>
+    /// <summary>The problem, within <see cref="LongestWait"/>; <see langword="null"/> if there is none.</summary>
     public Task<string?> RunAsync()
     {
         if (_result is null || (!_isRunning && time.GetElapsedTime(_began) >= Timeout))
@@ -37,7 +40,7 @@ internal sealed class HealthCheck(TimeProvider time, string? whileWaiting, Func<
     {
         (_isRunning, _began) = (true, time.GetTimestamp());
         using var timer = time.CreateTimer(
-            _ => result.TrySetResult(Overdue()), null, Timeout, System.Threading.Timeout.InfiniteTimeSpan);
+            _ => result.TrySetResult(Overdue()), null, LongestWait, System.Threading.Timeout.InfiniteTimeSpan);
         string? problem;
         try
         {

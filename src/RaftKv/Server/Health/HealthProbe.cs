@@ -22,7 +22,7 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
 
     /// <summary>Checks whether the node is ready for writes.</summary>
     public Task<HealthReport> ReadyAsync() => Health is { } health
-        ? AskAsync(health.CheckAsync, NodeHealth.LongestCheck + HealthCheck.Timeout)
+        ? AskAsync(health.CheckAsync, health.LongestCheck + HealthCheck.Timeout)
         : Task.FromResult(new HealthReport([new("start", "the node is still reading its log")]));
 
     /// <summary>Answers <c>/health</c>. As in etcd, each alarm is a failure.</summary>

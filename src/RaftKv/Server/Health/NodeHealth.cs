@@ -15,9 +15,6 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The name of the check that fails while others refuse the node's certificate.</summary>
     public const string Certificates = "certificate";
 
-    /// <summary>The longest time that <see cref="CheckAsync"/> takes on a loop that runs.</summary>
-    public static readonly TimeSpan LongestCheck = 2 * HealthCheck.Timeout;
-
     private readonly RaftNode _node;
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
@@ -34,6 +31,12 @@ internal sealed class NodeHealth : IDisposable
             ? $"{node.Options.Address} refuses connections: {reason}; let each program share one client"
             : null);
     }
+
+    /// <summary>How long a check waits for other members: a second, or an election time-out if that is more.</summary>
+    public TimeSpan LongestWait { get; private set; } = HealthCheck.Timeout;
+
+    /// <summary>The longest time that <see cref="CheckAsync"/> takes on a loop that runs.</summary>
+    public TimeSpan LongestCheck => 2 * LongestWait;
 
     /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
     public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
@@ -61,6 +64,13 @@ internal sealed class NodeHealth : IDisposable
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
+
+    /// <summary>Allows for the network of a group with this election time-out.</summary>
+    public void AllowFor(TimeSpan electionTimeout)
+    {
+        if (electionTimeout > LongestWait)
+            LongestWait = electionTimeout;
+    }
 
     /// <summary>Adds a rule. Several rules may belong to one check.</summary>
     /// <param name="check">The name of the check.</param>

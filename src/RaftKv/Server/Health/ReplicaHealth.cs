@@ -24,9 +24,12 @@ internal sealed class ReplicaHealth
     public ReplicaHealth(RaftNode node, GroupId group, IReplica replica)
     {
         (_node, _group, Replica) = (node, group, replica);
-        _read = new(node.Time, "no majority has confirmed the leader, or this node lags behind it,", ReadAsync);
-        _commit = new(node.Time, "an entry of the log has waited for a majority", CommitAsync);
-        _data = new(node.Time, null, AskLeaderAsync);
+        _read = Check("no majority has confirmed the leader, or this node lags behind it,", ReadAsync);
+        _commit = Check("an entry of the log has waited for a majority", CommitAsync);
+        _data = Check(null, AskLeaderAsync);
+
+        HealthCheck Check(string? whileWaiting, Func<Task<string?>> ask) =>
+            new(node.Time, whileWaiting, ask) { LongestWait = node.Health.LongestWait };
     }
 
     /// <summary>The replica that is checked.</summary>
@@ -71,8 +74,10 @@ internal sealed class ReplicaHealth
         var (raft, options) = (Replica.Raft, _node.Options);
         if (raft.Role == Role.Leader || _node.Links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
             return null;
-        using var leader = new RpcChannel(_node.Platform, _node.AsClient, address, NodeId.None, options.Rpc, _group);
-        var answer = await leader.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
+        var timeout = _data.LongestWait;
+        using var leader = new RpcChannel(
+            _node.Platform, _node.AsClient, address, NodeId.None, options.Rpc.ForOneCall(timeout), _group);
+        var answer = await leader.CallAsync(new StatusRequest(), timeout, CancellationToken.None);
         var followers = answer.Reply?.Server?.Followers ?? [];
         return followers.Any(follower => follower.Id == raft.Id && follower.HasLostData)
             ? $"{options.Id.Name} {LostData}"

@@ -45,7 +45,7 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
 
     private async Task<KvReply?> AskAsync(RpcIdentity identity, MemberChange added, TimeSpan patience)
     {
-        using var channel = new RpcChannel(platform, identity, added.Address, added.Id, options);
+        using var channel = new RpcChannel(platform, identity, added.Address, added.Id, options.ForOneCall(patience));
         var result = await channel.CallAsync(new StatusRequest(), patience, CancellationToken.None);
         return result.Outcome switch
         {

@@ -34,8 +34,7 @@ internal sealed class PeerLinks(
     public IReadOnlyList<PeerTraffic> Traffic { get; private set; } = [];
 
     /// <summary>
-    /// Limits the time to connect. A failed attempt must not cost several elections. If an election time-out is too
-    /// short to connect, it is too short to elect a leader.
+    /// Limits the time until another attempt to connect begins. A lost attempt must not cost several elections.
     /// </summary>
     public void LimitConnectTimeout(TimeSpan most)
     {

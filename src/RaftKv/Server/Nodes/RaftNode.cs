@@ -176,6 +176,7 @@ public sealed class RaftNode : IDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         Validate(group, options);
         Links.LimitConnectTimeout(options.Raft.ElectionTimeout);
+        Health.AllowFor(options.Raft.ElectionTimeout);
         var storage = await OpenStorageAsync(options.FirstStart.IsAllowed);
         var stored = _options.StoredAs(group, options.Raft.Id);
         await _identity.BeforeStartAsync(storage, stored);

@@ -1,0 +1,127 @@
+using RaftKv.Platform;
+
+namespace RaftKv.Rpc;
+
+/// <summary>
+/// The attempts to connect to one address. An attempt that times out may be lost, or only slow. So one such attempt
+/// continues beside the new ones, with a time-out that grows. The new ones find the server soon after a partition, and
+/// the overdue one finds it behind a slow name server. Use it on the loop only.
+/// </summary>
+internal sealed class ConnectAttempts : IDisposable
+{
+    private const int OverdueTimeouts = 8;
+
+    private readonly INetwork _network;
+    private readonly string _address;
+    private readonly TimeSpan _timeout;
+    private readonly Action<ConnectResult> _ended;
+    private readonly GrowingTimeout _overdueTimeout;
+    private readonly ITimer _currentTimer;
+    private readonly ITimer _overdueTimer;
+    private CancellationTokenSource? _current;
+    private CancellationTokenSource? _overdue;
+    private string? _lateProblem;
+
+    /// <param name="platform">The clock and the network.</param>
+    /// <param name="address">The server's address.</param>
+    /// <param name="timeout">The time after which an attempt is reported as failed.</param>
+    /// <param name="ended">Gets the result of each attempt, and the connection that an overdue one opens.</param>
+    public ConnectAttempts(NodePlatform platform, string address, TimeSpan timeout, Action<ConnectResult> ended)
+    {
+        _network = platform.Network;
+        _address = address;
+        _timeout = timeout;
+        _ended = ended;
+        _overdueTimeout = new GrowingTimeout(timeout * OverdueTimeouts);
+        _currentTimer = platform.Time.CreateIdleTimer(OnTimeout);
+        _overdueTimer = platform.Time.CreateIdleTimer(OnOverdueTimeout);
+    }
+
+    /// <summary>Whether an attempt runs that has not timed out.</summary>
+    public bool IsConnecting => _current is not null;
+
+    /// <summary>Begins an attempt. Do not call it while <see cref="IsConnecting"/>.</summary>
+    public async void Begin()
+    {
+        using var attempt = new CancellationTokenSource();
+        _current = attempt;
+        _currentTimer.FireIn(_timeout);
+        var result = await _network.ConnectAsync(_address, attempt.Token);
+        if (attempt == _current)
+        {
+            TakeCurrent();
+        }
+        else if (attempt == _overdue)
+        {
+            TakeOverdue();
+            _lateProblem = result.Problem;
+            // The caller has already been told that this attempt failed.
+            if (result.Connection is null)
+                return;
+        }
+        else
+        {
+            result.Connection?.Dispose();
+            return;
+        }
+
+        if (result.Connection is not null)
+            StartAfresh();
+        _ended(result);
+    }
+
+    /// <summary>Cancels the attempts.</summary>
+    public void Dispose()
+    {
+        StartAfresh();
+        _currentTimer.Dispose();
+        _overdueTimer.Dispose();
+    }
+
+    private void OnTimeout()
+    {
+        var attempt = TakeCurrent();
+        if (_overdue is null)
+        {
+            _overdue = attempt;
+            _overdueTimer.FireIn(_overdueTimeout.Current);
+        }
+        else
+        {
+            attempt?.Cancel();
+        }
+
+        var problem = $"name look-up, TCP and TLS took more than {_timeout.TotalMilliseconds} ms";
+        _ended(new ConnectResult(null, _lateProblem is null ? problem : $"{problem}; before that: {_lateProblem}"));
+    }
+
+    private void OnOverdueTimeout()
+    {
+        _overdueTimeout.Grow();
+        TakeOverdue()?.Cancel();
+    }
+
+    private void StartAfresh()
+    {
+        TakeCurrent()?.Cancel();
+        TakeOverdue()?.Cancel();
+        _overdueTimeout.Reset();
+        _lateProblem = null;
+    }
+
+    private CancellationTokenSource? TakeCurrent()
+    {
+        var attempt = _current;
+        _current = null;
+        _currentTimer.Stop();
+        return attempt;
+    }
+
+    private CancellationTokenSource? TakeOverdue()
+    {
+        var attempt = _overdue;
+        _overdue = null;
+        _overdueTimer.Stop();
+        return attempt;
+    }
+}

@@ -1,0 +1,62 @@
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Replicas;
+
+/// <summary>A cluster with a long election time-out works on a network whose round trips take over a second.</summary>
+public sealed class SlowNetworkTests
+{
+    private readonly SmallCluster _cluster;
+    private KvServerOptions _options = null!;
+
+    public SlowNetworkTests()
+    {
+        _cluster = new SmallCluster(nodes: 3, hasEtcd: true, Patient);
+        _cluster.World.RunFor(TimeSpan.FromSeconds(30));
+        _cluster.World.Network.SetConditions(new LinkConditions { LatencyLeast = TimeSpan.FromMilliseconds(600) });
+    }
+
+    private SimNode Follower => _cluster.World.Nodes[_cluster.Follower];
+
+    [Fact]
+    public void A_follower_is_healthy()
+    {
+        var report = _cluster.Run(Follower, _cluster.Servers[_cluster.Follower].Node.Health.CheckAsync);
+
+        Assert.True(report.IsHealthy, report.ToText());
+    }
+
+    [Fact]
+    public void A_member_gets_the_status_of_the_others()
+    {
+        var platform = _cluster.Servers[_cluster.Follower].Node.Platform;
+
+        var answers = _cluster.Run(Follower, () => MemberCalls.AskAsync(platform, _options, ["n1", "n2", "n3"]));
+
+        Assert.All(answers, answer => Assert.Null(answer.Failure));
+    }
+
+    [Fact]
+    public void A_follower_forwards_a_write_of_the_etcd_API()
+    {
+        var call = new Etcd.OneRequest(new RaftKv.Etcd.Protocol.PutRequest { Key = Etcd.EtcdNode.Bytes("k") });
+
+        var failure = _cluster.Run(
+            Follower, () => _cluster.Etcd[_cluster.Follower].RunAsync("/etcdserverpb.KV/Put", call));
+
+        Assert.Null(failure);
+    }
+
+    private KvServerOptions Patient(KvServerOptions options)
+    {
+        var raft = options.Replica.Raft with
+        {
+            ElectionTimeout = TimeSpan.FromSeconds(5),
+            HeartbeatInterval = TimeSpan.FromMilliseconds(500),
+        };
+        _options = options with { Replica = options.Replica with { Raft = raft } };
+        return _options;
+    }
+}
