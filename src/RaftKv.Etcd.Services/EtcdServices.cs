@@ -16,7 +16,6 @@ internal sealed class EtcdServices : IDisposable
 {
     private readonly MemberState _member;
     private readonly Store _store;
-    private readonly CommitNotice _commits;
     private readonly OtherMembers _others;
     private readonly ILogger _audit;
     private readonly Func<Call, Access?> _logIn;
@@ -37,7 +36,6 @@ internal sealed class EtcdServices : IDisposable
         _audit = platform.Logging.CreateLogger("RaftKv.Audit");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
-        _commits = new CommitNotice(server);
         _others = new OtherMembers(_store, url);
         var users = new UserDirectory(ClerkAccess.Apply(server, platform), _store, _others);
         var leases = new LeaseService(_store);
@@ -119,7 +117,6 @@ internal sealed class EtcdServices : IDisposable
     public void Dispose()
     {
         Stop();
-        _commits.Dispose();
         _others.Dispose();
         _store.Clerk.Dispose();
     }

@@ -1,3 +1,5 @@
+using RaftKv.Consensus;
+using RaftKv.Rpc;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
@@ -14,11 +16,14 @@ internal sealed class MemberState : IDisposable
     private readonly CancellationTokenSource _ended = new();
     private CancellationTokenSource _leaderLost = new();
     private int _timeouts;
+    private bool _isArmed;
 
     public MemberState(KvServer server, TimeSpan electionTimeout)
     {
         (_server, _electionTimeout) = (server, electionTimeout);
-        _timer = server.Node.Time.CreateTimer(_ => Check(), null, electionTimeout, Timeout.InfiniteTimeSpan);
+        _timer = server.Node.Time.CreateIdleTimer(Check);
+        server.Replica.Notices.Changed += ArmIfInDoubt;
+        ArmIfInDoubt();
     }
 
     /// <summary>
@@ -36,12 +41,24 @@ internal sealed class MemberState : IDisposable
     /// <summary>Ends the calls that wait. The tokens stay usable, because calls may still be ending.</summary>
     public void Dispose()
     {
+        _server.Replica.Notices.Changed -= ArmIfInDoubt;
         _timer.Dispose();
         _ended.Cancel();
     }
 
+    /// <summary>A member that has a leader needs no timer.</summary>
+    private void ArmIfInDoubt()
+    {
+        var raft = _server.Replica.Raft;
+        if (_isArmed || (raft.Leader != NodeId.None && !raft.IsRemoved))
+            return;
+        _isArmed = true;
+        _timer.FireIn(_electionTimeout);
+    }
+
     private void Check()
     {
+        _isArmed = false;
         var raft = _server.Replica.Raft;
         if (raft.IsRemoved && raft.ConfigurationIndex <= raft.CommitIndex)
             _ended.Cancel();
@@ -52,6 +69,6 @@ internal sealed class MemberState : IDisposable
             lost.Cancel();
         }
 
-        _timer.Change(_electionTimeout, Timeout.InfiniteTimeSpan);
+        ArmIfInDoubt();
     }
 }

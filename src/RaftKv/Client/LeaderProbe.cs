@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
@@ -7,6 +8,10 @@ namespace RaftKv.Client;
 /// Asks the other servers who leads while the leader answers nothing. A leader that hangs is replaced long before an
 /// attempt at it times out. Use it on the loop.
 /// </summary>
+/// <remarks>
+/// The questions must not burden a cluster that struggles. So the pause between them grows with the silence, and the
+/// first one waits longer if the leader's last answer was slow.
+/// </remarks>
 /// <param name="platform">The clock.</param>
 /// <param name="attemptTimeout">The time-out of an attempt. Silence for a tenth of it starts the questions.</param>
 /// <param name="servers">The servers to ask.</param>
@@ -16,29 +21,27 @@ internal sealed class LeaderProbe(
     NodePlatform platform, TimeSpan attemptTimeout, KnownServers servers, ChannelPool channels, LeaderCache leader)
     : IDisposable
 {
-    private const int SilentIntervals = 4;
-
-    private readonly TimeSpan _interval =
-        TimeSpan.FromTicks(Math.Max(attemptTimeout.Ticks / (10 * SilentIntervals), TimeSpan.TicksPerMillisecond));
+    private readonly TimeSpan _shortestPause = (attemptTimeout / 10) + TimeSpan.FromMilliseconds(1);
 
     private ITimer? _timer;
     private Term _term;
     private int _attempts;
-    private int _silentFor;
     private int _turn;
-    private bool _isArmed;
-    private bool _isAsking;
+
+    // Since when a command has waited without an answer to any command; null if none has.
+    private long? _silentSince;
+
+    // The silence after which the next question is due.
+    private TimeSpan _askAfter;
     private bool _isDisposed;
 
     /// <summary>Records that a command waits for the leader.</summary>
     public void Begin()
     {
         _attempts++;
-        if (_isArmed || _isDisposed)
-            return;
-        (_isArmed, _silentFor) = (true, 0);
-        _timer ??= platform.Time.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _timer.Change(_interval, Timeout.InfiniteTimeSpan);
+        _silentSince ??= platform.Time.GetTimestamp();
+        if (_attempts == 1)
+            Arm();
     }
 
     /// <summary>Records the end of that wait.</summary>
@@ -46,7 +49,15 @@ internal sealed class LeaderProbe(
     {
         _attempts--;
         if (isAnswered)
-            _silentFor = 0;
+        {
+            _askAfter = AtMostOneAttempt(2 * Silence());
+            _silentSince = _attempts > 0 ? platform.Time.GetTimestamp() : null;
+        }
+
+        if (_attempts == 0)
+            _timer?.Stop();
+        else if (isAnswered)
+            Arm();
     }
 
     /// <summary>
@@ -61,6 +72,8 @@ internal sealed class LeaderProbe(
         if (address == former)
             return;
         leader.MoveOn(former, address);
+        _askAfter = TimeSpan.Zero;
+        _silentSince = _attempts > 0 ? platform.Time.GetTimestamp() : null;
         channels.Find(former)?.AbandonCommands();
     }
 
@@ -71,14 +84,25 @@ internal sealed class LeaderProbe(
         _timer?.Dispose();
     }
 
-    private void Tick()
+    private TimeSpan Silence() => _silentSince is { } since ? platform.Time.GetElapsedTime(since) : TimeSpan.Zero;
+
+    private TimeSpan AtMostOneAttempt(TimeSpan time) => time < attemptTimeout ? time : attemptTimeout;
+
+    private void Arm()
     {
-        _isArmed = _attempts > 0 && !_isDisposed;
-        if (!_isArmed)
+        if (_isDisposed)
             return;
-        _timer!.Change(_interval, Timeout.InfiniteTimeSpan);
-        if (++_silentFor > SilentIntervals && !_isAsking)
-            Ask();
+        var left = _askAfter - Silence();
+        _timer ??= platform.Time.CreateIdleTimer(OnSilence);
+        _timer.FireIn(left > _shortestPause ? left : _shortestPause);
+    }
+
+    private void OnSilence()
+    {
+        var silence = Silence();
+        _askAfter = silence + AtMostOneAttempt(silence / 4);
+        Arm();
+        Ask();
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
@@ -86,10 +110,9 @@ internal sealed class LeaderProbe(
     {
         if (servers.Addresses.Where(address => address != leader.Current).ToArray() is not [_, ..] others)
             return;
-        (_isAsking, _turn) = (true, (_turn + 1) % others.Length);
+        _turn = (_turn + 1) % others.Length;
         var result = await channels.To(others[_turn])
-            .CallAsync(new StatusRequest(), SilentIntervals * _interval, CancellationToken.None);
-        _isAsking = false;
+            .CallAsync(new StatusRequest(), attemptTimeout, CancellationToken.None);
         if (result.Reply?.Server is { } status && status.Configuration.Find(status.Leader) is { } member)
             Follow(status.Term, member.Address);
     }

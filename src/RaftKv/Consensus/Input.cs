@@ -55,6 +55,9 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="Gone"/>. It follows the public kinds.</summary>
     internal const InputKind GoneKind = (InputKind)13;
 
+    /// <summary>The kind of <see cref="AnnounceCommit"/>.</summary>
+    internal const InputKind AnnounceCommitKind = (InputKind)14;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -148,6 +151,9 @@ public readonly record struct Input
     /// <summary>A leadership transfer. The result repeats the number.</summary>
     public static Input Transfer(long proposalNumber, NodeId target) =>
         new(InputKind.Transfer, proposalNumber) { Target = target };
+
+    /// <summary>The leader shall send its commit index to the followers that lack it.</summary>
+    internal static Input AnnounceCommit() => new(AnnounceCommitKind);
 
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
     internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };

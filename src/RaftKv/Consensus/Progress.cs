@@ -71,6 +71,9 @@ public sealed class Progress
 
     internal Inflights Inflights { get; }
 
+    /// <summary>The commit index in the last AppendEntries to the follower.</summary>
+    internal LogIndex SentCommit { get; set; }
+
     /// <summary>Whether the follower was removed and is only being informed of that.</summary>
     internal bool IsRemoved { get; set; }
 

@@ -3,6 +3,21 @@ namespace RaftKv.Consensus;
 // Paper §5.3 and §5.4.2.
 public sealed partial class Raft
 {
+    /// <summary>Whether this server leads, and has not sent its commit index to a follower that keeps up.</summary>
+    internal bool HasUnannouncedCommit
+    {
+        get
+        {
+            foreach (var follower in _followers)
+            {
+                if (LacksCommit(follower))
+                    return true;
+            }
+
+            return false;
+        }
+    }
+
     /// <summary>
     /// Commits the entries that a quorum has stored durably, if the last of them has the current term (paper figure 8).
     /// </summary>
@@ -13,6 +28,19 @@ public sealed partial class Raft
             CommitTo(reached);
         _backlog.Settle(Log, LogIndex.Min(CommitIndex, DurableIndex));
         OnCommitAdvanced();
+    }
+
+    private bool LacksCommit(Progress follower) =>
+        Role == Role.Leader && follower.State == ReplicationState.Replicate && follower.SentCommit < CommitIndex;
+
+    private void AnnounceCommit()
+    {
+        foreach (var follower in _followers)
+        {
+            // A follower that is behind learns of the commit with its next entries.
+            if (LacksCommit(follower) && follower.Next > Log.LastIndex)
+                SendAppend(follower, ++_lastNumber, default);
+        }
     }
 
     private void CommitTo(LogIndex index) => CommitIndex = LogIndex.Max(CommitIndex, index);

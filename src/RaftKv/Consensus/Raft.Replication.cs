@@ -128,6 +128,7 @@ public sealed partial class Raft
     private void SendAppend(Progress follower, long number, ReadOnlyMemory<LogEntry> entries)
     {
         var previous = follower.Next.Previous;
+        follower.SentCommit = CommitIndex;
         SendAppend(follower.Id, number, previous, Log.TermAt(previous), entries);
     }
 

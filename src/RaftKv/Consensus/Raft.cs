@@ -62,6 +62,9 @@ public sealed partial class Raft
     /// <summary>This server.</summary>
     public NodeId Id => _options.Id;
 
+    /// <summary>The settings.</summary>
+    internal RaftOptions Options => _options;
+
     /// <summary>The current role.</summary>
     public Role Role { get; private set; }
 
@@ -191,6 +194,9 @@ public sealed partial class Raft
                 break;
             case Input.GoneKind:
                 OnGone(input.Target);
+                break;
+            case Input.AnnounceCommitKind:
+                AnnounceCommit();
                 break;
             case InputKind.BatchEnd:
                 OnBatchEnd();

@@ -35,6 +35,9 @@ internal sealed class ClerkWorld : IDisposable
     /// <summary>Answers an attempt like a server; null: the attempt gets no answer.</summary>
     public Func<Attempt, RpcResult?> Answer { get; set; } = _ => null;
 
+    /// <summary>How long the servers take for an answer to an attempt.</summary>
+    public TimeSpan AnswerAfter { get; set; }
+
     /// <summary>The requests of administrators, with the addresses of the servers.</summary>
     public List<(string Address, AdministrationRequest Request)> Administered { get; } = [];
 
@@ -181,7 +184,11 @@ internal sealed class ClerkWorld : IDisposable
             var attempt = new Attempt(_world.Attempts.Count, _address, command, timeout, _world.NowMs);
             _world.Attempts.Add(attempt);
             if (_world.Answer(attempt) is { } answer)
+            {
+                await Task.Delay(_world.AnswerAfter, _world.Time, CancellationToken.None);
                 return answer;
+            }
+
             var end = new TaskCompletionSource<RpcResult>();
             _waiting.Add(end);
             using var timer = _world.Time.CreateTimer(

@@ -53,6 +53,37 @@ public sealed class LeaderProbeTests : IDisposable
         Assert.Empty(_world.Administered);
     }
 
+    [Fact]
+    public void The_questions_become_rare_while_nobody_answers()
+    {
+        _world.AnswerAdministrator = _ => Status(term: 0, leader: 1);
+        var clerk = _world.Clerk();
+        for (var caller = 0; caller < 10; caller++)
+            _ = clerk.GetAsync("k").AsTask();
+
+        _world.Advance(1_000);
+        Assert.InRange(_world.Administered.Count, 5, 8);
+        _world.Advance(9_000);
+        _world.Administered.Clear();
+        _world.Advance(10_000);
+        Assert.InRange(_world.Administered.Count, 5, 10);
+    }
+
+    [Fact]
+    public void A_leader_that_is_always_slow_causes_no_more_questions()
+    {
+        _world.Answer = _ => Value(null);
+        _world.AnswerAfter = TimeSpan.FromMilliseconds(400);
+        var clerk = _world.Clerk();
+        _world.Within(400, clerk.GetAsync("k"));
+        _world.Administered.Clear();
+
+        for (var read = 0; read < 5; read++)
+            _world.Within(400, clerk.GetAsync("k"));
+
+        Assert.Empty(_world.Administered);
+    }
+
     private static RpcResult Status(long term, int leader) => RpcResult.Replied(new KvReply(KvStatus.Ok)
     {
         Server = new ServerStatus(

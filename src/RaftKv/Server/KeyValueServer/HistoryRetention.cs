@@ -31,7 +31,30 @@ internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine
         }
     }
 
-    /// <summary>Looks at the clock. Call it regularly, whether or not this member leads.</summary>
+    /// <summary>The time until <see cref="Look"/> has something to do.</summary>
+    public TimeSpan UntilNextLook
+    {
+        get
+        {
+            var next = TimeSpan.MaxValue;
+            if (options.KeepRevisions > 0)
+                Include(_lastCount, options.KeepRevisionsInterval);
+            if (options.KeepHistoryFor > TimeSpan.Zero)
+                Include(_lastNote, _noteInterval);
+            if (_notes.TryPeek(out var oldest))
+                Include(oldest.At, options.KeepHistoryFor);
+            return next;
+
+            void Include(long began, TimeSpan period)
+            {
+                var left = period - time.GetElapsedTime(began);
+                if (left < next)
+                    next = left;
+            }
+        }
+    }
+
+    /// <summary>Looks at the clock. Call it in time, whether or not this member leads.</summary>
     public void Look()
     {
         if (options.KeepRevisions > 0 && time.GetElapsedTime(_lastCount) >= options.KeepRevisionsInterval)

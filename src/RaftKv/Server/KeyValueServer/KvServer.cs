@@ -332,6 +332,7 @@ public sealed class KvServer : IDisposable
             }
             else
             {
+                _chores.LookSoon();
                 revision = await Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
             }
         }

@@ -1,32 +1,41 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
 /// <summary>
 /// Makes the proposals that no client asks for: to begin history, to end leases, and to forget old history. Only the
-/// leader makes them. It looks regularly, and has one proposal in progress at most.
+/// leader makes them, one at a time. It looks soon after the state or the leader has changed, and at its deadlines.
 /// </summary>
 internal sealed class LeaderChores : IDisposable
 {
+    /// <summary>A lease may last longer than a timer can wait.</summary>
+    private static readonly TimeSpan _longestSleep = TimeSpan.FromHours(1);
+
     private readonly KvServer _server;
     private readonly HistoryRetention _retention;
     private readonly StateComparison _comparison;
     private readonly TimeSpan _interval;
     private readonly ITimer _timer;
     private bool _isBusy;
+    private bool _looksSoon;
 
     /// <param name="server">The store.</param>
     /// <param name="options">The options of the store.</param>
-    /// <param name="interval">The time between two looks. Leases end up to this much later than due.</param>
+    /// <param name="interval">The least time between two looks. Leases end up to this much later than due.</param>
     public LeaderChores(KvServer server, KvOptions options, TimeSpan interval)
     {
         (_server, _interval) = (server, interval);
         _retention = new HistoryRetention(options, server.StateMachine, server.Node.Time);
         _comparison = new StateComparison(server, options.CompareStatesEvery);
-        _timer = server.Node.Time.CreateTimer(_ => OnTimer(), null, interval, Timeout.InfiniteTimeSpan);
+        _timer = server.Node.Time.CreateIdleTimer(OnTimer);
+        server.StateMachine.Applied += (_, _, _) => LookSoon();
+        server.StateMachine.Restored += LookSoon;
+        server.Replica.Notices.Changed += LookSoon;
+        LookSoon();
     }
 
     /// <summary>
@@ -39,6 +48,15 @@ internal sealed class LeaderChores : IDisposable
             Propose(KvRequest.BeginHistory);
     }
 
+    /// <summary>Looks within one interval, because there may be a new deadline.</summary>
+    public void LookSoon()
+    {
+        if (_looksSoon)
+            return;
+        _looksSoon = true;
+        _timer.FireIn(_interval);
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _timer.Dispose();
 
@@ -46,6 +64,7 @@ internal sealed class LeaderChores : IDisposable
     {
         if (_server.Replica.IsStopped)
             return;
+        _looksSoon = false;
         _retention.Look();
         DoNext();
         if (_server.Replica.Raft.Role == Role.Leader)
@@ -55,7 +74,30 @@ internal sealed class LeaderChores : IDisposable
             _server.Watches.WakeRequests();
         else
             _server.Watches.Expire();
-        _timer.Change(_interval, Timeout.InfiniteTimeSpan);
+        var next = UntilNextDeadline();
+        if (next <= _interval)
+            LookSoon();
+        else if (!_looksSoon)
+            _timer.FireIn(next);
+    }
+
+    private TimeSpan UntilNextDeadline()
+    {
+        var machine = _server.StateMachine;
+        var next = Sooner(_retention.UntilNextLook, _server.Watches.UntilNextDeadline);
+        if (_server.Replica.Raft.Role == Role.Leader)
+        {
+            // No event says that a member has been upgraded.
+            if (!machine.HasHistory)
+                return TimeSpan.Zero;
+            var leaseMs = Math.Min(machine.NextLeaseDueMs - _server.TimeMs, _longestSleep.TotalMilliseconds);
+            next = Sooner(next, TimeSpan.FromMilliseconds(leaseMs + 1));
+            next = Sooner(next, _comparison.UntilNextLook);
+        }
+
+        return Sooner(next, _longestSleep);
+
+        static TimeSpan Sooner(TimeSpan one, TimeSpan other) => one < other ? one : other;
     }
 
     private void DoNext()
@@ -80,6 +122,7 @@ internal sealed class LeaderChores : IDisposable
             Moments.Reach(request.Operation == KvOperation.ExpireLeases ? Moment.LeasesExpire : Moment.HistoryCompacts);
         var reply = await _server.ProposeAsync(new KvCommand(request, default, new RequestId(1), new RequestId(1)));
         _isBusy = false;
+        LookSoon();
         // One command ends a limited number of leases.
         if (reply.Status == KvStatus.Ok && request.Operation == KvOperation.ExpireLeases)
             DoNext();

@@ -13,7 +13,11 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
     private long _began = server.Node.Time.GetTimestamp();
     private bool _isRunning;
 
-    /// <summary>Compares the states if that is due. Call it regularly while this member leads.</summary>
+    /// <summary>The time until the next comparison is due.</summary>
+    public TimeSpan UntilNextLook =>
+        interval == TimeSpan.Zero ? TimeSpan.MaxValue : interval - server.Node.Time.GetElapsedTime(_began);
+
+    /// <summary>Compares the states if that is due. Call it in time while this member leads.</summary>
     public async void Look()
     {
         var time = server.Node.Time;
@@ -49,10 +53,11 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
     private async Task<(NodeId, bool)?> CompareAsync(Member member, IReadOnlyList<StateHash> hashes)
     {
         var options = server.Node.Options;
+        var timeout = server.Replica.Raft.Options.MemberCallTimeout;
         using var channel = new RpcChannel(
-            server.Node.Platform, server.Node.AsClient, member.Address, options.NodeOf(member.Id), options.Rpc,
-            server.Group);
-        var answer = await channel.CallAsync(new StatusRequest(), HealthCheck.Timeout, CancellationToken.None);
+            server.Node.Platform, server.Node.AsClient, member.Address, options.NodeOf(member.Id),
+            options.Rpc.ForOneCall(timeout), server.Group);
+        var answer = await channel.CallAsync(new StatusRequest(), timeout, CancellationToken.None);
         var differences = hashes.Join(
             answer.Reply?.Server?.Hashes ?? [], own => own.Index, other => other.Index,
             (own, other) => own.Hash != other.Hash).ToList();

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
@@ -39,6 +40,10 @@ internal sealed class WaitingWatches
 
     /// <summary>The number of requests that wait.</summary>
     public int Count { get; private set; }
+
+    /// <summary>The time until <see cref="Expire"/> has something to do.</summary>
+    public TimeSpan UntilNextDeadline =>
+        _deadlines.TryPeek(out _, out var deadline) ? Deadline.Until(_time, deadline) : TimeSpan.MaxValue;
 
     /// <summary>The requests and subscribers that wait.</summary>
     public IEnumerable<Waiting> All => _byStart.Values.Append(_others).SelectMany(list => list);

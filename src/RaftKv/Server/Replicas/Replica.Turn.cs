@@ -35,6 +35,8 @@ public sealed partial class Replica<TResult>
             _effects.Clear();
             TakeInputs(now);
             Outbox.ReleaseHeldMessages();
+            if (_commitNotice.Deadline <= now)
+                _raft.Step(now, Input.AnnounceCommit(), _effects);
             _raft.Step(now, Input.BatchEnd, _effects);
             CarryOut(now);
             if (_raft.Role != Role.Leader)
@@ -45,7 +47,8 @@ public sealed partial class Replica<TResult>
                 Storage.MoveLog();
             if (!_stopped)
             {
-                _inbox.WakeAt(_raft.NextDeadline);
+                _commitNotice.TurnEnded(now);
+                _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
                 Notices.TurnEnded();
             }
 

@@ -38,6 +38,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly StateHashes _hashes;
     private readonly TurnWatch _watch;
     private readonly ReplicaInbox _inbox;
+    private readonly CommitNotice _commitNotice;
     private EntryTraces? _traces;
     private LogIndex _applied;
     private bool _stopped;
@@ -57,6 +58,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(send, observer);
+        _commitNotice = new(_raft);
         _inbox = new(platform, memory, Now, RunTurn);
         _persister.MoveWanted = Storage.PlanMove;
         _inbox.WakeAt(_raft.NextDeadline);

@@ -18,6 +18,9 @@ internal sealed class ReplicaNotices(
     /// <summary>Raised at the end of a turn in which this server has found a leader, or has become one.</summary>
     public event Action? LeaderFound;
 
+    /// <summary>Raised at the end of a turn that has changed the role, the term, the leader or the members.</summary>
+    public event Action? Changed;
+
     /// <summary>Why no message reaches a peer, or <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; set; } = _ => null;
 
@@ -77,6 +80,7 @@ internal sealed class ReplicaNotices(
         if (role.Role is Role.Candidate or Role.Leader)
             Moments.Reach(role.Role == Role.Leader ? Moment.Elected : Moment.ElectionBegins);
         ReplicaLog.RoleChanged(logger, name, role.Role, role.Term, role.Leader);
+        Changed?.Invoke();
         if (role.Leader != NodeId.None)
             LeaderFound?.Invoke();
     }
@@ -87,6 +91,7 @@ internal sealed class ReplicaNotices(
             return;
         _loggedConfiguration = raft.Configuration;
         Moments.Reach(Moment.MembersChanged);
+        Changed?.Invoke();
         if (raft.IsRemoved)
             ReplicaLog.Removed(logger, name, raft.ConfigurationIndex);
     }

@@ -1,0 +1,30 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Says when a leader tells its followers of a commit, because no further write has carried the news. Otherwise their
+/// watches and stale reads would get the last change with the next heartbeat.
+/// </summary>
+internal sealed class CommitNotice(Raft raft)
+{
+    /// <summary>Under load, the next write comes within this time, and the notice costs no message.</summary>
+    private const long DelayTicks = TimeSpan.TicksPerMillisecond;
+
+    private LogIndex _commit;
+
+    /// <summary>When the notice is due, in ticks; <see cref="long.MaxValue"/>: never.</summary>
+    public long Deadline { get; private set; } = long.MaxValue;
+
+    /// <summary>Sets the deadline at the end of a turn. Each commit gets one notice at most.</summary>
+    public void TurnEnded(long now)
+    {
+        if (!raft.HasUnannouncedCommit)
+            Deadline = long.MaxValue;
+        else if (raft.CommitIndex > _commit)
+            Deadline = now + DelayTicks;
+        else if (Deadline <= now)
+            Deadline = long.MaxValue;
+        _commit = raft.CommitIndex;
+    }
+}
