@@ -1,0 +1,42 @@
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using RaftKv.Platform;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>Takes the place of PBKDF2. It costs simulated time instead of CPU time, and hides nothing.</summary>
+internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPasswordHasher
+{
+    private static readonly TimeSpan _duration = TimeSpan.FromMilliseconds(3);
+
+    public async Task<Password> HashAsync(string password, CancellationToken cancellationToken)
+    {
+        await Task.Delay(_duration, platform.Time, cancellationToken);
+        var drawn = ByteString.CopyFromUtf8($"{salt()} ");
+        return new Password { Salt = drawn, Iterations = 1, Hash = Hash(drawn, password) };
+    }
+
+    public Task<ByteString> BcryptAsync(string password, CancellationToken cancellationToken) =>
+        Task.FromResult(InFormOfBcrypt(password));
+
+    public async Task<bool> MatchesAsync(string password, Password? expected, CancellationToken cancellationToken)
+    {
+        await Task.Delay(_duration, platform.Time, cancellationToken);
+        return expected is not null
+            && expected.Hash == (expected.IsBcrypt ? InFormOfBcrypt(password) : Hash(expected.Salt, password));
+    }
+
+    /// <summary>A text that an import takes for a bcrypt hash.</summary>
+    public static ByteString InFormOfBcrypt(string password)
+    {
+        var digits = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(password)));
+        return ByteString.CopyFromUtf8($"$2a$04${digits[..53]}");
+    }
+
+    /// <summary>Like a real hash, it is never empty. An empty one stands for a password that nothing matches.</summary>
+    private static ByteString Hash(ByteString salt, string password) =>
+        ByteString.CopyFromUtf8($"#{salt.ToStringUtf8()}{password}");
+}

@@ -1,0 +1,43 @@
+using RaftKv.Scenarios.Documents;
+using RaftKv.Sim;
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.Reports;
+using Xunit;
+
+namespace RaftKv.Scenarios.Seeds;
+
+/// <summary>
+/// Runs thousands of seeds. <c>RAFTKV_SEEDS=A..B</c> selects others, for example a seed that failed on another machine.
+/// </summary>
+public sealed class SweepTests
+{
+    private const string DefaultSeeds = "1..3000";
+
+    [Fact]
+    public void No_seed_violates_a_property()
+    {
+        var text = Environment.GetEnvironmentVariable("RAFTKV_SEEDS") ?? DefaultSeeds;
+        Assert.True(SeedRange.TryParse(text, out var seeds), $"RAFTKV_SEEDS: '{text}' is not of the form A..B.");
+
+        var sweep = new Sweep(Clusters.Runner, seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
+        sweep.Run(progress: null);
+
+        if (sweep.NotPassed is not [var first, ..])
+        {
+            Assert.Equal((int)(seeds.Last - seeds.First + 1), sweep.Finished);
+            if (text == DefaultSeeds)
+                Assert.All(sweep.Result.Situations, situation => Assert.NotEqual(0, situation.Value));
+            return;
+        }
+
+        var page = Path.Combine(Repository.Root, FailureReport.PageOf(first.Seed));
+        var isExplained = FailureReport.Write(
+            Schedule.Of(first.Seed), page, timeLimit: FailureReport.AutomaticTimeLimit);
+        Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
+            + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
+    }
+
+    private static string Describe(SeedResult result) =>
+        $"seed {result.Seed} {result.Verdict}: {result.Violation}{Environment.NewLine}  "
+        + $"{ClusterScenario.Instance.Command} replay {result.Seed}";
+}
