@@ -38,6 +38,7 @@ internal sealed class Simulation
         _faults =
         [
             new PartitionFaults(_world, _cluster.Hosts, configuration.Faults),
+            new SlowConnectFaults(_world, configuration),
             new SlowLinkFaults(_world, _cluster, configuration),
             new CrashFaults(_world, _cluster.Hosts, configuration.Faults),
             new LeaderFaults(_world, _cluster, configuration),

@@ -53,6 +53,9 @@ internal sealed record ClusterFaultSettings
     /// <summary>True for <see cref="Faults.RefusalFaults"/>. There are no other faults.</summary>
     public bool RefusesConnections { get; init; }
 
+    /// <summary>True for <see cref="Faults.SlowConnectFaults"/>.</summary>
+    public bool ConnectsSlowly { get; init; }
+
     /// <summary>Mean time between transfers of leadership and orderly shutdowns; zero: none.</summary>
     public TimeSpan TransferEvery { get; init; }
 

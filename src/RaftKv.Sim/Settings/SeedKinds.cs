@@ -30,7 +30,8 @@ internal static class SeedKinds
             < 91 => Alone(Short(drawn), Pick(choose, "nodes", 3, 3, 5)).WithHangingDisksOnly(),
             < 92 => Alone(Short(drawn), nodes: 3).WithHours() with { GivesUpSoon = false },
             < 95 => Refusals(Short(drawn), choose),
-            _ => WithLongTurns(Short(drawn), choose),
+            < 98 => WithLongTurns(Short(drawn), choose),
+            _ => Short(drawn) with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } },
         };
         return drawn with
         {
