@@ -15,7 +15,7 @@ const string Usage = """
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
                                      and parts (leader, single, follower, failover, kubernetes)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: renewals, watchers, ranges or delete
+                                     CASE: gets, renewals, watchers, ranges or delete
     """;
 
 if (args is ["start", _, ..])

@@ -118,6 +118,7 @@ internal sealed class EtcdServices : IDisposable
     {
         Stop();
         _others.Dispose();
+        _store.Reads.Dispose();
         _store.Clerk.Dispose();
     }
 

@@ -128,7 +128,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
     /// <summary>Waits until this member knows every change that was complete when the call began.</summary>
     private async ValueTask<Configuration> CurrentAsync(Call call)
     {
-        await store.ExecuteAsync(RaftKv.KeyValue.KvRequest.Get("k"), call.Cancellation);
+        await store.Reads.PassBarrierAsync(call.Cancellation);
         return Configuration;
     }
 

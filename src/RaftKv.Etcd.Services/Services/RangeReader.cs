@@ -41,9 +41,9 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
             return result;
         try
         {
-            // After a linearizable read, this member has applied the write.
+            // After the barrier, this member has applied the write.
             if (_views.Result is null)
-                await store.ExecuteAsync(KvRequest.Get("k"), call.Cancellation);
+                await store.Reads.PassBarrierAsync(call.Cancellation);
         }
         catch (EtcdException)
         {

@@ -10,11 +10,10 @@ namespace RaftKv.Etcd.Services;
 
 /// <summary>
 /// The store as this member serves it. A Clerk inside the node finds the leader for writes and retries them safely.
-/// This member's own server answers the reads, as it answers those of any Clerk.
+/// Reads take a shorter way, see <see cref="LocalReads"/>.
 /// </summary>
 internal sealed class Store
 {
-    private readonly ReadOptions _stale;
     private readonly MemberState _member;
     private readonly List<Signal> _waitingForState = [];
     private readonly TimeSpan _heartbeatInterval;
@@ -28,7 +27,7 @@ internal sealed class Store
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
         Identity = new ClusterIdentity(node.ClusterId, server);
         Memory = new RangeMemory(limits.MaxRangeMemoryBytes);
-        _stale = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [node.Address] };
+        Reads = new LocalReads(server, limits.RequestTimeout, member);
         Clerk = Clerk.InNode(
             platform,
             new ClerkOptions
@@ -38,6 +37,8 @@ internal sealed class Store
                 Founding = () => server.Node.Founding,
                 AttemptTimeout = AttemptTimeout,
                 OperationTimeout = limits.RequestTimeout,
+                // A large result does not travel back from the leader. This member makes it when it applies the write.
+                Sending = static write => write.Request.Views?.Await(write),
                 Reads = new ReadOptions { Servers = [node.Address] },
                 Rpc = node.Rpc with { MaxRequestsInFlight = 64 * 1024 },
             },
@@ -63,6 +64,9 @@ internal sealed class Store
 
     /// <summary>The memory of large ranges.</summary>
     public RangeMemory Memory { get; }
+
+    /// <summary>The reads, and the read barrier.</summary>
+    public LocalReads Reads { get; }
 
     /// <summary>The Clerk inside the node.</summary>
     public Clerk Clerk { get; }
@@ -191,11 +195,10 @@ internal sealed class Store
         KvRequest request, CancellationToken cancellationToken, bool isSerializable = false)
     {
         request = request with { IsOfEtcd = true };
-        return AskAsync(
-            isSerializable
-                ? Clerk.ReadAsync(request, _stale, cancellationToken)
-                : Clerk.ExecuteAsync(request, cancellationToken),
-            cancellationToken);
+        if (!LocalReads.Includes(request))
+            return AskAsync(Clerk.ExecuteAsync(request, cancellationToken), cancellationToken);
+        var consistency = isSerializable ? ReadConsistency.Stale : ReadConsistency.ReadIndex;
+        return Reads.ReadAsync(request, consistency, cancellationToken);
     }
 
     /// <summary>Keeps writes from waiting for a leader that hangs and has been replaced.</summary>

@@ -34,7 +34,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         // has, as in etcd: that is how the data of a cluster without a majority is saved.
         var isCurrent = call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader;
         if (isCurrent)
-            await store.ExecuteAsync(KvRequest.Get("k"), call.Cancellation);
+            await store.Reads.PassBarrierAsync(call.Cancellation);
         var (keys, users) = await store.ReadStateAsync(Open, call.Cancellation);
         using var export = new SnapshotExport(keys, users, store.Limits);
         store.Memory.Change(0, keys.MemoryBytes);

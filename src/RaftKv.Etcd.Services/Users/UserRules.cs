@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -19,12 +20,6 @@ internal sealed partial class UserRules
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _repairPause = TimeSpan.FromSeconds(1);
-
-    // This read only waits for the commit index. Its key fits the lowest limit that an operator can set.
-    private static readonly KvCommand _read = Command(KvRequest.Get("k")) with
-    {
-        Consistency = ReadConsistency.ReadIndex,
-    };
 
     private readonly KvServer _server;
     private readonly NodePlatform _platform;
@@ -72,7 +67,7 @@ internal sealed partial class UserRules
     private async void BeginAsync(KvServer server, TimeProvider time)
     {
         while (!server.Replica.IsStopped
-            && (!server.Replica.Raft.ExpectsLeader || (await server.ExecuteAsync(_read)).Status != KvStatus.Ok))
+            && (!server.Replica.Raft.ExpectsLeader || (await server.Replica.ReadAsync()).Status != ReadStatus.Ready))
             await Task.Delay(_pause, time);
         if (!server.Replica.IsStopped)
             Read(server.StateMachine);

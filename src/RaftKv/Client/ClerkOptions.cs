@@ -20,6 +20,9 @@ public sealed record ClerkOptions
     /// </summary>
     internal Func<ulong>? Founding { get; init; }
 
+    /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
+    internal Action<KeyValue.KvCommand>? Sending { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 

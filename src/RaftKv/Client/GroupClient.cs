@@ -14,11 +14,13 @@ internal sealed class GroupClient : IDisposable
 
     private readonly NodePlatform _platform;
     private readonly SessionKeeper _sessions;
+    private readonly Action<KvCommand>? _sending;
     private readonly CancellationTokenSource _closing = new();
 
     public GroupClient(NodePlatform platform, ClerkOptions options, Func<string, IKvChannel> open)
     {
         _platform = platform;
+        _sending = options.Sending;
         Attempts = new RetryLoop(platform, options, open);
         _sessions = new SessionKeeper(platform, options, Attempts, _closing.Token);
     }
@@ -85,7 +87,7 @@ internal sealed class GroupClient : IDisposable
             var command = session.Begin(operation.Request);
             if (operation.Trace is not null)
                 command = command with { Trace = operation.Trace };
-            operation.Request.Views?.Await(command);
+            _sending?.Invoke(command);
             var answered = false;
             try
             {

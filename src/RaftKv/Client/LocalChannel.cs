@@ -14,10 +14,7 @@ namespace RaftKv.Client;
 internal sealed class LocalChannel(
     NodePlatform platform, Func<KvCommand, ValueTask<KvReply>> server, IKvChannel connection) : IKvChannel
 {
-    private readonly PendingCalls _calls =
-        new(platform, static () => RpcResult.Failed(RpcOutcome.TimedOut, "no response in time"));
-
-    private ulong _last;
+    private readonly LocalCalls _calls = new(platform);
 
     public bool IsOpen => true;
 
@@ -25,13 +22,7 @@ internal sealed class LocalChannel(
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromResult(RpcResult.Failed(RpcOutcome.NotSent, "cancelled before it was sent"));
-        var reply = server(command);
-        if (reply.IsCompletedSuccessfully)
-            return Task.FromResult(RpcResult.Replied(reply.Result));
-        var call = _calls.Add(++_last);
-        _calls.Limit(_last, timeout, cancellationToken);
-        Complete(_last, reply);
-        return call;
+        return _calls.WaitAsync(server(command), timeout, cancellationToken);
     }
 
     public Task<RpcResult> CallAsync(
@@ -46,11 +37,6 @@ internal sealed class LocalChannel(
     public void Dispose()
     {
         connection.Dispose();
-        _calls.CompleteAll(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
         _calls.Dispose();
     }
-
-    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-    private async void Complete(ulong number, ValueTask<KvReply> reply) =>
-        _calls.Complete(number, RpcResult.Replied(await reply));
 }

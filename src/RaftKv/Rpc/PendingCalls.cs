@@ -41,6 +41,8 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         if (!_calls.TryGetValue(correlation, out var call))
             return;
         var deadline = Deadline.After(platform.Time, timeout);
+        // Drop the deadlines of calls that have ended, or they would pile up for a whole time-out.
+        _ = TryPeekDeadline(out _, out _);
         _deadlines.Enqueue(correlation, (deadline, correlation));
         if (deadline < _timerDue)
             SetTimer(deadline);
