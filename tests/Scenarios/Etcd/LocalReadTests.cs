@@ -10,7 +10,7 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>Reads and read barriers wait for a leader, but not for ever.</summary>
 public sealed class LocalReadTests
 {
-    private readonly SmallCluster _cluster = new(nodes: 3, hasEtcd: true);
+    private readonly QuietCluster _cluster = new(nodes: 3, hasEtcd: true);
     private readonly int _follower;
 
     public LocalReadTests() => _follower = _cluster.Follower;

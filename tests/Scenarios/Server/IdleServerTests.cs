@@ -11,7 +11,7 @@ public sealed class IdleServerTests
     [Fact]
     public void An_idle_server_does_not_poll()
     {
-        var cluster = new SmallCluster(nodes: 1, hasEtcd: true);
+        var cluster = new QuietCluster(nodes: 1, hasEtcd: true);
         var before = cluster.World.Scheduler.EventCount;
 
         cluster.World.RunFor(TimeSpan.FromMinutes(1));
@@ -25,7 +25,7 @@ public sealed class IdleServerTests
     [InlineData(3)]
     public void An_idle_leader_ends_a_lease_in_time(int nodes)
     {
-        var cluster = new SmallCluster(nodes);
+        var cluster = new QuietCluster(nodes);
         var store = cluster.Servers[cluster.Leader].StateMachine;
         cluster.Run(clerk => clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromSeconds(7))).AsTask());
 
@@ -39,7 +39,7 @@ public sealed class IdleServerTests
     public void An_idle_leader_forgets_old_history_in_time()
     {
         var period = TimeSpan.FromSeconds(20);
-        var cluster = new SmallCluster(
+        var cluster = new QuietCluster(
             nodes: 1, configure: options => options with { KeyValue = new() { KeepHistoryFor = period } });
         var store = cluster.Servers[0].StateMachine;
         cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
@@ -54,7 +54,7 @@ public sealed class IdleServerTests
     [Fact]
     public void A_follower_without_an_etcd_port_applies_the_last_write_long_before_the_next_heartbeat()
     {
-        var cluster = new SmallCluster(nodes: 3);
+        var cluster = new QuietCluster(nodes: 3);
         var follower = cluster.Servers[cluster.Follower].StateMachine;
         for (var write = 0; write < 5; write++)
         {
@@ -67,7 +67,7 @@ public sealed class IdleServerTests
     [Fact]
     public void A_commit_costs_one_notice_for_each_follower()
     {
-        var cluster = new SmallCluster(nodes: 3);
+        var cluster = new QuietCluster(nodes: 3);
         cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
         var second = TimeSpan.FromSeconds(1);
         var before = cluster.World.Network.MessageCount;

@@ -8,12 +8,12 @@ namespace RaftKv.Scenarios.Replicas;
 /// <summary>A cluster with a long election time-out works on a network whose round trips take over a second.</summary>
 public sealed class SlowNetworkTests
 {
-    private readonly SmallCluster _cluster;
+    private readonly QuietCluster _cluster;
     private KvServerOptions _options = null!;
 
     public SlowNetworkTests()
     {
-        _cluster = new SmallCluster(nodes: 3, hasEtcd: true, Patient);
+        _cluster = new QuietCluster(nodes: 3, hasEtcd: true, Patient);
         _cluster.World.RunFor(TimeSpan.FromSeconds(30));
         _cluster.World.Network.SetConditions(new LinkConditions { LatencyLeast = TimeSpan.FromMilliseconds(600) });
     }

@@ -9,13 +9,13 @@ using Xunit;
 namespace RaftKv.Scenarios.Replicas;
 
 /// <summary>Servers with default options and a client, in virtual time and without faults.</summary>
-internal sealed class SmallCluster
+internal sealed class QuietCluster
 {
     private readonly SimNode _client;
     private readonly string[] _addresses;
     private Clerk _clerk = null!;
 
-    public SmallCluster(int nodes, bool hasEtcd = false, Func<KvServerOptions, KvServerOptions>? configure = null)
+    public QuietCluster(int nodes, bool hasEtcd = false, Func<KvServerOptions, KvServerOptions>? configure = null)
     {
         _addresses = [.. Enumerable.Range(1, nodes).Select(id => $"n{id}")];
         Servers = new KvServer[nodes];
