@@ -15,7 +15,6 @@ internal sealed class EtcdServices : IDisposable
 {
     private readonly MemberState _member;
     private readonly Store _store;
-    private readonly CommitNotice _commits;
     private readonly OtherMembers _others;
     private readonly UserRules _rules;
     private readonly Func<Call, Access?> _logIn;
@@ -35,7 +34,6 @@ internal sealed class EtcdServices : IDisposable
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
-        _commits = new CommitNotice(server);
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
         var users = new UserDirectory(_rules, _store, _others);
@@ -122,8 +120,8 @@ internal sealed class EtcdServices : IDisposable
     public void Dispose()
     {
         Stop();
-        _commits.Dispose();
         _others.Dispose();
+        _store.Reads.Dispose();
         _store.Clerk.Dispose();
     }
 

@@ -20,6 +20,9 @@ public sealed record ClerkOptions
     /// </summary>
     internal Func<ulong>? Founding { get; init; }
 
+    /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
+    internal Action<KeyValue.KvCommand>? Sending { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 
@@ -100,6 +103,10 @@ public sealed record ClerkOptions
         if (!condition)
             throw new ArgumentException($"ClerkOptions.{option} {problem}.", option);
     }
+
+    /// <summary>The options of a short-lived Clerk, whose first attempt must have the time to connect.</summary>
+    internal ClerkOptions ForOneCall(TimeSpan timeout) =>
+        this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
 
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() =>

@@ -341,6 +341,7 @@ public sealed class KvServer : IDisposable
             }
             else
             {
+                _chores.LookSoon();
                 revision = await Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
             }
         }
