@@ -52,7 +52,7 @@ public sealed class EtcdServer : IDisposable
             server, node, platform, limits, new PasswordHasher(), options.Url, options.Peers);
         var health = new HealthService(
             new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health }, server.Replica.Raft);
-        var limit = new ConnectionLimit(options, log);
+        var limit = new ConnectionLimit(options, services.Memory, log);
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         // A meter cannot have an instrument twice, so only the first API of a server is measured.
         (var meter, server.Meter) = (server.Meter, null);

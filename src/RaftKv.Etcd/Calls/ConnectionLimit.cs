@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
@@ -10,7 +11,7 @@ namespace RaftKv.Etcd.Calls;
 /// Limits the connections of the etcd port. Beyond the limit, <see cref="SpareConnections"/> serve health checks and
 /// administrators, and tell other clients why they are refused. Any thread may use it.
 /// </summary>
-internal sealed class ConnectionLimit(EtcdOptions options, ILogger log)
+internal sealed class ConnectionLimit(EtcdOptions options, MemoryAccount memory, ILogger log)
 {
     /// <summary>The memory of an idle connection with a watch.</summary>
     public const int BytesPerConnection = 64 * 1024;
@@ -88,8 +89,15 @@ internal sealed class ConnectionLimit(EtcdOptions options, ILogger log)
             Interlocked.Increment(ref _open);
         }
 
-        connection.ConnectionClosed.UnsafeRegister(_ => Interlocked.Decrement(ref _open), null);
+        memory.Add(MemoryUse.Connections, BytesPerConnection);
+        connection.ConnectionClosed.UnsafeRegister(_ => FreePlace(), null);
         return true;
+    }
+
+    private void FreePlace()
+    {
+        Interlocked.Decrement(ref _open);
+        memory.Add(MemoryUse.Connections, -BytesPerConnection);
     }
 
     /// <summary>Marks a connection that came while the port was full.</summary>
