@@ -36,6 +36,7 @@ internal sealed class Store
                 Endpoints = [node.Address],
                 ClusterId = node.ClusterId,
                 Founding = () => server.Node.Founding,
+                Life = () => server.Node.Life,
                 OperationTimeout = limits.RequestTimeout,
                 Reads = new ReadOptions { Servers = [node.Address] },
                 Rpc = node.Rpc with { MaxRequestsInFlight = 64 * 1024 },

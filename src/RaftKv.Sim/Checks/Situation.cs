@@ -86,6 +86,9 @@ internal enum Situation
     /// <summary>A node refuses the leader of another cluster of the same name.</summary>
     OtherClusterRefused,
 
+    /// <summary>A node has missed a second founding or restore, and stays out of that life.</summary>
+    OtherLifeRefused,
+
     /// <summary>The health check reports a directory that is empty or an old copy.</summary>
     LostDataReported,
 }

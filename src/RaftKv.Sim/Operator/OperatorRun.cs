@@ -50,6 +50,7 @@ internal sealed class OperatorRun
             (2, _restarts.Restart),
             (6, _restarts.Upgrade),
             (3, strangers.Meet),
+            (2, new SecondLifeActs(_site, _backups).Repeat),
             (2, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site, _clients).Drill),
         ];

@@ -261,7 +261,7 @@ internal sealed class Site
         });
     }
 
-    private Machine NewMachine(string address, int id)
+    public Machine NewMachine(string address, int id)
     {
         var machine = new Machine(World, address, id, OptionsOf);
         machine.Host.DiskFaults.MeanLatency = Configuration.Faults.FlushLatency;

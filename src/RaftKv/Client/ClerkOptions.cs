@@ -20,6 +20,9 @@ public sealed record ClerkOptions
     /// </summary>
     internal Func<ulong>? Founding { get; init; }
 
+    /// <summary>Like <see cref="Founding"/>, for the life to which the node is bound.</summary>
+    internal Func<ulong>? Life { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 
@@ -103,5 +106,5 @@ public sealed record ClerkOptions
 
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() =>
-        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Trust = Trust };
+        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Life = Life, Trust = Trust };
 }

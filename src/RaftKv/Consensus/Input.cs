@@ -55,6 +55,9 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="Gone"/>. It follows the public kinds.</summary>
     internal const InputKind GoneKind = (InputKind)13;
 
+    /// <summary>The kind of <see cref="Mark"/>.</summary>
+    internal const InputKind MarkKind = (InputKind)14;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -151,6 +154,9 @@ public readonly record struct Input
 
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
     internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };
+
+    /// <summary>Lets a leader append an <see cref="EntryKind.NoOp"/> with data. There is no result.</summary>
+    internal static Input Mark(ReadOnlyMemory<byte> data) => new(MarkKind) { Command = data };
 
     /// <summary>A linearizable read.</summary>
     public static Input Read(long readNumber, bool byLease) => new(InputKind.Read, readNumber, byLease);

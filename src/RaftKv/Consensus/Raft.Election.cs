@@ -10,6 +10,17 @@ public sealed partial class Raft
     private long _electionNumber;
     private long _repeatVoteRequestsAt;
     private bool _isTransfer;
+    private LogIndex _origin;
+    private ReadOnlyMemory<byte> _opening;
+
+    /// <summary>Sets the data of this server's first entry as a leader, if no leader has written one before.</summary>
+    /// <param name="origin">The last index of the log before the first election.</param>
+    /// <param name="data">The data. The core does not interpret it.</param>
+    internal void OpenWith(LogIndex origin, ReadOnlyMemory<byte> data)
+    {
+        _origin = origin;
+        _opening = data;
+    }
 
     /// <summary>
     /// Draws the time-out for this term from [T, 2T), so that candidates rarely collide twice. A lower priority adds
@@ -149,7 +160,7 @@ public sealed partial class Raft
             follower.Restart(Log.LastIndex, _lastNumber + 1, _now);
         BeginRound();
         _backlog.Restart(Log, LogIndex.Min(CommitIndex, DurableIndex));
-        Append(EntryKind.NoOp, default);
+        Append(EntryKind.NoOp, Log.LastIndex == _origin ? _opening : default);
         _firstOwnIndex = Log.LastIndex;
     }
 

@@ -26,6 +26,12 @@ public sealed partial class Raft
         _effects.Proposals.Add(new(number, status, Log.LastIndex, Term));
     }
 
+    private void OnMark(ReadOnlyMemory<byte> data)
+    {
+        if (Role == Role.Leader && Successor == NodeId.None)
+            Append(EntryKind.NoOp, data);
+    }
+
     private void Append(EntryKind kind, ReadOnlyMemory<byte> data)
     {
         var entry = new LogEntry(Log.LastIndex.Next, Term, kind, data);

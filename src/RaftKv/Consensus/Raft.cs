@@ -192,6 +192,9 @@ public sealed partial class Raft
             case Input.GoneKind:
                 OnGone(input.Target);
                 break;
+            case Input.MarkKind:
+                OnMark(input.Command);
+                break;
             case InputKind.BatchEnd:
                 OnBatchEnd();
                 break;

@@ -61,6 +61,9 @@ public sealed record ServerStatus(
     /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The life of the cluster to which the server is bound; 0 if it is unknown.</summary>
+    internal ulong Life { get; init; }
+
     /// <summary>The status of a server that has no replica yet.</summary>
     internal static ServerStatus Blank(NodeId id) => new(
         id, Role.Follower, Term.Zero, NodeId.None, LogIndex.Zero, LogIndex.Zero, Configuration.Empty, LogIndex.Zero);

@@ -61,8 +61,8 @@ internal class ClusterStatus
         var members = Members;
         var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => server.Id).Distinct()
             .ToArray();
-        if (Clusters() is [_, _, ..] clusters)
-            return $"These nodes belong to different clusters of the same name: {string.Join(" and ", clusters)}. "
+        if (EndpointCluster.Conflict(_answers) is { } clusters)
+            return $"These nodes belong to different clusters of the same name: {clusters}. "
                 + "Correct the addresses, or stop the nodes of the other cluster.";
         if (Unhealthy() is [_, ..] unhealthy)
             return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
@@ -81,15 +81,6 @@ internal class ClusterStatus
 
     /// <summary>Whether a server has not answered because others refuse its certificate.</summary>
     protected virtual bool HasBadCertificate(ServerAnswer answer) => false;
-
-    /// <summary>The addresses that have answered, in one text for each cluster.</summary>
-    private string[] Clusters() =>
-    [
-        .. from answer in _answers
-           where answer.Status is { Configuration.Founding: not 0 }
-           group answer.Address by answer.Status!.Configuration.Founding into cluster
-           select $"[{string.Join(", ", cluster)}]",
-    ];
 
     /// <summary>The nodes with a fault that does not heal by itself. A node that is only down has none.</summary>
     private string[] Unhealthy() =>

@@ -12,28 +12,33 @@ internal static class EndpointCluster
     public static async Task<ulong> FindAsync(Clerk clerk, CancellationToken cancellationToken)
     {
         await using var first = clerk.For(GroupId.First, clerk.Endpoints);
-        var answers = new List<(string Address, ulong Founding)>();
-        foreach (var asked in clerk.Endpoints.Select(AskAsync).ToArray())
+        var questions = clerk.Endpoints.Select(address => ServerAnswer.AskAsync(first, address, cancellationToken));
+        var answers = new List<ServerAnswer>();
+        foreach (var asked in questions.ToArray())
             answers.Add(await asked);
-        var clusters = answers.Where(answer => answer.Founding != 0)
-            .GroupBy(answer => answer.Founding, answer => answer.Address).ToArray();
-        return clusters.Length <= 1
-            ? clusters.FirstOrDefault()?.Key ?? 0
-            : throw new ClerkRefusedException(
-                "The endpoints belong to different clusters of the same name: "
-                + $"{string.Join(" and ", clusters.Select(cluster => $"[{string.Join(", ", cluster)}]"))}. "
+        if (Conflict(answers) is { } clusters)
+            throw new ClerkRefusedException(
+                $"The endpoints belong to different clusters of the same name: {clusters}. "
                 + "Name the nodes of one cluster only.");
+        return answers.Max(answer => answer.Status?.Configuration.Founding) ?? 0;
+    }
 
-        async Task<(string Address, ulong Founding)> AskAsync(string address)
-        {
-            try
-            {
-                return (address, (await first.GetStatusAsync(address, cancellationToken)).Configuration.Founding);
-            }
-            catch (ClerkException)
-            {
-                return (address, 0);
-            }
-        }
+    /// <summary>
+    /// Lists the addresses of each cluster or life, if there are several; otherwise <see langword="null"/>.
+    /// </summary>
+    public static string? Conflict(IReadOnlyList<ServerAnswer> answers) =>
+        Conflict(answers, status => status.Configuration.Founding) ?? Conflict(answers, status => status.Life);
+
+    private static string? Conflict(IReadOnlyList<ServerAnswer> answers, Func<ServerStatus, ulong> identityOf)
+    {
+        string[] clusters =
+        [
+            .. from answer in answers
+               let identity = answer.Status is { } status ? identityOf(status) : 0
+               where identity != 0
+               group answer.Address by identity into cluster
+               select $"[{string.Join(", ", cluster)}]",
+        ];
+        return clusters.Length > 1 ? string.Join(" and ", clusters) : null;
     }
 }

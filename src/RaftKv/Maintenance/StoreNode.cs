@@ -5,6 +5,7 @@ using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Storage;
+using RaftKv.Wire;
 
 namespace RaftKv.Maintenance;
 
@@ -39,10 +40,15 @@ internal sealed partial class StoreNode(
         if (shards > 0 && options.HasEtcdPort)
             throw new ForeignStorageException(
                 "EtcdPort", $"the store has {shards} shards, and etcd's API needs one group. Leave out EtcdPort.");
-        var server = await StartServerAsync(
-            options with { Server = options.Server with { NodesReturn = shards > 0 } }, platform, log);
+        var ofServer = options.Server with
+        {
+            NodesReturn = shards > 0,
+            KeepsLife = options.Server.Versions.Newest >= ProtocolVersions.WithLives,
+        };
+        var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
         server.Node.Health.Configured = options.Members;
+        server.Node.Health.HasEtcdFlags = options.Plan is not null;
         options.Started?.Invoke(server);
         return new StoreNode(
             server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,
@@ -100,11 +106,15 @@ internal sealed partial class StoreNode(
         var self = new Member(server.Replica.Raft.Id, server.Address, MemberRole.Voter);
         try
         {
+            var stored = await LifeFile.ReadAsync(platform.Disk);
             return await NodeRepair.RunAsync(
                 server.ClusterId, self, server.Storage, platform.Disk, options.Members.Select(member => member.Address),
-                (addresses, founding) => RepairSnapshot.ReadAsync(
-                    platform, new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses }, self,
-                    founding));
+                (addresses, founding) =>
+                {
+                    var life = founding == 0 ? stored.Life : stored.LifeOf(founding);
+                    var clerk = new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses };
+                    return RepairSnapshot.ReadAsync(platform, clerk with { Life = () => life }, self, founding);
+                });
         }
         catch (Exception failure) when (failure is IOException or ClerkException)
         {

@@ -70,7 +70,7 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
 
     /// <summary>Sends a message of a group if the peer is reachable.</summary>
     /// <returns><see langword="false"/> if the message was dropped.</returns>
-    public bool Send(in Message message, GroupId group = default)
+    public bool Send(in Message message, GroupId group = default, LifeStamp stamp = default)
     {
         try
         {
@@ -79,8 +79,8 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
             // Older servers refuse the declaration, and a connection that is not ready may lead to one.
             var frame = message.Kind == MessageKind.AppendEntries
                 && (!_dialer.IsReady || Version < ProtocolVersions.WithFastFailover)
-                ? MessageCodec.Write(_frames, WithoutDeclaration(message), group)
-                : MessageCodec.Write(_frames, message, group);
+                ? MessageCodec.Write(_frames, WithoutDeclaration(message), group, stamp)
+                : MessageCodec.Write(_frames, message, group, stamp);
             return Count(_dialer.Send(frame), frame.Length);
         }
         catch (FrameTooLargeException tooLarge)

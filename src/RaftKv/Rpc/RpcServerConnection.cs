@@ -196,6 +196,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // The server may have welcomed the dialler before it knew its own cluster. The next hello gets the refusal.
         (_, { Founding: not 0 } peer) when RpcIdentity.AreForeign(_server.Founding(), peer.Founding) =>
             $"the dialler belongs to another cluster '{peer.ClusterId}'",
+        (FrameKind.Request, { } peer) when _server.Self.HasOtherLife(peer) => RpcIdentity.OtherLife(_server.Self.Node),
         (FrameKind.Request, _) => HandleRequest(frame),
         (FrameKind.PeerMessage, { From.Value: > 0 } peer) => _server.Find(frame.Route)?.OnMessage(frame, peer),
         _ => $"the dialler sent an unexpected {frame.Kind}",

@@ -33,6 +33,7 @@ public sealed class ShardHost : IDisposable
             ClusterId = node.ClusterId,
             // Otherwise the members of another cluster could tell this node that it has lost its shards.
             Founding = () => Node.Founding,
+            Life = () => Node.Life,
             Group = controller.Group,
             Endpoints = [.. options.Others.Append(node.Address).Distinct()],
             AttemptTimeout = _interval,

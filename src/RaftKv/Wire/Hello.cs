@@ -26,6 +26,9 @@ internal sealed record Hello(
     /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>The life to which the dialler's node is bound; 0 if it is unknown.</summary>
+    public ulong Life { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -38,6 +41,7 @@ internal sealed record Hello(
             Address = Address,
             Founding = Founding,
             Sharded = IsSharded,
+            Life = Life,
         });
 
     /// <summary>Decodes the body of a frame.</summary>
@@ -63,6 +67,7 @@ internal sealed record Hello(
                 parsed.Founding)
             {
                 IsSharded = parsed.Sharded,
+                Life = parsed.Life,
             };
         return hello is not null;
     }

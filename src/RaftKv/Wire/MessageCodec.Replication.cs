@@ -26,7 +26,8 @@ internal static partial class MessageCodec
     /// </summary>
     private const int MinEntryBytes = 4;
 
-    private static ReadOnlySpan<byte> WriteReplication(FrameWriter frames, in Message message, GroupId group)
+    private static ReadOnlySpan<byte> WriteReplication(
+        FrameWriter frames, in Message message, GroupId group, LifeStamp stamp)
     {
         var body = default(FieldWriter);
         WriteBody(ref body, message);
@@ -35,7 +36,7 @@ internal static partial class MessageCodec
         var output = new FieldWriter(frames.Begin(whole.Length + body.Length));
         WriteEnvelope(ref output, message, body.Length);
         WriteBody(ref output, message);
-        return frames.Seal(FrameKind.PeerMessage, 0, new Route(ServiceId.Consensus, group));
+        return frames.Seal(FrameKind.PeerMessage, stamp.Bits, new Route(ServiceId.Consensus, group));
     }
 
     private static void WriteEnvelope(ref FieldWriter output, in Message message, int bodyBytes)

@@ -8,10 +8,11 @@ namespace RaftKv.Wire;
 internal static partial class MessageCodec
 {
     /// <summary>Creates the frame of a message.</summary>
-    public static ReadOnlySpan<byte> Write(FrameWriter frames, in Message message, GroupId group = default)
+    public static ReadOnlySpan<byte> Write(
+        FrameWriter frames, in Message message, GroupId group = default, LifeStamp stamp = default)
     {
         if (message.Kind is MessageKind.AppendEntries or MessageKind.AppendReply)
-            return WriteReplication(frames, message, group);
+            return WriteReplication(frames, message, group, stamp);
         var envelope = new Protocol.PeerMessage
         {
             From = message.From.Value,
@@ -79,6 +80,6 @@ internal static partial class MessageCodec
             default:
                 throw new InvariantViolationException("message kind", $"{message.Kind} cannot be sent");
         }
-        return Body.Write(frames, FrameKind.PeerMessage, 0, envelope, new Route(ServiceId.Consensus, group));
+        return Body.Write(frames, FrameKind.PeerMessage, stamp.Bits, envelope, new Route(ServiceId.Consensus, group));
     }
 }

@@ -21,6 +21,9 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers can read the notes of members.</summary>
     public const int WithNotes = 4;
 
+    /// <summary>No server of an older version keeps a life. Whether a newer one does, its stamp says.</summary>
+    public const int WithLives = 4;
+
     /// <summary>The versions that this code supports.</summary>
     public static ProtocolVersions Supported { get; } = new(1, WithEtcdRules);
 

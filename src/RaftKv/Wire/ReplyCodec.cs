@@ -192,6 +192,7 @@ internal static class ReplyCodec
         MaxSessions = server.MaxSessions,
         Faults = { server.Faults },
         Warnings = { server.Warnings },
+        Life = server.Life,
     };
 
     /// <returns>The problem with the status; <see langword="null"/> if there is none.</returns>
@@ -231,6 +232,7 @@ internal static class ReplyCodec
             MaxSessions = message.MaxSessions,
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
+            Life = message.Life,
         };
         return null;
     }

@@ -49,6 +49,54 @@ public sealed class FoundingScenarios
     });
 
     [Fact]
+    public void Founders_without_data_listen_for_a_leader_that_their_flags_do_not_name() => Run(lab =>
+    {
+        var founders = Found(lab, 2);
+        Machine[] later = [.. Enumerable.Range(3, 3).Select(lab.NewMachine)];
+        foreach (var node in later)
+        {
+            node.Serve(joins: true);
+            lab.Ask(founders, async clerk =>
+            {
+                await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, node.Member.Id, node.Address)]);
+                await clerk.ChangeMembersAsync([new(MemberChangeKind.Promote, node.Member.Id)]);
+            });
+        }
+
+        lab.Sleep(1);
+        Stop(founders);
+        lab.Sleep(8);
+        var refusals = new List<IOException>();
+
+        foreach (var wiped in founders)
+        {
+            wiped.Directory = "empty";
+            wiped.Start(0, joins: false, [], refusals.Add);
+        }
+
+        lab.Await("the decisions", () => refusals.Count == 2 || founders.Any(node => node.Node is not null));
+        Assert.Equal(2, refusals.Count(refusal => refusal.Message.Contains("the cluster knows that it has run")));
+    });
+
+    [Fact]
+    public void A_lone_member_is_healthy_at_another_peer_address_until_it_has_peers() => Run(lab =>
+    {
+        var node = Found(lab, 1)[0];
+        var configure = node.Configure;
+        node.Configure = options => configure(options) with
+        {
+            Server = options.Server with { Address = "elsewhere", ListenAddress = node.Address },
+        };
+
+        node.Serve();
+
+        Assert.Empty(node.Server!.Node.Health.Faults);
+        lab.Ask([node], async clerk =>
+            await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, new NodeId(2), "new")], force: true));
+        Assert.Contains("etcdctl member update", Assert.Single(node.Server.Node.Health.Faults));
+    });
+
+    [Fact]
     public void A_lone_founder_makes_another_cluster_each_time() => Run(lab =>
     {
         var node = Found(lab, 1)[0];

@@ -15,7 +15,12 @@ internal sealed class TestService(Action<KvCommand, RpcReply> onCommand) : IRpcS
     {
         server.Register(new Route(ServiceId.KeyValue, Route.AnyGroup), new TestService(onCommand));
         server.Register(new Route(ServiceId.Consensus, Route.AnyGroup), new ConsensusService(
-            server.Self.Node, (GroupId _, in Message message, Hello _) => onMessage?.Invoke(message),
+            server.Self.Node,
+            (GroupId _, in Message message, Hello _, LifeStamp _) =>
+            {
+                onMessage?.Invoke(message);
+                return null;
+            },
             static replica => replica));
         return server;
     }

@@ -12,20 +12,24 @@ namespace RaftKv.Maintenance;
 /// the same in the first and the last case, so the member asks the others.
 /// </summary>
 /// <remarks>
-/// It founds a cluster when a majority of the founders answers and none of them has seen an election. After an
-/// election, only the leader knows for certain whether this member has run.
+/// It first listens for a living cluster, whose members the flags may not name. Then it founds a cluster when a
+/// majority of the founders answers and none of them has seen an election. After an election, only the leader knows
+/// for certain whether this member has run.
 /// </remarks>
 internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
 {
     private const string Replace =
         "Run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that this prints.";
 
+    private const string WithoutLeader =
+        "Start the members that have data. If a majority has lost its data for good, no leader will come: keep the "
+        + "data of the survivors, and run `raftkv recover` on one of them, or restore a backup.";
+
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
     private readonly string[] _others =
         [.. plan.Initial.Members.Select(member => member.Address).Where(address => address != options.Address)];
 
-    private readonly long _began = platform.Time.GetTimestamp();
     private string? _reason;
 
     private TimeSpan TimeToListen => BlankServer.TimeToListen(options);
@@ -38,8 +42,11 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         if (!plan.IsNew && _others.Length == 0)
             throw Refusal("the cluster is said to exist, but --initial-cluster names no other member to ask.");
         using var listener = plan.IsNew ? new BlankServer(options, platform) : null;
+        var began = platform.Time.GetTimestamp();
         for (var hasSeenCluster = false; ; await Task.Delay(_pause, platform.Time))
         {
+            // Taken before the questions, so that every caller of this time gets one.
+            var listened = platform.Time.GetElapsedTime(began);
             string[] asked = [.. _others.Union(listener?.Callers ?? [])];
             var answers = await MemberCalls.AskAsync(platform, options, asked);
             var running = answers.Where(answer => answer.Status is { Term.Value: > 0 }).ToArray();
@@ -49,18 +56,17 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
                 return Enter(members);
             // A caller takes this node for a member, so the cluster exists, even if it does not answer now.
             var isUnknownToOthers = listener?.Callers.Except(_others).Any() == false;
-            if (!hasSeenCluster && isUnknownToOthers && IsMajorityReady(answers))
+            if (listened >= TimeToListen && !hasSeenCluster && isUnknownToOthers && IsMajorityReady(answers))
                 return (options.Replica.Raft.Id, Founders());
-            if (platform.Time.GetElapsedTime(_began) > 2 * TimeToListen)
-                Explain(answers, plan.IsNew && !hasSeenCluster ? "a majority of the founders" : "the cluster's leader");
+            if (listened > 2 * TimeToListen)
+                Explain(answers, isFounding: plan.IsNew && !hasSeenCluster && isUnknownToOthers);
         }
     }
 
-    /// <summary>A lone founder can only listen. A server that still reads its data may have seen an election.</summary>
-    private bool IsMajorityReady(ServerAnswer[] answers) => _others.Length == 0
-        ? platform.Time.GetElapsedTime(_began) >= TimeToListen
-        : 1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2
-            && !answers.Any(answer => answer.Status is { IsStarting: true });
+    /// <summary>A server that still reads its data may have seen an election.</summary>
+    private bool IsMajorityReady(ServerAnswer[] answers) =>
+        1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2
+        && !answers.Any(answer => answer.Status is { IsStarting: true });
 
     private bool IsReady(ServerAnswer answer) => answer.Status is { } status
         && plan.Initial.Find(status.Id)?.Address == answer.Address
@@ -119,7 +125,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private MissingStorageException Refusal(string reason) =>
         new($"Member {plan.Profile.Name} has no data, and {reason}");
 
-    private void Explain(ServerAnswer[] answers, string awaited)
+    private void Explain(ServerAnswer[] answers, bool isFounding)
     {
         var details = answers.Select(answer => $"{answer.Address}: " + answer switch
         {
@@ -128,7 +134,9 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             { Status.Term.Value: > 0 } => "runs",
             _ => IsReady(answer) ? "is new" : "has another --initial-cluster or --initial-cluster-token",
         });
-        var reason = $"{awaited} ({string.Join("; ", details)})";
+        var reason = isFounding
+            ? $"a majority of the founders ({string.Join("; ", details)})"
+            : $"the cluster's leader ({string.Join("; ", details)}). {WithoutLeader}";
         if (reason != _reason)
             LogWaiting(log, _reason = reason);
     }

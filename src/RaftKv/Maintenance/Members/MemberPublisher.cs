@@ -88,7 +88,8 @@ internal sealed partial class MemberPublisher : IDisposable
             return;
         }
 
-        await using var clerk = MemberCalls.CreateClerk(Platform, _options, _plan.Addresses.All, _server.Node.Founding);
+        await using var clerk = MemberCalls.CreateClerk(
+            Platform, _options, _plan.Addresses.All, _server.Node.Founding, _server.Node.Life);
         try
         {
             await clerk.ChangeMembersAsync([change], force: !asksForVote);
@@ -108,7 +109,7 @@ internal sealed partial class MemberPublisher : IDisposable
     {
         var answers = await MemberCalls.AskAsync(
             Platform, _options, [.. _plan.Addresses.All.Where(address => address != _options.Address)],
-            _server.Node.Founding);
+            _server.Node.Founding, _server.Node.Life);
         var known = answers.Select(answer => answer.Status).Where(status => status?.Configuration.Members.Count > 0);
         if (known.MaxBy(status => status!.ConfigurationIndex) is { } newest)
             _plan.Addresses.Learn(newest.Configuration, newest.ConfigurationIndex);

@@ -44,6 +44,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
 
+    /// <summary>Whether the node runs with etcd's flags, so that its operator uses etcdctl.</summary>
+    public bool HasEtcdFlags { get; set; }
+
     /// <summary>Whether the node is ready only if this replica keeps up with its group.</summary>
     public Func<Raft, bool> Needs { get; set; } = static _ => true;
 
@@ -108,11 +111,18 @@ internal sealed class NodeHealth : IDisposable
 
     private string? WrongOwnAddress()
     {
+        // With etcd's flags, only other members dial the address. A restore without flags stores etcd's default one.
+        if (HasEtcdFlags && !HasPeers)
+            return null;
         var (id, address) = (_node.Options.Id, _node.Options.Address);
-        return Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
-            .FirstOrDefault(stored => stored is not null && Differs(stored, address)) is { } known
-            ? $"{WrongAddress(id, known, address)}. To listen at another address than others dial, use ListenAddress"
-            : null;
+        var known = Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
+            .FirstOrDefault(stored => stored is not null && Differs(stored, address));
+        if (known is null)
+            return null;
+        return HasEtcdFlags
+            ? $"the cluster knows this member at {known}, but --initial-advertise-peer-urls says {address}; correct "
+                + "the flag, or run `etcdctl member update` with --peer-urls"
+            : $"{WrongAddress(id, known, address)}. To listen at another address than others dial, use ListenAddress";
     }
 
     /// <summary>The options of the others may be outdated after a move. That matters only without a leader.</summary>

@@ -35,6 +35,9 @@ public sealed record KvServerOptions
     /// <summary>See <see cref="RaftNodeOptions.Versions"/>.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
+    /// <summary>See <see cref="RaftNodeOptions.KeepsLife"/>.</summary>
+    internal bool KeepsLife { get; init; }
+
     /// <summary>The settings of the node without its store.</summary>
     internal RaftNodeOptions Node => new()
     {
@@ -46,6 +49,7 @@ public sealed record KvServerOptions
         Rpc = Rpc,
         NodesReturn = NodesReturn,
         Versions = Versions,
+        KeepsLife = KeepsLife,
     };
 
     /// <summary>Checks the settings.</summary>

@@ -158,6 +158,7 @@ internal sealed partial class AdministrationService(
             Faults = node.Health.Faults,
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
+            Life = node.Life,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -78,17 +79,17 @@ internal sealed class PeerLinks(
         _links.FindLast(link => link.Server == nodeOf(replica)).Link?.Version ?? 0;
 
     /// <summary>Sends a message of a group if the receiver is reachable.</summary>
-    public void Send(GroupId group, in Message message, Configuration configuration)
+    public void Send(GroupId group, in Message message, Configuration configuration, LifeStamp stamp = default)
     {
         if (AddressOf(message.To, configuration) is not { } address)
             return;
         var server = nodeOf(message.To);
         var link = LinkTo(server, address, configuration);
-        link.Send(message, group);
+        link.Send(message, group, stamp);
         // A follower that is behind may know only a former address of its leader, and needs to answer to get further.
         if (message.Kind is MessageKind.AppendReply or MessageKind.SnapshotReply && link.Problem is not null
             && _reportedAddresses.TryGetValue(server, out var reported) && reported != address)
-            LinkTo(server, reported, configuration).Send(message, group);
+            LinkTo(server, reported, configuration).Send(message, group, stamp);
     }
 
     /// <summary>Why no message reaches a replica, or <see langword="null"/> if the connection works.</summary>

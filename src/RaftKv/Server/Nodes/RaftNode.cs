@@ -26,6 +26,7 @@ public sealed class RaftNode : IDisposable
     private readonly NodeIdentity _identity;
     private Task<NodeStorage>? _storage;
     private LeaderBalance? _balance;
+    private ClusterLife? _life;
     private bool _disposed;
 
     /// <summary>Starts to listen at the node's address.</summary>
@@ -41,6 +42,7 @@ public sealed class RaftNode : IDisposable
         {
             Versions = options.Versions,
             IsSharded = options.NodesReturn,
+            Life = () => Life,
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf)
         {
@@ -70,6 +72,9 @@ public sealed class RaftNode : IDisposable
     /// </summary>
     public ulong Founding => _identity.Stored;
 
+    /// <summary>See <see cref="ClusterLife.Id"/>.</summary>
+    internal ulong Life => _life?.Id ?? 0;
+
     internal RaftNodeOptions Options => _options;
 
     internal NodePlatform Platform => _platform;
@@ -89,7 +94,7 @@ public sealed class RaftNode : IDisposable
     internal PeerLinks Links { get; }
 
     /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
-    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding };
+    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding, Life = () => Life };
 
     /// <summary>Receives the time of each flush of a snapshot.</summary>
     internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
@@ -178,13 +183,16 @@ public sealed class RaftNode : IDisposable
         Links.LimitConnectTimeout(options.Raft.ElectionTimeout);
         var storage = await OpenStorageAsync(options.FirstStart.IsAllowed);
         var stored = _options.StoredAs(group, options.Raft.Id);
+        var beginsLife = _options.KeepsLife && group == GroupId.First;
+        var life = beginsLife ? await LifeFile.ReadAsync(_openDisk) : default;
         await _identity.BeforeStartAsync(storage, stored);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
         var name = group == GroupId.First ? $"{_options.Id}" : $"{_options.Id} in {group}";
         replica = await ReplicaStart.RunAsync(
             name, options, recovered, _platform, machine, _turnMemory,
-            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration), observer);
+            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, _life?.Stamp ?? default),
+            observer);
         replica.Notices.WhyUnreachable = Links.WhyUnreachable;
         replica.MaxCommandBytes = _options.Rpc.MaxPayloadBytes;
         if (_disposed)
@@ -195,6 +203,12 @@ public sealed class RaftNode : IDisposable
 
         _groups.Add(group, replica);
         _identity.Started(replica);
+        if (beginsLife)
+        {
+            _life = new ClusterLife(life, _identity, replica.Raft, replica, _openDisk, _platform.Entropy);
+            replica.Life = _life;
+        }
+
         if (!replica.Raft.IsBlank)
             ((IReplica)replica).Gone(NodeId.None);
         if (_groups.Count > 1 && _options.SpreadLeaders)
@@ -302,13 +316,17 @@ public sealed class RaftNode : IDisposable
         }
     }
 
-    private void Receive(GroupId group, in Message message, Hello sender)
+    private string? Receive(GroupId group, in Message message, Hello sender, LifeStamp stamp)
     {
         if (!_identity.Admit(sender.Founding))
-            return;
+            return null;
+        var verdict = _life?.Judge(group, message, stamp) ?? LifeVerdict.Pass;
+        if (verdict != LifeVerdict.Pass)
+            return verdict == LifeVerdict.Refuse ? RpcIdentity.OtherLife(sender.From) : null;
         Links.LearnAddress(sender.From, sender.Address);
         Links.Heard(sender.From);
         Find(group)?.Receive(message);
+        return null;
     }
 
     private void OnGone(NodeId node, string address)

@@ -43,6 +43,9 @@ public sealed record RaftNodeOptions
     /// <summary>The protocol versions that the node supports. Tests run older releases in this way.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
+    /// <summary>Whether the node has a <see cref="ClusterLife"/>. Its first group must start first, and stay.</summary>
+    internal bool KeepsLife { get; init; }
+
     /// <summary>The node of a replica.</summary>
     internal NodeId NodeOf(NodeId replica) => NodesReturn ? ReplicaId.NodeOf(replica) : replica;
 

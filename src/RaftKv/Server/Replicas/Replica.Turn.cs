@@ -119,6 +119,8 @@ public sealed partial class Replica<TResult>
             if (entry.Index != _applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {_applied}");
+            if (Life?.MayApply(entry) == false)
+                break;
             var wasBegun = Snapshots.Slices is { IsApplying: true };
             if (!TryApply(entry, out var result))
             {

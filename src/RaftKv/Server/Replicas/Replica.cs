@@ -90,6 +90,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal PendingProposals<TResult> Proposals => _pending;
 
+    /// <summary>The node's life, if this is the group that agrees on it.</summary>
+    internal ClusterLife? Life { get; set; }
+
     /// <summary>The largest command that fits into a message.</summary>
     internal int MaxCommandBytes { get; set; } = int.MaxValue;
 

@@ -1,0 +1,151 @@
+using System.Text;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Operator;
+
+/// <summary>
+/// The operator founds a cluster twice with equal options, or restores one file twice, and one member misses the second
+/// time. That happens on three further machines, which the site's clients do not know.
+/// </summary>
+internal sealed class SecondLifeActs(Site site, BackupActs backups)
+{
+    private const string Source = "backups";
+    private const string Name = "backup";
+    private const string Key = "life";
+
+    private Machine[]? _machines;
+
+    public bool Repeat()
+    {
+        RequireOneLife();
+        var nodes = _machines ??= [.. Enumerable.Range(1, 3).Select(id => site.NewMachine($"twice{id}", id))];
+        var (others, absent) = (nodes[..2], nodes[2]);
+        var backup = backups.Saved.Count > 0 && site.Often("restore") ? site.Pick(backups.Saved) : null;
+        var crashesEarly = site.Often("crashes early");
+        site.Say($"{(backup is null ? "founds a cluster" : "restores a backup")} twice, once without {absent.Address}");
+        Begin(nodes, backup);
+        if (crashesEarly)
+            CrashNearProposal(absent);
+        Write(others, "first", count: 1);
+        if (!crashesEarly)
+            AwaitCatchUp(absent, others);
+        Array.ForEach(nodes, node => node.Stop());
+
+        Begin(others, backup);
+        Write(others, "second", count: 4);
+        absent.Serve();
+        site.World.Sleep(site.ElectionTimeout * 4);
+        RequireOneHistory(absent, others, mayJoin: crashesEarly);
+        Array.ForEach(nodes, node => node.Stop());
+        return true;
+    }
+
+    /// <summary>The members of the site's cluster agree on a life, also if an older release has begun it.</summary>
+    private void RequireOneLife()
+    {
+        site.Settle();
+        if (site.Protocol < ProtocolVersions.WithLives)
+            return;
+        site.Insist("the agreement on a life", () =>
+        {
+            ulong[] lives = [.. site.Cluster.Nodes.Where(KnownCluster.IsVoter).Select(node => node.Server!.Node.Life)];
+            Promise.Identity.Require(
+                lives.Where(life => life != 0).Distinct().Count() <= 1, $"{site.Cluster} has several lives");
+            return lives.Length < 2 || !lives.Contains(0UL);
+        });
+    }
+
+    private void Begin(Machine[] nodes, Backup? backup)
+    {
+        var founders = new Configuration(_machines!.Select(node => node.Member));
+        foreach (var node in nodes)
+        {
+            site.Upgrade(node);
+            node.Directory = site.NewDirectory();
+            if (backup is null)
+            {
+                node.Run(platform => RaftNode.FoundAsync(
+                    SimCluster.ClusterId, node.Member.Id, founders, node.Options.Storage, platform.Disk,
+                    site.Cluster.Shards));
+                continue;
+            }
+
+            node.FilesIn(Source).Write(Name, backup.Bytes);
+            node.Run(
+                platform => StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk));
+        }
+
+        Array.ForEach(nodes, node => node.Serve());
+    }
+
+    /// <summary>Stops a node between the first leader's entry and the moment at which its life is durable.</summary>
+    private void CrashNearProposal(Machine node)
+    {
+        var raft = node.Server!.Replica.Raft;
+        var origin = raft.LastIndex;
+        site.World.Await($"the first entry on {node.Address}", () => raft.LastIndex > origin);
+        site.World.Sleep(site.Choose.Between("delay", TimeSpan.Zero, site.Configuration.Faults.FlushLatency * 8));
+        node.Stop();
+    }
+
+    private void Write(Machine[] nodes, string value, int count)
+    {
+        string[] endpoints = [.. nodes.Select(node => node.Address)];
+        site.Insist($"the writes of the {value} life", () =>
+        {
+            try
+            {
+                return site.Desk.Run(async platform =>
+                {
+                    var clerk = site.NewClerk(platform, endpoints);
+                    for (var i = 0; i < count; i++)
+                        await clerk.PutAsync($"{Key}{i}", value);
+                });
+            }
+            catch (ClerkException failure)
+            {
+                site.LastProblem = failure.Message;
+                return false;
+            }
+        });
+    }
+
+    private void AwaitCatchUp(Machine node, Machine[] others)
+    {
+        var applied = others.Max(other => other.Server!.Replica.Applied);
+        site.World.Await($"the entries of {node.Address}", () => node.Server!.Replica.Applied >= applied);
+    }
+
+    /// <summary>
+    /// A node that has applied an entry of the first life follows nobody. One that has not may join the second life,
+    /// but then with none of its own entries.
+    /// </summary>
+    private void RequireOneHistory(Machine absent, Machine[] others, bool mayJoin)
+    {
+        var isOfSecondLife = absent.Server!.Node.Life == others.Max(other => other.Server!.Node.Life);
+        foreach (var server in KnownCluster.ServersOf(absent))
+        {
+            var name = $"group {server.Group.Value} on {absent.Address}";
+            Promise.Identity.Require(
+                mayJoin || server.Replica.Raft.Leader == NodeId.None, $"{name} follows the leader of the second life");
+            var value = server.StateMachine.Read($"{Key}0") is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+            Promise.Identity.Require(
+                value is null || value == (isOfSecondLife ? "second" : "first"),
+                $"{name} has a write of the {value} life, and belongs to the other one");
+            var peers = others.SelectMany(KnownCluster.ServersOf).Where(peer => peer.Group == server.Group);
+            Promise.Identity.Require(
+                !isOfSecondLife || peers.All(peer => HaveOneState(peer, server)), $"{name} mixes two lives");
+        }
+
+        if (!isOfSecondLife)
+            site.Situations.Reach(Situation.OtherLifeRefused);
+
+        static bool HaveOneState(KvServer one, KvServer other) =>
+            one.Replica.Applied != other.Replica.Applied || one.StateMachine.StateHash == other.StateMachine.StateHash;
+    }
+}

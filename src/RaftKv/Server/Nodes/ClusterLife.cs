@@ -1,0 +1,186 @@
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Storage;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>What a node does with a Raft message.</summary>
+internal enum LifeVerdict
+{
+    /// <summary>The replica gets the message.</summary>
+    Pass,
+
+    /// <summary>The message counts as lost. Raft sends it again if it still matters.</summary>
+    Drop,
+
+    /// <summary>The sender belongs to another life.</summary>
+    Refuse,
+}
+
+/// <summary>
+/// The life of the cluster to which a node belongs. Two foundings with equal flags, or two restores of one file, have
+/// the same <see cref="Configuration.Founding"/> and may have equal terms, so Raft would mix their logs. The first
+/// leader therefore proposes a random id in the first group's log. A node is bound to it once it is committed, and
+/// compares it with the <see cref="LifeStamp"/> of each message. Use it on the loop only.
+/// </summary>
+internal sealed class ClusterLife
+{
+    /// <summary>A founding writes one entry, and an import from etcd a snapshot of that index.</summary>
+    private static readonly LogIndex _usualOrigin = new(1);
+
+    private readonly NodeIdentity _identity;
+    private readonly IDisk _disk;
+    private readonly Raft _raft;
+    private readonly IReplicaLoop _replica;
+    private readonly LifeProposals _proposals;
+    private readonly byte[] _ownProposal;
+    private readonly LogIndex _origin;
+    private readonly HashSet<NodeId> _followersWithoutLife = [];
+    private Term _followersTerm;
+    private LifeFile _stored;
+    private bool _isSaving;
+
+    /// <param name="stored">The content of the node's file.</param>
+    /// <param name="identity">The node's fingerprint.</param>
+    /// <param name="raft">The core of the first group. It has had no turn yet.</param>
+    /// <param name="replica">The replica of that group.</param>
+    /// <param name="disk">The node's directory.</param>
+    /// <param name="entropy">Creates the id that this node proposes.</param>
+    public ClusterLife(
+        LifeFile stored, NodeIdentity identity, Raft raft, IReplicaLoop replica, IDisk disk, IEntropy entropy)
+    {
+        _stored = stored;
+        _identity = identity;
+        _raft = raft;
+        _replica = replica;
+        _disk = disk;
+        _proposals = new LifeProposals(raft);
+        _ownProposal = LifeProposals.Encode(LifeStamp.LifeFrom(entropy.NextUInt64()));
+        _origin = stored.Founding != 0 && stored.Founding == identity.Stored ? stored.Origin : _usualOrigin;
+        raft.OpenWith(_origin, _ownProposal);
+    }
+
+    /// <summary>The id of the life to which the node is bound; 0 if it knows of no committed one.</summary>
+    public ulong Id => _stored.LifeOf(_identity.Required);
+
+    /// <summary>The stamp for this node's messages.</summary>
+    public LifeStamp Stamp => Id != 0 ? LifeStamp.Bound(Id) : LifeStamp.Proposed(_proposals.Find().Life);
+
+    /// <summary>
+    /// Binds the node to the life that a committed entry proposes. The replica waits at that entry until the file is
+    /// durable, so no node answers from a life that it could forget.
+    /// </summary>
+    /// <returns>Whether the replica may apply the entry now.</returns>
+    public bool MayApply(in LogEntry committed)
+    {
+        var life = LifeProposals.LifeIn(committed);
+        if (life != 0 && Id == 0)
+            Bind(life);
+        return life == 0 || !_isSaving;
+    }
+
+    /// <summary>Decides about a message, before the replica sees it.</summary>
+    public LifeVerdict Judge(GroupId group, in Message message, LifeStamp sender)
+    {
+        if (Id == 0)
+            Learn(group, message, sender);
+        if (sender.Life == 0)
+            return LifeVerdict.Pass;
+        return Id == 0 ? JudgeByProposal(group, message, sender) : JudgeByLife(group, message, sender);
+    }
+
+    private static bool IsReply(in Message message) => message.Kind
+        is MessageKind.AppendReply or MessageKind.SnapshotReply or MessageKind.VoteReply or MessageKind.PreVoteReply;
+
+    private LifeVerdict JudgeByLife(GroupId group, in Message message, LifeStamp sender)
+    {
+        if (sender.Life != Id && sender.IsBound)
+            return LifeVerdict.Refuse;
+        // A sender of this life may still have a proposal that has lost. It can follow, but it can never lead.
+        if (sender.Life != Id)
+            return IsReply(message) ? LifeVerdict.Pass : LifeVerdict.Drop;
+        // After a crash, the file or the first group's log must say to which life the new data belongs.
+        var couldForget = _isSaving && (group != GroupId.First || _proposals.Find().Life != Id);
+        return couldForget ? LifeVerdict.Drop : LifeVerdict.Pass;
+    }
+
+    /// <summary>
+    /// In one life, two logs that match at an entry have the same proposal before it. So a match proves two lives.
+    /// Without a match, the leader replaces this node's proposal and all later entries, none of which it has applied.
+    /// </summary>
+    private LifeVerdict JudgeByProposal(GroupId group, in Message message, LifeStamp sender)
+    {
+        var (proposed, index) = _proposals.Find();
+        if (proposed == 0 || proposed == sender.Life)
+            return LifeVerdict.Pass;
+        if (group != GroupId.First)
+            return LifeVerdict.Drop;
+        return _proposals.MatchesFrom(index, message) ? LifeVerdict.Refuse : LifeVerdict.Pass;
+    }
+
+    private void Learn(GroupId group, in Message message, LifeStamp sender)
+    {
+        var (proposed, index) = _proposals.Find();
+        if (proposed != 0)
+        {
+            if (index <= _raft.CommitIndex || sender == LifeStamp.Bound(proposed))
+                Bind(proposed);
+        }
+        else if (sender.IsBound && sender.Life != 0 && WillMissProposal(group, message))
+        {
+            Bind(sender.Life);
+        }
+        else if (sender is { KeepsLife: true, Life: 0 } && group == GroupId.First)
+        {
+            ProposeLate(message);
+        }
+    }
+
+    /// <summary>
+    /// Whether the node must take the life from a sender, because its own log may never have the entry. A founder that
+    /// has seen no leader takes it from no candidate: it could carry the id into a second founding.
+    /// </summary>
+    private bool WillMissProposal(GroupId group, in Message message) =>
+        _raft.LastIndex > _origin
+        || message.Kind == MessageKind.InstallSnapshot
+        || (message.Kind == MessageKind.AppendEntries && group != GroupId.First);
+
+    /// <summary>
+    /// Gives a life to a cluster that an older release has begun. Such a release forgets the entry at its next
+    /// snapshot, so the leader waits until every member has said in this term that it would keep a life and has none.
+    /// </summary>
+    private void ProposeLate(in Message message)
+    {
+        if (_raft.Role != Role.Leader || message.Kind != MessageKind.AppendReply || message.Term != _raft.Term
+            || _raft.Configuration.Find(message.From) is null)
+            return;
+        if (_followersTerm != _raft.Term)
+            _followersWithoutLife.Clear();
+        _followersTerm = _raft.Term;
+        _followersWithoutLife.Add(message.From);
+        var others = _raft.Configuration.Members.Select(member => member.Id).Where(id => id != _raft.Id);
+        if (_followersWithoutLife.IsSupersetOf(others))
+            _replica.Enqueue(Input.Mark(_ownProposal));
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void Bind(ulong life)
+    {
+        _stored = new LifeFile(_identity.Required, life, _origin);
+        _isSaving = true;
+        try
+        {
+            await _stored.WriteAsync(_disk);
+        }
+        catch (Exception failure) when (failure is IOException || _replica.IsStopped)
+        {
+            _replica.Fail(failure);
+            return;
+        }
+
+        _isSaving = false;
+        if (!_replica.IsStopped)
+            _replica.ScheduleTurn();
+    }
+}

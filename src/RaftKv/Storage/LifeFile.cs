@@ -1,0 +1,48 @@
+using System.Buffers.Binary;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+
+namespace RaftKv.Storage;
+
+/// <summary>
+/// The <see cref="SmallFile"/> that says to which life of its cluster a directory belongs. Each field has 8 bytes.
+/// </summary>
+/// <param name="Founding">
+/// The <see cref="Configuration.Founding"/> for which the file holds. A recovery changes it, and so ends the life.
+/// </param>
+/// <param name="Life">The id of the life; 0 until the node knows it.</param>
+/// <param name="Origin">The last index of the first group's log before its first election.</param>
+internal readonly record struct LifeFile(ulong Founding, ulong Life, LogIndex Origin)
+{
+    /// <summary>The name of the file.</summary>
+    public const string Name = "life";
+
+    private const int ContentBytes = 24;
+
+    private static readonly SmallFile _file = new(Name, [.. "RKVLIFE1"u8], new FormatVersions(1, 1), ContentBytes);
+
+    /// <summary>Reads the file. All fields are 0 if it is absent or damaged.</summary>
+    /// <exception cref="ForeignStorageException">The file has an unknown version.</exception>
+    public static async Task<LifeFile> ReadAsync(IDisk disk)
+    {
+        if (await _file.ReadAsync(disk) is not { } content)
+            return default;
+        return new LifeFile(
+            BinaryPrimitives.ReadUInt64LittleEndian(content),
+            BinaryPrimitives.ReadUInt64LittleEndian(content.AsSpan(8)),
+            new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16))));
+    }
+
+    /// <summary>The id of the life of a node with this fingerprint; 0 if the file does not say it.</summary>
+    public ulong LifeOf(ulong founding) => founding == Founding ? Life : 0;
+
+    /// <summary>Creates or replaces the file, atomically and durably.</summary>
+    public Task WriteAsync(IDisk disk)
+    {
+        var content = new byte[ContentBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(content, Founding);
+        BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(8), Life);
+        BinaryPrimitives.WriteInt64LittleEndian(content.AsSpan(16), Origin.Value);
+        return _file.WriteAsync(disk, content);
+    }
+}

@@ -1,0 +1,61 @@
+using System.Buffers.Binary;
+using RaftKv.Checksums;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+
+namespace RaftKv.Storage;
+
+/// <summary>
+/// A file with a few bytes that is replaced as a whole: magic (8 bytes), checksum of the rest (4), format version (4),
+/// content. Magic, checksum and version have the same place in every version.
+/// </summary>
+/// <param name="name">The name of the file.</param>
+/// <param name="magic">Its first 8 bytes.</param>
+/// <param name="versions">The versions of its content.</param>
+/// <param name="contentBytes">The length of its content.</param>
+internal sealed class SmallFile(string name, byte[] magic, FormatVersions versions, int contentBytes)
+{
+    private const int ChecksumOffset = 8;
+    private const int VersionOffset = 12;
+    private const int HeaderBytes = 16;
+    private const int MostBytes = 4096;
+
+    /// <summary>Reads the content; <see langword="null"/> if the file is absent or damaged.</summary>
+    /// <exception cref="ForeignStorageException">The file has an unknown version.</exception>
+    public async Task<byte[]?> ReadAsync(IDisk disk)
+    {
+        if (!(await disk.ListAsync()).Contains(name))
+            return null;
+        using var file = await disk.OpenAsync(name);
+        var bytes = new byte[MostBytes];
+        var read = await file.ReadAsync(0, bytes);
+        if (read < HeaderBytes + contentBytes || !bytes.AsSpan().StartsWith(magic))
+            return null;
+        var checksum = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(ChecksumOffset));
+        if (checksum != Crc32C.Append(0, bytes.AsSpan(VersionOffset..read)))
+            return null;
+        var version = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(VersionOffset));
+        ForeignStorageException.ThrowIfUnknown(versions, version, name);
+        return bytes[HeaderBytes..read];
+    }
+
+    /// <summary>Creates or replaces the file, atomically and durably.</summary>
+    public async Task WriteAsync(IDisk disk, byte[] content)
+    {
+        var bytes = new byte[HeaderBytes + contentBytes];
+        magic.CopyTo(bytes, 0);
+        content.CopyTo(bytes, HeaderBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(VersionOffset), versions.Newest);
+        var checksum = Crc32C.Append(0, bytes.AsSpan(VersionOffset));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(ChecksumOffset), checksum);
+        using (var file = await disk.OpenAsync(name + TemporaryFiles.Suffix))
+        {
+            file.SetLength(bytes.Length);
+            file.Write(0, bytes);
+            await file.FlushAsync();
+        }
+
+        await disk.RenameAsync(name + TemporaryFiles.Suffix, name);
+        await disk.FlushDirectoryAsync();
+    }
+}

@@ -1,0 +1,288 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Server;
+using RaftKv.Sim.Operator;
+using RaftKv.Storage;
+using RaftKv.Wire;
+using Xunit;
+using static RaftKv.Scenarios.Operations.OperatorLab;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>A cluster that begins twice from equal inputs, so that both lives have the same fingerprint.</summary>
+public sealed class SecondLifeScenarios
+{
+    private const string OtherLife = "another life of this cluster";
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_member_that_missed_a_second_founding_follows_nobody(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "first");
+        lab.Sleep(1);
+
+        FoundAgain(lab, nodes, shards);
+
+        StaysAlone(lab, nodes);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_member_that_missed_a_second_restore_of_the_same_file_follows_nobody(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "saved");
+        lab.Save(nodes);
+        lab.Restore(nodes);
+        lab.PutAll(nodes, "first");
+        lab.Sleep(1);
+        Stop(nodes);
+
+        foreach (var node in nodes[..2])
+        {
+            node.Directory = "again";
+            node.Run(platform =>
+                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "second");
+        StaysAlone(lab, nodes);
+    });
+
+    [Fact]
+    public void A_member_that_crashed_before_it_knew_the_life_may_join_another_without_its_entries() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        var term = CrashWithProposal(lab, nodes[2]);
+        Stop(nodes);
+        foreach (var node in nodes[..2])
+        {
+            node.Directory = "again";
+            Init(node, MembersOf(nodes));
+            SetTerm(node, term.Value);
+        }
+
+        Serve(nodes[..2]);
+        lab.Ask(nodes[..2], async clerk => await clerk.PutAsync("key", "second"));
+        nodes[2].Serve();
+        lab.Sleep(5);
+
+        var (late, other) = (nodes[2].Server!, nodes[0].Server!);
+        RequireOneLife(nodes);
+        Assert.NotEqual(term, late.Replica.Raft.Log.TermAt(new LogIndex(2)));
+        Assert.Equal(other.StateMachine.StateHash, late.StateMachine.StateHash);
+    });
+
+    [Fact]
+    public void Two_proposals_at_one_index_and_term_prove_two_lives() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        var term = CrashWithProposal(lab, nodes[2]);
+        for (var attempt = 0; attempt == 0 || nodes[0].Server!.Replica.Raft.Term != term; attempt++)
+        {
+            Assert.True(attempt < 20, $"no founding has a leader in term {term}");
+            foreach (var node in nodes[..2])
+            {
+                node.Directory = $"again{attempt}";
+                Init(node, MembersOf(nodes));
+                SetTerm(node, term.Value - 1);
+            }
+
+            Serve(nodes[..2]);
+            lab.Ask(nodes[..2], async clerk => await clerk.PutAsync("key", "second"));
+        }
+
+        nodes[2].Serve();
+        lab.Sleep(5);
+
+        Assert.Equal((0UL, new LogIndex(2)), (nodes[2].Server!.Node.Life, nodes[2].Server!.Replica.Raft.LastIndex));
+    });
+
+    [Fact]
+    public void A_proposal_that_was_never_committed_binds_nobody() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.Await("a leader", () => nodes.Any(node => node.Server!.Replica.Raft.Role == Role.Leader));
+        var first = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
+        Machine[] others = [.. nodes.Where(node => node != first)];
+        Stop(others);
+        lab.Sleep(1);
+        Assert.NotEqual(0UL, new LifeProposals(first.Server!.Replica.Raft).Find().Life);
+        first.Stop();
+        Serve(others);
+        lab.Ask(others, async clerk => await clerk.PutAsync("key", "kept"));
+
+        first.Serve();
+
+        lab.Await("the write", () => first.Server!.StateMachine.KeyCount == 1);
+        RequireOneLife(nodes);
+    });
+
+    [Fact]
+    public void No_entry_is_applied_before_the_life_is_durable() => Run(lab =>
+    {
+        var node = lab.Found(3)[2];
+
+        lab.Await("the first leader's entry", () => node.Server!.Replica.Applied >= new LogIndex(2));
+
+        var life = node.Server!.Node.Life;
+        node.Serve();
+        Assert.NotEqual(0UL, life);
+        Assert.Equal(life, node.Server.Node.Life);
+    });
+
+    [Fact]
+    public void A_member_that_gets_a_snapshot_takes_the_life_from_its_leader() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        nodes[2].Stop();
+        lab.PutAll(nodes, "first");
+        nodes[2].Serve();
+        lab.Await("the snapshot", () => nodes[2].Server!.StateMachine.KeyCount == Keys);
+
+        FoundAgain(lab, nodes);
+
+        StaysAlone(lab, nodes);
+    });
+
+    [Fact]
+    public void A_cluster_of_an_older_release_keeps_its_fingerprint_and_gets_a_life_after_its_upgrade() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        foreach (var node in nodes)
+        {
+            Init(node, MembersOf(nodes));
+            ServeOlderRelease(node);
+        }
+
+        var founding = nodes[0].Server!.Node.Founding;
+        foreach (var node in nodes)
+        {
+            lab.PutAll(nodes, $"before {node.Id}");
+            Assert.All(nodes, each => Assert.Equal(0UL, each.Server!.Node.Life));
+            Upgrade(node);
+        }
+
+        lab.Sleep(5);
+        RequireOneLife(nodes);
+        Assert.All(nodes, node => Assert.Equal(founding, node.Server!.Node.Founding));
+        FoundAgain(lab, nodes);
+        StaysAlone(lab, nodes);
+    });
+
+    [Fact]
+    public void A_member_of_an_older_release_follows_a_cluster_with_a_life_and_learns_it_later() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        ServeOlderRelease(nodes[2]);
+        nodes[2].Stop();
+        lab.PutAll(nodes, "first");
+        nodes[2].Serve();
+        lab.Await("the snapshot", () => nodes[2].Server!.StateMachine.KeyCount == Keys);
+
+        Upgrade(nodes[2]);
+        nodes[0].Stop();
+
+        lab.PutAll(nodes[1..], "second");
+        RequireOneLife(nodes[1..]);
+    });
+
+    [Fact]
+    public void A_recovery_begins_another_life_and_takes_no_survivor_of_another() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.PutAll(nodes, "first");
+        FoundAgain(lab, nodes);
+        Stop(nodes);
+
+        var refusal = Assert.Throws<IOException>(() => lab.Recover(nodes[0], 0, nodes[2]));
+        Assert.Contains("another life", refusal.Message);
+        lab.Recover(nodes[0], 0);
+        Assert.Equal(0UL, nodes[0].Server!.Node.Life);
+    });
+
+    [Fact]
+    public void Neither_a_repair_nor_a_backup_crosses_to_another_life() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.PutAll(nodes, "first");
+        FoundAgain(lab, nodes);
+        nodes[2].Serve();
+
+        var doubt = Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+        Assert.Contains("different clusters of the same name: [m1, m2] and [m3]", doubt.Message);
+        nodes[2].Stop();
+        var segment = nodes[2].Files.Names.Last(name => name.StartsWith("wal-", StringComparison.Ordinal));
+        nodes[2].Files.Write(segment, nodes[2].Files.Read(segment)[..10]);
+        Assert.Contains(OtherLife, nodes[2].TryServe()?.Message);
+    });
+
+    /// <summary>Founds the cluster again on the first two nodes. The third one stays down.</summary>
+    private static void FoundAgain(OperatorLab lab, Machine[] nodes, int shards = 0)
+    {
+        Stop(nodes);
+        foreach (var node in nodes[..2])
+        {
+            node.Directory = "again";
+            Init(node, MembersOf(nodes), shards);
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "second");
+    }
+
+    private static void StaysAlone(OperatorLab lab, Machine[] nodes)
+    {
+        nodes[2].Serve();
+        Raft[] rafts = [.. KnownCluster.ServersOf(nodes[2]).Select(server => server.Replica.Raft)];
+        var before = rafts.Select(raft => (NodeId.None, raft.Term, raft.LastIndex)).ToArray();
+        lab.Sleep(5);
+
+        Assert.Equal(before, rafts.Select(raft => (raft.Leader, raft.Term, raft.LastIndex)));
+        Assert.Equal(nodes[0].Server!.Node.Founding, nodes[2].Server!.Node.Founding);
+        Assert.Contains(nodes[2].Server!.Node.RefusedServers.Latest, refused => refused.Reason.Contains(OtherLife));
+        lab.CheckAll(nodes[..2], "second");
+    }
+
+    private static void RequireOneLife(Machine[] nodes) =>
+        Assert.NotEqual(0UL, Assert.Single(nodes.Select(node => node.Server!.Node.Life).Distinct()));
+
+    /// <returns>The term of the proposal.</returns>
+    private static Term CrashWithProposal(OperatorLab lab, Machine node)
+    {
+        var raft = node.Server!.Replica.Raft;
+        lab.Await("the proposal", () => raft.DurableIndex == new LogIndex(2));
+        node.Stop();
+        Assert.DoesNotContain(LifeFile.Name, node.Files.Names);
+        return raft.Log.LastTerm;
+    }
+
+    private static void SetTerm(Machine node, long term) => node.Run(async platform =>
+    {
+        var (persister, _) = await Persister.OpenAsync(
+            platform.Disk, node.Options.Storage, new(Cluster, node.Member.Id), FirstStart.Refused);
+        using (persister)
+        {
+            persister.Append(new(1, StorageWriteKind.HardState) { HardState = new(new Term(term), NodeId.None) });
+            await persister.FlushAsync();
+        }
+    });
+
+    private static void ServeOlderRelease(Machine node)
+    {
+        var versions = new ProtocolVersions(1, ProtocolVersions.WithLives - 1);
+        node.Configure = options => options with { Server = options.Server with { Versions = versions } };
+        node.Serve();
+    }
+
+    private static void Upgrade(Machine node)
+    {
+        node.Configure = options => options;
+        node.Serve();
+    }
+}
