@@ -28,6 +28,26 @@ internal static class CertificateFit
         return certificates.HasTrustedIssuer ? null : "does not come from CaFile, or lacks its intermediate CA";
     }
 
+    /// <summary>Why others would refuse a node with the next certificates, but not with the present ones.</summary>
+    /// <param name="present">The certificates in use.</param>
+    /// <param name="next">The certificates in the files.</param>
+    /// <param name="hosts">The hosts at which others dial the node.</param>
+    /// <returns>The reason, which begins with a file; <see langword="null"/> if the node may change.</returns>
+    public static string? WhyWorse(Certificates present, Certificates next, IEnumerable<string> hosts)
+    {
+        if (present.Own is null || WhyInvalidNow(present) is not null)
+            return null;
+        if (next.Own is null)
+            return $"{next.Options.CertFile} is empty";
+        if (WhyInvalidNow(next) is { } invalid)
+            return invalid;
+        var reason = hosts.Where(host => AsServer(present, host) is null).Select(host => AsServer(next, host))
+            .FirstOrDefault(problem => problem is not null);
+        if (reason is null && !next.Options.IsForClientsOnly && AsMember(present) is null)
+            reason = AsMember(next);
+        return reason is null ? null : $"the certificate in {next.Options.CertFile} {reason}";
+    }
+
     /// <summary>Whether a certificate may be that of a server.</summary>
     public static bool IsForServers(X509Certificate2 certificate) => Permits(certificate, ServerAuth);
 
@@ -42,6 +62,15 @@ internal static class CertificateFit
         {
             return false;
         }
+    }
+
+    private static string? WhyInvalidNow(Certificates certificates)
+    {
+        if (certificates.FirstExpiry is var (file, end) && end < DateTimeOffset.UtcNow)
+            return $"a certificate in {file} has expired";
+        return certificates.Own!.TargetCertificate.NotBefore.ToUniversalTime() > DateTime.UtcNow
+            ? $"the certificate in {certificates.Options.CertFile} is not valid yet"
+            : null;
     }
 
     private static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions

@@ -53,7 +53,8 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
         if (verdict is { IsMember: false, Path: [.., var issuer] })
             throw new ArgumentException(
                 $"{options.CertFile} is the certificate of a client: its nearest trusted issuer ({issuer.Subject}) is "
-                + $"in {options.ClientCaFile}. Put the CA that issues the nodes' certificates into {options.CaFile}.");
+                + $"in {options.ClientCaFile}. Give the node a certificate from a CA of its own in {options.CaFile}. "
+                + "Never move the clients' CA there: every client could act as a member.");
 
         List<(string File, DateTimeOffset At)> ends = [(options.CertFile, own.NotAfter)];
         for (var i = 1; i < verdict.Path.Count; i++)

@@ -187,9 +187,9 @@ internal abstract class SocketConnection : IConnection
     /// <summary>Closes the connection and tells the handler.</summary>
     protected void Close(string reason)
     {
-        _closedBy = reason;
+        _closedBy = _tls?.Explain(reason) ?? reason;
         Release();
-        _handler?.Closed(reason);
+        _handler?.Closed(_closedBy);
     }
 
     /// <summary>Releases the socket and its memory.</summary>

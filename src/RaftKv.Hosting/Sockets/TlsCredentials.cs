@@ -6,7 +6,7 @@ namespace RaftKv.Hosting.Sockets;
 
 /// <summary>
 /// The certificates of this process, read from files. Each handshake reads the files again, so new certificates need no
-/// restart. While the files cannot be used, the previous certificates stay in force.
+/// restart. While the files cannot be used, or would cut a node off, the previous certificates stay in force.
 /// </summary>
 internal sealed partial class TlsCredentials
 {
@@ -37,6 +37,12 @@ internal sealed partial class TlsCredentials
         }
     }
 
+    /// <summary>The hosts at which others dial the node. A new certificate must go on naming them.</summary>
+    public IReadOnlyList<string> Hosts { get; set; } = [];
+
+    /// <summary>Why the files are not in force; <see langword="null"/> if they are. Any thread may read it.</summary>
+    public string? Problem => _problem;
+
     /// <summary>Prepares a handshake with the present certificates. Any thread may call this.</summary>
     public TlsHandshake CreateHandshake() => new(Current());
 
@@ -50,7 +56,10 @@ internal sealed partial class TlsCredentials
                 var texts = ReadFiles();
                 if (!texts.SequenceEqual(_texts))
                 {
-                    _certificates = Certificates.Parse(_options, texts, _isNode);
+                    var next = Certificates.Parse(_options, texts, _isNode);
+                    if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts) is { } harm)
+                        throw new IOException(harm);
+                    _certificates = next;
                     _texts = texts;
                     LogReloaded(_logger, _options.CertFile, _certificates.ValidUntil);
                 }

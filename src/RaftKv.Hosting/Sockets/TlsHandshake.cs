@@ -26,6 +26,9 @@ internal sealed class TlsHandshake(Certificates certificates)
     /// <summary>Why this side refuses the peer's certificate; <see langword="null"/> if it does not.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>Whether this side has a certificate to show.</summary>
+    public bool HasCertificate => certificates.Own is not null;
+
     private SslProtocols Protocols => certificates.Options.Versions is not 0 and var versions
         ? (SslProtocols)versions
         : SslProtocols.Tls12 | SslProtocols.Tls13;

@@ -12,12 +12,19 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
     private readonly TlsWire _wire = new(write, awaitInput);
     private SslStream? _stream;
     private bool _isDisposed;
+    private string? _doubt;
 
     /// <summary>The peer, as its certificate describes it. Valid after the handshake.</summary>
     public TlsPeer Peer { get; private set; }
 
     /// <summary>Whether the socket should be read now. If not, the peer has to wait.</summary>
     public bool WantsInput => _wire.IsWaiting;
+
+    /// <summary>
+    /// Adds the likely cause to the reason for which a connection has closed. A server judges the dialler's certificate
+    /// after the handshake, and then hangs up without a word.
+    /// </summary>
+    public string Explain(string reason) => _doubt is null ? reason : $"{reason} before any answer; {_doubt}";
 
     /// <summary>Makes the connection safe. The arithmetic runs on other threads.</summary>
     /// <param name="credentials">The own certificates, and those to trust.</param>
@@ -39,6 +46,13 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
             });
             _wire.EndHandshake();
             (_stream, Peer) = (stream, handshake!.Peer);
+            if (host is not null)
+            {
+                _doubt = handshake.HasCertificate
+                    ? "the server may refuse this side's certificate, and then its log says why"
+                    : "the server may require a client certificate (--cert and --key)";
+            }
+
             if (_isDisposed)
                 stream.Dispose();
             return null;
@@ -92,9 +106,14 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
             }
 
             if (count > 0)
+            {
+                _doubt = null;
                 deliver(buffer.Span[..count]);
+            }
             else if (!_isDisposed)
+            {
                 fail("the peer closed the connection");
+            }
         }
     }
 

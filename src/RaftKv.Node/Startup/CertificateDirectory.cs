@@ -17,6 +17,9 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
     /// <summary>The name of the client's certificate, and of its files.</summary>
     public const string DefaultClient = "client";
 
+    /// <summary>The name of the nodes' files.</summary>
+    public const string Node = "node";
+
     private static readonly TimeSpan _ofAuthorities = TimeSpan.FromDays(3650);
     private static readonly TimeSpan _ofCertificates = TimeSpan.FromDays(365);
 
@@ -45,28 +48,54 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
     /// <summary>An hour ago, because the clocks of other machines may be behind.</summary>
     private DateTimeOffset Start => Now.AddHours(-1);
 
-    /// <summary>Makes a certificate for nodes and one for each client. Makes the CAs if they are absent.</summary>
-    /// <param name="hosts">The names and IP addresses of the nodes.</param>
+    /// <summary>Whether the directory has the certificate or the key of this name.</summary>
+    public bool Has(string name) => File.Exists(FileOf($"{name}.crt")) || File.Exists(FileOf($"{name}.key"));
+
+    /// <summary>Makes or replaces certificates. Makes a CA that they need if it is absent.</summary>
+    /// <param name="hosts">
+    /// The names and IP addresses of the nodes; none: their certificate stays. The new one keeps the old one's names.
+    /// </param>
     /// <param name="clients">The names of the clients.</param>
+    /// <returns>The hosts of the nodes' new certificate.</returns>
     /// <exception cref="UsageException">The directory cannot be written, or a CA in it cannot be used.</exception>
-    public void Create(IReadOnlyCollection<string> hosts, IReadOnlyCollection<string> clients)
+    public IReadOnlyList<string> Create(IReadOnlyCollection<string> hosts, IReadOnlyCollection<string> clients)
     {
         try
         {
             PrivateFiles.CreateDirectory(FullPath);
-            using (var authority = Authority("ca", "RaftKv nodes"))
-                Issue(authority, "node", "RaftKv node", hosts);
-            using (var authority = Authority("client-ca", "RaftKv clients"))
-            {
-                foreach (var client in clients)
-                    Issue(authority, client, client, []);
-            }
+            string[] all = hosts.Count > 0 ? [.. hosts.Union(PresentHosts(), StringComparer.OrdinalIgnoreCase)] : [];
+            // Both come first, so that a CA that cannot be used changes no certificate.
+            using var ofNodes = all.Length > 0 ? Authority("ca", "RaftKv nodes") : null;
+            using var ofClients = clients.Count > 0 || !Has("client-ca")
+                ? Authority("client-ca", "RaftKv clients")
+                : null;
+            if (ofNodes is not null)
+                Issue(ofNodes, Node, "RaftKv node", all);
+            foreach (var client in clients)
+                Issue(ofClients!, client, client, []);
+            return all;
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or CryptographicException)
         {
             throw new UsageException($"Cannot make certificates in {FullPath}: {exception.Message}");
         }
+    }
+
+    /// <summary>The hosts that the nodes' certificate names; none if there is no certificate.</summary>
+    private List<string> PresentHosts()
+    {
+        var hosts = new List<string>();
+        if (!File.Exists(ForNodes.CertFile))
+            return hosts;
+        using var certificate = X509Certificate2.CreateFromPem(File.ReadAllText(ForNodes.CertFile));
+        foreach (var names in certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>())
+        {
+            hosts.AddRange(names.EnumerateDnsNames());
+            hosts.AddRange(names.EnumerateIPAddresses().Select(address => address.ToString()));
+        }
+
+        return hosts;
     }
 
     private X509Certificate2 SignSelf(string commonName)
@@ -82,7 +111,11 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
 
     private X509Certificate2 Authority(string file, string commonName)
     {
-        if (File.Exists(FileOf($"{file}.crt")))
+        if (File.Exists(FileOf($"{file}.crt")) != File.Exists(FileOf($"{file}.key")))
+            throw new IOException(
+                $"it has only one of {file}.crt and {file}.key. Put the other one back: the nodes would not trust a "
+                + "new CA.");
+        if (Has(file))
             return X509Certificate2.CreateFromPemFile(FileOf($"{file}.crt"), FileOf($"{file}.key"));
         var authority = SignSelf(commonName);
         using var key = authority.GetECDsaPrivateKey()!;

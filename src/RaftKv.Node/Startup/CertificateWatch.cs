@@ -15,20 +15,25 @@ internal sealed class CertificateWatch : IDisposable
     private readonly ILogger _log;
     private readonly ITimer _timer;
     private readonly string _file;
-    private string _host;
     private string? _logged;
     private string? _asServer;
     private string? _asMember;
 
-    public CertificateWatch(TlsCredentials credentials, string file, string host, ILogger log)
+    public CertificateWatch(TlsCredentials credentials, string file, IReadOnlyList<string> hosts, ILogger log)
     {
-        (_credentials, _file, _host, _log) = (credentials, file, host, log);
+        (_credentials, _file, _log) = (credentials, file, log);
+        credentials.Hosts = hosts;
         Read();
         _timer = TimeProvider.System.CreateTimer(_ => Read(), null, _interval, _interval);
     }
 
     /// <summary>The first certificate to expire. Any thread may read it.</summary>
     public CertificateExpiry? Expiry { get; private set; }
+
+    /// <summary>Says that the next start would meet files that the node refuses now. Any thread may read it.</summary>
+    public string? Warning => _credentials.Problem is { } problem
+        ? $"the node goes on with its previous certificates; correct the files before it restarts: {problem}"
+        : null;
 
     /// <summary>Why others refuse the certificate; <see langword="null"/> if it fits. Any thread may ask.</summary>
     /// <param name="hasPeers">Whether the cluster has other members.</param>
@@ -39,7 +44,7 @@ internal sealed class CertificateWatch : IDisposable
     /// <summary>Checks the certificate for another host from now on.</summary>
     public void Expect(string host)
     {
-        _host = host;
+        _credentials.Hosts = [host];
         _timer.Change(TimeSpan.Zero, _interval);
     }
 
@@ -49,7 +54,9 @@ internal sealed class CertificateWatch : IDisposable
     private void Read()
     {
         var current = _credentials.Current();
-        (_asServer, _asMember) = (CertificateFit.AsServer(current, _host), CertificateFit.AsMember(current));
+        _asServer = _credentials.Hosts.Select(host => CertificateFit.AsServer(current, host))
+            .FirstOrDefault(problem => problem is not null);
+        _asMember = CertificateFit.AsMember(current);
         if (current.FirstExpiry is not var (file, at))
             return;
         var (expiry, now) = (new CertificateExpiry(file, at), DateTimeOffset.UtcNow);

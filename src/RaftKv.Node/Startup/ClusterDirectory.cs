@@ -64,7 +64,12 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
         int? nodes, int? port, int? httpPort, int? etcdPort, int? shards, bool tls)
     {
         if (tls)
-            Certificates.Create(CertsCommand.LocalHosts, [CertificateDirectory.DefaultClient]);
+        {
+            Certificates.Create(
+                Certificates.Has(CertificateDirectory.Node) ? [] : CertsCommand.LocalHosts,
+                Certificates.Has(CertificateDirectory.DefaultClient) ? [] : [CertificateDirectory.DefaultClient]);
+        }
+
         var here = Enumerable.Range(1, MaxNodes).Where(id => Directory.Exists(NodeDirectory(id))).ToArray();
         var before = here.ToDictionary(id => id, Read);
         // A node that waits to join may have its directory here already. That does not make a cluster.

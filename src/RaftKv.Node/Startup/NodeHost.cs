@@ -1,10 +1,12 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Services;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
 using RaftKv.Node.Http;
+using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -14,11 +16,12 @@ namespace RaftKv.Node.Startup;
 internal sealed class NodeHost : IDisposable
 {
     private const string WhatIfLost =
-        "If this node has run before, its data is lost and it must not vote again: remove it from the cluster "
-        + "and add it again with a new id.";
+        "If this node has run before, look for its data: is the path right, and the volume mounted? If the data is "
+        + "lost, the node must not vote again: remove it from the cluster and add it again with a new id.";
 
     private const string HowToBegin =
-        "To found a new cluster, use `init`. To join a cluster, use `serve --join`.";
+        "To found a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
+        + "`serve --join`.";
 
     private readonly NodeOptions _options;
     private readonly EtcdSettings? _settings;
@@ -43,20 +46,22 @@ internal sealed class NodeHost : IDisposable
         _metrics = new NodeMetrics(_machine);
         var host = HostPort.Parse(options.ToServerOptions().Address).Host;
         if (_machine.Credentials is { } credentials)
-            _certificates = new CertificateWatch(credentials, tls!.CertFile, host, log);
+            _certificates = new CertificateWatch(credentials, tls!.CertFile, [host], log);
         if (_forClients is not null)
-            _clientCertificates = new CertificateWatch(_forClients, settings!.ClientTls!.CertFile, host, log);
+            _clientCertificates = new CertificateWatch(
+                _forClients, settings!.ClientTls!.CertFile, settings.TlsHosts, log);
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
     /// <exception cref="UsageException">The directory has data already.</exception>
     /// <exception cref="IOException">The directory cannot be used.</exception>
-    public static Task InitAsync(NodeOptions options) => DataDirectory.CreateAsync(options.DataDirectory, (_, disk) =>
-    {
-        var server = options.ToServerOptions();
-        return RaftNode.FoundAsync(
-            server.ClusterId, server.Replica.Raft.Id, options.Founders(), server.Storage, disk, options.Shards);
-    });
+    public static Task InitAsync(NodeOptions options) =>
+        DataDirectory.CreateAsync(options.DataDirectory, DataDirectory.InitTwice, (_, disk) =>
+        {
+            var server = options.ToServerOptions();
+            return RaftNode.FoundAsync(
+                server.ClusterId, server.Replica.Raft.Id, options.Founders(), server.Storage, disk, options.Shards);
+        });
 
     /// <summary>Runs a node until it is told to stop or stops because of a fault.</summary>
     /// <param name="options">Its options.</param>
@@ -84,6 +89,8 @@ internal sealed class NodeHost : IDisposable
             throw new UsageException(exposed);
         if (!joins)
             RequireData(directory);
+        RequireCertificates(settings?.PeerTls ?? options.Tls());
+        RequireCertificates(settings?.ClientTls);
         using var events = new RecentEvents();
         using var logging = NodeLogging.Create(options, events);
         var log = logging.CreateLogger("RaftKv.Node");
@@ -152,6 +159,20 @@ internal sealed class NodeHost : IDisposable
         }
     }
 
+    /// <summary>Wrong files are a mistake in the options: a service manager must not start the node again.</summary>
+    private static void RequireCertificates(TlsOptions? files)
+    {
+        try
+        {
+            if (files is not null)
+                _ = new TlsCredentials(files, NullLogger.Instance, isNode: true);
+        }
+        catch (IOException problem)
+        {
+            throw new UsageException(problem.Message);
+        }
+    }
+
     private async void StartAsync(bool joins, ILogger log)
     {
         try
@@ -212,6 +233,7 @@ internal sealed class NodeHost : IDisposable
     {
         health.Certificate = () => new[] { _certificates?.Expiry, _clientCertificates?.Expiry }
             .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
+        health.RefusedCertificate = () => _certificates?.Warning ?? _clientCertificates?.Warning;
         // With etcd's flags, clients get another certificate, so a lone member needs none for its peers.
         health.Add(
             NodeHealth.Certificates,

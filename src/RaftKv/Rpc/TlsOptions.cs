@@ -43,6 +43,9 @@ public sealed record TlsOptions
     /// </summary>
     internal Func<Func<string, bool>, bool>? HasMemberAt { get; init; }
 
+    /// <summary>Whether no member sees the own certificate, so that it need not fit <see cref="CaFile"/>.</summary>
+    internal bool IsForClientsOnly { get; init; }
+
     /// <summary>Checks the options, but not the files.</summary>
     /// <exception cref="ArgumentException">An option is missing; the message names it.</exception>
     public void Validate()

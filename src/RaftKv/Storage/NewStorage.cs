@@ -35,7 +35,7 @@ internal static class NewStorage
         options.Validate();
         identity.Validate();
         if (HasData(await disk.ListAsync()))
-            throw new IOException("The directory has the data of a node already. Give an empty one.");
+            throw new IOException("The directory has the data of a node already, and keeps it.");
         try
         {
             (await disk.OpenAsync(Marker)).Dispose();

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
@@ -36,6 +37,36 @@ public sealed class StatusReportTests
             """,
             string.Join('\n', _report.Lines()));
         Assert.Null(_report.Problem());
+    }
+
+    [Fact]
+    public void The_JSON_has_the_rows_the_remarks_and_the_verdict()
+    {
+        Answer("a:1", Server(1, Role.Leader, leader: 1, applied: 100));
+        Answer("b:1", Server(2, Role.Follower, leader: 1, applied: 80) with { Faults = ["a \"fault\""] });
+        Fail("c:1", "unreachable");
+
+        using var json = JsonDocument.Parse(_report.ToJson());
+
+        var status = json.RootElement;
+        Assert.False(status.GetProperty("healthy").GetBoolean());
+        Assert.Equal(_report.Problem(), status.GetProperty("problem").GetString());
+        Assert.Equal(1, status.GetProperty("leader").GetInt32());
+        Assert.Equal("node 2: a \"fault\"", status.GetProperty("remarks")[0].GetString());
+        string[] names = ["id", "address", "role", "term", "commit", "applied", "leader", "lag", "error"];
+        Assert.Equal(
+            ["1|a:1|leader|7|100|100|1|0|", "2|b:1|follower|7|80|80|1|20|", "3|c:1|||||||unreachable"],
+            status.GetProperty("nodes").EnumerateArray().Select(
+                node => string.Join('|', names.Select(name => node.GetProperty(name)))));
+    }
+
+    [Fact]
+    public void Two_lives_of_a_cluster_are_two_clusters()
+    {
+        Answer("a:1", Server(1, Role.Leader) with { Life = 8 });
+        Answer("b:1", Server(2, Role.Follower));
+        Answer("c:1", Server(3, Role.Follower) with { Life = 16 });
+        Assert.Contains("different clusters of the same name: [a:1] and [c:1]", _report.Problem());
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rpc;
 using RaftKv.Sim.Operator;
 using RaftKv.Storage;
 using Xunit;
@@ -76,6 +77,30 @@ public sealed class FoundingScenarios
 
         lab.Await("the decisions", () => refusals.Count == 2 || founders.Any(node => node.Node is not null));
         Assert.Equal(2, refusals.Count(refusal => refusal.Message.Contains("the cluster knows that it has run")));
+    });
+
+    [Fact]
+    public void A_late_founder_that_finds_no_leader_names_the_recovery() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        var profile = new MemberProfile("name", UsesTls: false);
+        var initial = MemberPlan.Founders(nodes.Select(node => (node.Address, profile)), "token");
+        foreach (var node in nodes[..2])
+        {
+            Init(node, initial);
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "value");
+        nodes[1].Stop();
+        lab.Sleep(2);
+        using var log = new FakeLogger();
+        var plan = new MemberPlan(profile, initial, IsNew: true);
+
+        nodes[2].Begin(platform => new BlankMember(plan, nodes[2].Options, platform, log).DecideAsync());
+
+        lab.Await("the explanation", () => log.Lines.Count > 0);
+        Assert.Matches("waits for the cluster's leader .* `raftkv recover`", log.Lines[0]);
     });
 
     [Fact]

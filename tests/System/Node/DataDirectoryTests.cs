@@ -91,7 +91,7 @@ public sealed class DataDirectoryTests : IDisposable
     {
         var path = _directory.File("data");
         await Assert.ThrowsAsync<IOException>(
-            () => DataDirectory.CreateAsync(path, (_, _) => throw new IOException("No space left on device")));
+            () => DataDirectory.CreateAsync(path, "", (_, _) => throw new IOException("No space left on device")));
         Assert.False(Directory.Exists(path));
     }
 

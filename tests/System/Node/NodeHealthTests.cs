@@ -93,6 +93,24 @@ public sealed class NodeHealthTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_keeps_its_certificate_when_the_next_one_is_for_another_host()
+    {
+        using var certificates = new TestCertificates();
+        _options.UseTls(certificates.Nodes);
+        await NodeHost.InitAsync(_options);
+        await RunAsync(async () =>
+        {
+            await AnswersAsync(_options.HttpPort, "readyz", 200, "[+]cert");
+            File.Delete(certificates.Nodes.CertFile);
+            certificates.Set.Create(["db1.example"], []);
+            var client = certificates.Clients;
+            await StatusSaysAsync(
+                _port, ExitCode.Good, "goes on with its previous certificates",
+                "--cacert", client.CaFile, "--cert", client.CertFile, "--key", client.KeyFile);
+        });
+    }
+
+    [Fact]
     public async Task A_certificate_for_another_host_is_a_fault()
     {
         using var elsewhere = new TestCertificates(hosts: "db1.example");

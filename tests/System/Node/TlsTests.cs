@@ -153,6 +153,20 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_client_that_the_server_hangs_up_on_is_told_about_certificates()
+    {
+        using var stranger = new TestCertificates();
+        await ServeAsync();
+        var own = _certificates.Clients;
+
+        var without = await CallAsync(own with { CertFile = "", KeyFile = "" });
+        var foreign = await CallAsync(stranger.Clients with { CaFile = own.CaFile });
+
+        Assert.Contains("may require a client certificate", without.Reason);
+        Assert.Contains("may refuse this side's certificate", foreign.Reason);
+    }
+
+    [Fact]
     public async Task A_peer_that_leaves_during_the_handshake_causes_no_warning()
     {
         var server = await ServeAsync();

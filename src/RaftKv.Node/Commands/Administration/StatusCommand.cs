@@ -11,12 +11,15 @@ internal static class StatusCommand
         var command = new AdministrationCommand(
             "status",
             "Print a line for each node. Exit with 1 without a majority and a leader, or if a node has a fault.");
+        var json = new Option<bool>("--json") { Description = "Print one JSON object instead of the table." };
+        command.Add(json);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var report = new StatusReport();
             await report.AskAsync(
                 options.Addresses(parsed), servers => options.ConnectOnce(parsed, servers), cancellationToken);
-            foreach (var line in report.Lines().Concat(report.Remarks()))
+            var lines = parsed.GetValue(json) ? [report.ToJson()] : report.Lines().Concat(report.Remarks());
+            foreach (var line in lines)
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
             if (report.AllRefuse)
                 throw new UsageException("Every server refused the client. Check --cluster-id.");

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
@@ -34,6 +35,14 @@ internal sealed class StatusReport : ClusterStatus
             .Select(server => server.Id == Leader?.Id ? server : server with { Followers = [] })
             .SelectMany(StatusRemarks.Of);
 
+    /// <summary>The table, the remarks and the verdict as one JSON object.</summary>
+    public string ToJson()
+    {
+        var document = new StatusDocument(
+            Problem(), Leader?.Id.Value, [.. Answers.OrderBy(Id).Select(Describe)], [.. Remarks()]);
+        return JsonSerializer.Serialize(document, StatusDocumentJson.Default.StatusDocument);
+    }
+
     /// <summary>A certificate must name the address of its member, but no other address that a client uses.</summary>
     protected override bool HasBadCertificate(ServerAnswer answer) => answer.Failure?.Message is { } why
         && (why.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal)
@@ -68,6 +77,30 @@ internal sealed class StatusReport : ClusterStatus
             Text(server.Id.Value), answer.Address, RoleOf(server), Text(server.Term.Value), Text(server.Commit.Value),
             Text(server.Applied.Value), server.Leader == NodeId.None ? "-" : Text(server.Leader.Value), lag,
         ];
+    }
+
+    private StatusDocument.Node Describe(ServerAnswer answer)
+    {
+        if (answer.Status is not { } server)
+        {
+            var id = Members.Members.FirstOrDefault(member => member.Address == answer.Address).Id;
+            return new(id == NodeId.None ? null : id.Value, answer.Address) { Error = answer.Failure!.Message };
+        }
+
+        return new(server.Id.Value, answer.Address)
+        {
+            Role = RoleOf(server),
+            Term = server.Term.Value,
+            Commit = server.Commit.Value,
+            Applied = server.Applied.Value,
+            Leader = server.Leader == NodeId.None ? null : server.Leader.Value,
+            Lag = Leader is { } leader ? Math.Max(0, leader.Commit.Value - server.Applied.Value) : null,
+            Release = string.IsNullOrEmpty(server.Release) ? null : server.Release,
+            StoreBytes = server.StoreBytes,
+            MaxStoreBytes = server.MaxStoreBytes,
+            Faults = server.Faults,
+            Warnings = server.Warnings,
+        };
     }
 
     private string RoleOf(ServerStatus server) => Members.Find(server.Id)?.Role switch

@@ -13,11 +13,13 @@ internal static class CertsCommand
     {
         var directory = new Argument<string>("DIR")
         {
-            Description = "Directory for the files. If it has authorities already, they stay.",
+            Description = "Directory for the files. Its authorities stay. Without flags, node.crt and client.crt are "
+                + "made or renewed.",
         };
         var host = new Option<string[]>("--host")
         {
-            Description = "Host name or IP address of a node. Repeat it for each. This machine is always included.",
+            Description = "Make or renew node.crt with this host name or IP address. Repeat it for each node. This "
+                + "machine and the hosts of the present node.crt are always included.",
             HelpName = "NAME",
         };
         host.Validators.Add(result =>
@@ -30,7 +32,8 @@ internal static class CertsCommand
         });
         var client = new Option<string[]>("--client")
         {
-            Description = "Name of a client. Repeat it for each client. [default: client]",
+            Description = "Make or renew the certificate of this client. Repeat it for each. [default in a new "
+                + "directory: client]",
             HelpName = "NAME",
         };
         client.Validators.Add(result =>
@@ -43,21 +46,45 @@ internal static class CertsCommand
         command.SetAction(async (parsed, _) =>
         {
             var set = new CertificateDirectory(parsed.GetValue(directory)!);
-            var names = parsed.GetValue(client) is { Length: > 0 } some ? some : [CertificateDirectory.DefaultClient];
-            set.Create([.. LocalHosts.Union(parsed.GetValue(host) ?? [])], names);
-            var nodes = set.ForNodes;
-            var clients = names.Select(set.ForClients).Select(
-                files => $"--cacert {files.CaFile} --cert {files.CertFile} --key {files.KeyFile}");
-            await parsed.InvocationConfiguration.Output.WriteLineAsync(
-                $"""
-                Nodes use     --ca-file {nodes.CaFile} --client-ca-file {nodes.ClientCaFile}
-                              --cert-file {nodes.CertFile} --key-file {nodes.KeyFile}
-                Clients use   {string.Join($"{Environment.NewLine}           or ", clients)}
-                Keep ca.key and client-ca.key on another machine: whoever has ca.key can take over the cluster.
-                """);
+            foreach (var line in Make(set, parsed.GetValue(host) ?? [], parsed.GetValue(client) ?? []))
+                await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
             return ExitCode.Good;
         });
         return command;
+    }
+
+    /// <summary>
+    /// Replaces only what the flags ask for, and adds what a set lacks. Without flags, it renews the nodes' certificate
+    /// and the default client's.
+    /// </summary>
+    /// <returns>The lines to print.</returns>
+    private static List<string> Make(CertificateDirectory set, string[] hosts, string[] clients)
+    {
+        var renewsDefaults = hosts.Length == 0 && clients.Length == 0;
+        var isNewSet = !set.Has(CertificateDirectory.Node) && !set.Has("ca");
+        if (renewsDefaults || (clients.Length == 0 && !set.Has("client-ca")))
+            clients = [CertificateDirectory.DefaultClient];
+        var makesNodes = renewsDefaults || isNewSet || hosts.Length > 0;
+        var named = set.Create(makesNodes ? [.. LocalHosts.Union(hosts)] : [], clients);
+
+        var lines = new List<string>();
+        var nodes = set.ForNodes;
+        if (makesNodes)
+        {
+            lines.Add($"Nodes use     --ca-file {nodes.CaFile} --client-ca-file {nodes.ClientCaFile}");
+            lines.Add($"              --cert-file {nodes.CertFile} --key-file {nodes.KeyFile}");
+            lines.Add($"Their hosts   {string.Join(", ", named)}");
+        }
+
+        lines.AddRange(clients.Select(set.ForClients).Select((files, i) =>
+            $"{(i == 0 ? "Clients use  " : "           or")} --cacert {files.CaFile} --cert {files.CertFile} "
+            + $"--key {files.KeyFile}"));
+        if (!makesNodes)
+            lines.Add("The nodes' certificate has not changed. --host renews it.");
+        if (clients.Length == 0)
+            lines.Add("The clients' certificates have not changed. --client renews one.");
+        lines.Add("Keep ca.key and client-ca.key on another machine: whoever has ca.key can take over the cluster.");
+        return lines;
     }
 
     // Some file systems ignore letter case, and a common name has 64 characters at most (RFC 5280).

@@ -28,7 +28,7 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
 
     /// <summary>Makes a node's data directory. It reads the whole file before it writes.</summary>
     public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump, bool disablesAuth) =>
-        DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) =>
+        DataDirectory.CreateAsync(options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) =>
         {
             var server = options.ToServerOptions(createScratchFile: machine.CreateScratchFile);
             return LoadAsync(server.KeyValue, (store, hash) =>

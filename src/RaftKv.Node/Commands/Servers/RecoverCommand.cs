@@ -14,6 +14,11 @@ internal static class RecoverCommand
 {
     private const int ListedOmissions = 10;
 
+    private const string LastResort = """
+        Do that only if a majority is lost for good: a node that starts again with its old data loses nothing.
+        Stop all old nodes first, and let none start by itself, or two clusters will serve the clients.
+        """;
+
     public static Command Create()
     {
         var consent = new Option<bool>("--accept-data-loss")
@@ -52,7 +57,7 @@ internal static class RecoverCommand
                     throw new UsageException(
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
                         + "--from, or give --accept-missing-shards.");
-                advice = agrees ? NextSteps(options, found) : HowToChoose(found);
+                advice = agrees ? NextSteps(options, found) : $"{HowToChoose(found)}{Environment.NewLine}{LastResort}";
             });
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
             return ExitCode.Good;
@@ -72,7 +77,7 @@ internal static class RecoverCommand
         """;
 
     private static string NextSteps(NodeOptions options, StoreRecovery found) => $"""
-        Node {options.Id} is now the only member of a new cluster. Start it with `serve`, and add new nodes with
+        Node {options.Id} is now the only member of a new cluster. Start it as usual, and add new nodes with
         ids from {found.HighestId.Value + 1} on. Never start an old node with its old data again.
         """ + (found.Shards > 0
             ? $"{Environment.NewLine}Each shard has one copy. Give it more with `client shards move`."

@@ -109,21 +109,35 @@ internal static class SnapshotCommand
             else
             {
                 RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
-                await DataDirectory.CreateAsync(options.DataDirectory, (machine, disk) => StoreBackup.RestoreAsync(
-                    PlainFiles.Of(backup, out var name), name,
-                    options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
-                    disablesAuth ? RestoredUsers.DisableAuthentication : null));
+                await DataDirectory.CreateAsync(
+                    options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) => StoreBackup.RestoreAsync(
+                        PlainFiles.Of(backup, out var name), name,
+                        options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
+                        disablesAuth ? RestoredUsers.DisableAuthentication : null));
             }
 
             if (disablesAuth)
                 await output.WriteLineAsync("Authentication is off: every client may do everything until `auth enable`.");
-            await output.WriteLineAsync(
-                $"{options.DataDirectory} holds this state for node {options.Id} of a new cluster. Run the same "
-                + "command for each of its Members before you start them.");
+            await output.WriteLineAsync(DescribeNewCluster(options, founders));
             return ExitCode.Good;
         });
         return command;
     }
+
+    private static string DescribeNewCluster(NodeOptions options, Configuration founders)
+    {
+        var text = $"""
+            {options.DataDirectory} holds this state for node {options.Id} of a new cluster:
+              members   {MembersOf(founders)}
+            """;
+        return founders.Members.Count == 1 ? text : $"""
+            {text}
+            Restore the same file on each of the others, with its own id or name, before you start any of them.
+            """;
+    }
+
+    private static string MembersOf(Configuration members) =>
+        string.Join(", ", members.Members.Select(member => $"{member.Id.Value} at {member.Address}"));
 
     private static Argument<string> BackupArgument() =>
         ClientOptions.Text("FILE", "The backup, or a snapshot of etcd.");
@@ -191,7 +205,7 @@ internal static class SnapshotCommand
         var content = string.Create(CultureInfo.InvariantCulture, $"{keys} keys at revision {revision}, {bytes} bytes");
         return shard > 0 ? $"  shard {shard,-4}{content}, hash {hash:x16}" : $"""
               taken at  entry {snapshot.Index} of term {snapshot.Term}
-              members   {string.Join(", ", members.Members.Select(member => $"{member.Id.Value} at {member.Address}"))}
+              members   {MembersOf(members)}
               content   {content}
               hash      {hash:x16}
             """;

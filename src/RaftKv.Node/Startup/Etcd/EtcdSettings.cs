@@ -60,6 +60,15 @@ internal sealed class EtcdSettings
     /// <summary>TLS at the client URLs with https; <see langword="null"/>: there are none.</summary>
     public TlsOptions? ClientTls { get; }
 
+    /// <summary>The hosts in the advertised client URLs with TLS.</summary>
+    public IReadOnlyList<string> TlsHosts =>
+    [
+        .. from text in Plan.Profile.ClientUrls.Split(',')
+           let url = Uri.TryCreate(text, UriKind.Absolute, out var parsed) ? parsed : null
+           where url?.Scheme == Uri.UriSchemeHttps
+           select url.IdnHost,
+    ];
+
     /// <summary>Whether the name in a client's certificate is its user.</summary>
     public bool CertificatesLogIn => ClientTls is not null && _flags.IsOn("client-cert-auth");
 

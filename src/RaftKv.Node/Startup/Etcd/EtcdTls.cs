@@ -34,6 +34,7 @@ internal static class EtcdTls
             CaFile = authority ?? own,
             RequiresCertificate = authority is not null,
             AsksForCertificate = authority is not null,
+            IsForClientsOnly = true,
         });
     }
 

@@ -19,7 +19,8 @@ namespace RaftKv.Maintenance;
 internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
 {
     private const string Replace =
-        "Run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that this prints.";
+        "To replace it, run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that "
+        + "this prints. That needs a majority with data. Without one, run `raftkv recover` on a member that has data.";
 
     private const string WithoutLeader =
         "Start the members that have data. If a majority has lost its data for good, no leader will come: keep the "
@@ -105,13 +106,17 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private (NodeId Id, Configuration? Founders) Enter(Configuration members)
     {
         if (Find(members) is not { } self)
-            throw Refusal($"the running cluster has no member at {options.Address}. Run `etcdctl member add` first.");
+            throw Refusal(
+                $"the running cluster has no member at {options.Address}. Check --data-dir and "
+                + "--initial-advertise-peer-urls. If the member is new, run `etcdctl member add` first.");
         if (MemberProfile.Of(self) is not { HasRun: true } && self.Role == MemberRole.Learner)
             return plan.IsNew
                 ? throw Refusal("it was added to a running cluster. Give --initial-cluster-state=existing.")
                 : (self.Id, null);
         if (MemberProfile.Of(self) is not { HasRun: false })
-            throw Refusal($"the cluster knows that it has run. Its data is lost, so it must not vote again. {Replace}");
+            throw Refusal(
+                "the cluster knows that it has run. Look for its data: is --data-dir right, and the volume mounted? "
+                + $"If the data is lost, the member must not vote again. {Replace}");
         return members.Founding == plan.Initial.Founding && self.Id == options.Replica.Raft.Id
             ? (self.Id, plan.Initial)
             : throw Refusal(

@@ -66,7 +66,8 @@ internal static class MemberStart
             throw CorruptStorageException.Missing(
                 SegmentHeader.FileName(1), "there are snapshots but no log, so the member's id and vote are lost");
         return FirstReleaseLog.IsSegment(sector)
-            ? throw new ForeignStorageException(name, "release 0.1.0 has written it. Convert it with `serve` first.")
+            ? throw new ForeignStorageException(
+                name, "release 0.1.0 has written it. Copy the directory, and then convert it with `serve`.")
             : SegmentHeader.OwnerOf(sector, name);
     }
 

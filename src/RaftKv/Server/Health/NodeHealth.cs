@@ -38,6 +38,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
     public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
 
+    /// <summary>Returns why changed certificates are not in force; <see langword="null"/> if they are.</summary>
+    public Func<string?> RefusedCertificate { get; set; } = static () => null;
+
     /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
     public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
 
@@ -58,7 +61,8 @@ internal sealed class NodeHealth : IDisposable
     ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
-    public IReadOnlyList<string> Warnings => Certificate()?.Warning(_node.Time.GetUtcNow()) is { } soon ? [soon] : [];
+    public IReadOnlyList<string> Warnings =>
+        [.. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate() }.OfType<string>()];
 
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
