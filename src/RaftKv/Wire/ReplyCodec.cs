@@ -193,6 +193,7 @@ internal static class ReplyCodec
         Faults = { server.Faults },
         Warnings = { server.Warnings },
         Life = server.Life,
+        Release = server.Release,
     };
 
     /// <returns>The problem with the status; <see langword="null"/> if there is none.</returns>
@@ -233,6 +234,7 @@ internal static class ReplyCodec
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
             Life = message.Life,
+            Release = message.Release,
         };
         return null;
     }

@@ -117,7 +117,8 @@ internal static class SnapshotCommand
             }
 
             if (disablesAuth)
-                await output.WriteLineAsync("Authentication is off: every client may do everything until `auth enable`.");
+                await output.WriteLineAsync(
+                    "Authentication is off: every client may do everything until `auth enable`.");
             await output.WriteLineAsync(DescribeNewCluster(options, founders));
             return ExitCode.Good;
         });
