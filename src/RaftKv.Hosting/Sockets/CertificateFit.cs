@@ -32,8 +32,10 @@ internal static class CertificateFit
     /// <param name="present">The certificates in use.</param>
     /// <param name="next">The certificates in the files.</param>
     /// <param name="hosts">The hosts at which others dial the node.</param>
-    /// <returns>The reason, which begins with a file; <see langword="null"/> if the node may change.</returns>
-    public static string? WhyWorse(Certificates present, Certificates next, IEnumerable<string> hosts)
+    /// <param name="isForMembers">Whether members with the same CA file see the certificate.</param>
+    /// <returns>The reason, which names the file; <see langword="null"/> if the node may change.</returns>
+    public static string? WhyWorse(
+        Certificates present, Certificates next, IEnumerable<string> hosts, bool isForMembers)
     {
         if (present.Own is null || WhyInvalidNow(present) is not null)
             return null;
@@ -43,7 +45,7 @@ internal static class CertificateFit
             return invalid;
         var reason = hosts.Where(host => AsServer(present, host) is null).Select(host => AsServer(next, host))
             .FirstOrDefault(problem => problem is not null);
-        if (reason is null && !next.Options.IsForClientsOnly && AsMember(present) is null)
+        if (reason is null && isForMembers && AsMember(present) is null)
             reason = AsMember(next);
         return reason is null ? null : $"the certificate in {next.Options.CertFile} {reason}";
     }

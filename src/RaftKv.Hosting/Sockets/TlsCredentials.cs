@@ -40,6 +40,9 @@ internal sealed partial class TlsCredentials
     /// <summary>The hosts at which others dial the node. A new certificate must go on naming them.</summary>
     public IReadOnlyList<string> Hosts { get; set; } = [];
 
+    /// <summary>Whether members see the certificate. Then a new one must go on fitting the CA file.</summary>
+    public bool IsForMembers { get; set; }
+
     /// <summary>Why the files are not in force; <see langword="null"/> if they are. Any thread may read it.</summary>
     public string? Problem => _problem;
 
@@ -57,7 +60,7 @@ internal sealed partial class TlsCredentials
                 if (!texts.SequenceEqual(_texts))
                 {
                     var next = Certificates.Parse(_options, texts, _isNode);
-                    if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts) is { } harm)
+                    if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts, IsForMembers) is { } harm)
                         throw new IOException(harm);
                     _certificates = next;
                     _texts = texts;

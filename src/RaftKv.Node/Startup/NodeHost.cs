@@ -46,7 +46,11 @@ internal sealed class NodeHost : IDisposable
         _metrics = new NodeMetrics(_machine);
         var host = HostPort.Parse(options.ToServerOptions().Address).Host;
         if (_machine.Credentials is { } credentials)
+        {
+            credentials.IsForMembers = true;
             _certificates = new CertificateWatch(credentials, tls!.CertFile, [host], log);
+        }
+
         if (_forClients is not null)
             _clientCertificates = new CertificateWatch(
                 _forClients, settings!.ClientTls!.CertFile, settings.TlsHosts, log);

@@ -5,7 +5,6 @@ using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Maintenance;
 
@@ -40,11 +39,7 @@ internal sealed partial class StoreNode(
         if (shards > 0 && options.HasEtcdPort)
             throw new ForeignStorageException(
                 "EtcdPort", $"the store has {shards} shards, and etcd's API needs one group. Leave out EtcdPort.");
-        var ofServer = options.Server with
-        {
-            NodesReturn = shards > 0,
-            KeepsLife = options.Server.Versions.Newest >= ProtocolVersions.WithLives,
-        };
+        var ofServer = options.Server with { NodesReturn = shards > 0, KeepsLife = true };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
         server.Node.Health.Configured = options.Members;

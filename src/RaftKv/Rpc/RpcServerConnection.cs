@@ -196,7 +196,6 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // The server may have welcomed the dialler before it knew its own cluster. The next hello gets the refusal.
         (_, { Founding: not 0 } peer) when RpcIdentity.AreForeign(_server.Founding(), peer.Founding) =>
             $"the dialler belongs to another cluster '{peer.ClusterId}'",
-        (FrameKind.Request, { } peer) when _server.Self.HasOtherLife(peer) => RpcIdentity.OtherLife(_server.Self.Node),
         (FrameKind.Request, _) => HandleRequest(frame),
         (FrameKind.PeerMessage, { From.Value: > 0 } peer) => _server.Find(frame.Route)?.OnMessage(frame, peer),
         _ => $"the dialler sent an unexpected {frame.Kind}",
@@ -254,6 +253,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // use ascending numbers.
         if (frame.Correlation <= _lastRequest)
             return null;
+        // The server may have welcomed the dialler before it knew its own life.
+        if (_server.Self.HasOtherLife(_peer!))
+            return RpcIdentity.OtherLife(_server.Self.Node);
         _lastRequest = frame.Correlation;
         var reply = new RpcReply(this, frame.Correlation);
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)

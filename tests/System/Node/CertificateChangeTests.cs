@@ -124,7 +124,7 @@ public sealed class CertificateChangeTests : IDisposable
     [Fact]
     public void The_certificate_for_clients_of_etcd_may_change_its_issuer()
     {
-        var (credentials, files) = Start(days: 100, isForClientsOnly: true);
+        var (credentials, files) = Start(days: 100, isForMembers: false);
         _company.Issue("next.node", "others", usage: ServerAuth);
 
         Install("next.node", files);
@@ -135,13 +135,18 @@ public sealed class CertificateChangeTests : IDisposable
     private static string? SubjectOf(TlsCredentials credentials) =>
         credentials.Current().Own?.TargetCertificate.Subject;
 
-    private (TlsCredentials, TlsOptions) Start(int days, bool isForClientsOnly = false)
+    private (TlsCredentials, TlsOptions) Start(int days, bool isForMembers = true)
     {
         _company.Issue("nodes", null);
         _company.Issue("others", null);
         _company.Issue("first.node", "nodes", days);
-        var files = _company.Files("nodes", "first.node") with { IsForClientsOnly = isForClientsOnly };
-        return (new TlsCredentials(files, NullLogger.Instance, isNode: true) { Hosts = ["127.0.0.1"] }, files);
+        var files = _company.Files("nodes", "first.node");
+        var credentials = new TlsCredentials(files, NullLogger.Instance, isNode: true)
+        {
+            Hosts = ["127.0.0.1"],
+            IsForMembers = isForMembers,
+        };
+        return (credentials, files);
     }
 
     private void Install(string name, TlsOptions files)

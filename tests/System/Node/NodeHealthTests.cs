@@ -92,17 +92,23 @@ public sealed class NodeHealthTests : IDisposable
         Assert.Contains("node.crt expire", log, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_node_keeps_its_certificate_when_the_next_one_is_for_another_host()
+    [Theory]
+    [InlineData("db1.example", false)]
+    [InlineData("127.0.0.1", true)]
+    public async Task A_node_keeps_its_certificate_when_the_next_one_would_cut_it_off(string host, bool hasOtherIssuer)
     {
         using var certificates = new TestCertificates();
+        using var other = new TestCertificates(hosts: host);
         _options.UseTls(certificates.Nodes);
         await NodeHost.InitAsync(_options);
         await RunAsync(async () =>
         {
             await AnswersAsync(_options.HttpPort, "readyz", 200, "[+]cert");
             File.Delete(certificates.Nodes.CertFile);
-            certificates.Set.Create(["db1.example"], []);
+            if (hasOtherIssuer)
+                certificates.ReplaceBy(other);
+            else
+                certificates.Set.Create([host], []);
             var client = certificates.Clients;
             await StatusSaysAsync(
                 _port, ExitCode.Good, "goes on with its previous certificates",

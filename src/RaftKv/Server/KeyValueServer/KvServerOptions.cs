@@ -49,7 +49,7 @@ public sealed record KvServerOptions
         Rpc = Rpc,
         NodesReturn = NodesReturn,
         Versions = Versions,
-        KeepsLife = KeepsLife,
+        KeepsLife = KeepsLife && Versions.Newest >= ProtocolVersions.WithLives,
     };
 
     /// <summary>Checks the settings.</summary>
