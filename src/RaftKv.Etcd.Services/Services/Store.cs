@@ -36,6 +36,7 @@ internal sealed class Store
                 ClusterId = node.ClusterId,
                 Founding = () => server.Node.Founding,
                 AttemptTimeout = AttemptTimeout,
+                Life = () => server.Node.Life,
                 OperationTimeout = limits.RequestTimeout,
                 // A large result does not travel back from the leader. This member makes it when it applies the write.
                 Sending = static write => write.Request.Views?.Await(write),

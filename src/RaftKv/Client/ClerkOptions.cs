@@ -20,6 +20,9 @@ public sealed record ClerkOptions
     /// </summary>
     internal Func<ulong>? Founding { get; init; }
 
+    /// <summary>Like <see cref="Founding"/>, for the life to which the node is bound.</summary>
+    internal Func<ulong>? Life { get; init; }
+
     /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
     internal Action<KeyValue.KvCommand>? Sending { get; init; }
 
@@ -110,5 +113,5 @@ public sealed record ClerkOptions
 
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() =>
-        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Trust = Trust };
+        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Life = Life, Trust = Trust };
 }

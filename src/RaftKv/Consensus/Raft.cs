@@ -198,6 +198,9 @@ public sealed partial class Raft
             case Input.AnnounceCommitKind:
                 AnnounceCommit();
                 break;
+            case Input.MarkKind:
+                OnMark(input.Command);
+                break;
             case InputKind.BatchEnd:
                 OnBatchEnd();
                 break;

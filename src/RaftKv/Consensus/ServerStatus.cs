@@ -61,6 +61,9 @@ public sealed record ServerStatus(
     /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The life of the cluster to which the server is bound; 0 if it is unknown.</summary>
+    internal ulong Life { get; init; }
+
     /// <summary>The release that the server runs, such as 0.3.0. It is empty for the releases before that.</summary>
     public string Release { get; init; } = "";
 

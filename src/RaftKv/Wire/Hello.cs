@@ -26,6 +26,9 @@ internal sealed record Hello(
     /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>The life to which the dialler's node is bound; 0 if it is unknown.</summary>
+    public ulong Life { get; init; }
+
     /// <summary>The memory limit of the dialling server; 0 if it has none, or runs an older release.</summary>
     public long MemoryBytes { get; init; }
 
@@ -42,6 +45,7 @@ internal sealed record Hello(
             Address = Address,
             Founding = Founding,
             Sharded = IsSharded,
+            Life = Life,
         });
 
     /// <summary>Decodes the body of a frame.</summary>
@@ -68,6 +72,7 @@ internal sealed record Hello(
             {
                 MemoryBytes = Math.Clamp(parsed.MemoryBytes, 0, 1L << 50),
                 IsSharded = parsed.Sharded,
+                Life = parsed.Life,
             };
         return hello is not null;
     }

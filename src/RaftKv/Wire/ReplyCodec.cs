@@ -192,6 +192,7 @@ internal static class ReplyCodec
         MaxSessions = server.MaxSessions,
         Faults = { server.Faults },
         Warnings = { server.Warnings },
+        Life = server.Life,
         Release = server.Release,
     };
 
@@ -232,6 +233,7 @@ internal static class ReplyCodec
             MaxSessions = message.MaxSessions,
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
+            Life = message.Life,
             Release = message.Release,
         };
         return null;

@@ -92,6 +92,30 @@ public sealed class NodeHealthTests : IDisposable
         Assert.Contains("node.crt expire", log, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("db1.example", false)]
+    [InlineData("127.0.0.1", true)]
+    public async Task A_node_keeps_its_certificate_when_the_next_one_would_cut_it_off(string host, bool hasOtherIssuer)
+    {
+        using var certificates = new TestCertificates();
+        using var other = new TestCertificates(hosts: host);
+        _options.UseTls(certificates.Nodes);
+        await NodeHost.InitAsync(_options);
+        await RunAsync(async () =>
+        {
+            await AnswersAsync(_options.HttpPort, "readyz", 200, "[+]cert");
+            File.Delete(certificates.Nodes.CertFile);
+            if (hasOtherIssuer)
+                certificates.ReplaceBy(other);
+            else
+                certificates.Set.Create([host], []);
+            var client = certificates.Clients;
+            await StatusSaysAsync(
+                _port, ExitCode.Good, "goes on with its previous certificates",
+                "--cacert", client.CaFile, "--cert", client.CertFile, "--key", client.KeyFile);
+        });
+    }
+
     [Fact]
     public async Task A_certificate_for_another_host_is_a_fault()
     {

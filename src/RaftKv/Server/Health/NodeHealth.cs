@@ -41,11 +41,17 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
     public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
 
+    /// <summary>Returns why changed certificates are not in force; <see langword="null"/> if they are.</summary>
+    public Func<string?> RefusedCertificate { get; set; } = static () => null;
+
     /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
     public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
 
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
+
+    /// <summary>Whether the node runs with etcd's flags, so that its operator uses etcdctl.</summary>
+    public bool HasEtcdFlags { get; set; }
 
     /// <summary>Whether the node is ready only if this replica keeps up with its group.</summary>
     public Func<Raft, bool> Needs { get; set; } = static _ => true;
@@ -58,7 +64,8 @@ internal sealed class NodeHealth : IDisposable
     ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
-    public IReadOnlyList<string> Warnings => Certificate()?.Warning(_node.Time.GetUtcNow()) is { } soon ? [soon] : [];
+    public IReadOnlyList<string> Warnings =>
+        [.. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate() }.OfType<string>()];
 
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
@@ -118,11 +125,18 @@ internal sealed class NodeHealth : IDisposable
 
     private string? WrongOwnAddress()
     {
+        // With etcd's flags, only other members dial the address. A restore without flags stores etcd's default one.
+        if (HasEtcdFlags && !HasPeers)
+            return null;
         var (id, address) = (_node.Options.Id, _node.Options.Address);
-        return Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
-            .FirstOrDefault(stored => stored is not null && Differs(stored, address)) is { } known
-            ? $"{WrongAddress(id, known, address)}. To listen at another address than others dial, use ListenAddress"
-            : null;
+        var known = Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
+            .FirstOrDefault(stored => stored is not null && Differs(stored, address));
+        if (known is null)
+            return null;
+        return HasEtcdFlags
+            ? $"the cluster knows this member at {known}, but --initial-advertise-peer-urls says {address}; correct "
+                + "the flag, or run `etcdctl member update` with --peer-urls"
+            : $"{WrongAddress(id, known, address)}. To listen at another address than others dial, use ListenAddress";
     }
 
     /// <summary>The options of the others may be outdated after a move. That matters only without a leader.</summary>

@@ -184,6 +184,7 @@ internal sealed class AdministrationService(
             Faults = node.Health.Faults,
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
+            Life = node.Life,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

@@ -92,6 +92,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal PendingProposals<TResult> Proposals => _pending;
 
+    /// <summary>The node's life, if this is the group that agrees on it.</summary>
+    internal ClusterLife? Life { get; set; }
+
     /// <summary>The log's part in the account of the node.</summary>
     internal KeyValue.MemoryHold? LogMemory { get; set; }
 
