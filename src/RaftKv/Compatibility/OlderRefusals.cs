@@ -9,6 +9,12 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal static partial class OlderRefusals
 {
+    /// <summary>
+    /// The quota in a command that takes the place of a write without room, while a member knows no alarms. No store
+    /// fits into it, so every release refuses the command.
+    /// </summary>
+    public const long NoRoomQuota = 1;
+
     /// <summary>Returns the refusal that a text stands for; <see langword="null"/> if there is none.</summary>
     public static KvRefusal? Parse(string text)
     {

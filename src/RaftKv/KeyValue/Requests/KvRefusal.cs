@@ -25,8 +25,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             $"session {Actual:x16} has ended: it was idle and expired, or another client replaced it"),
         KvReason.Acknowledged => Text(
             $"the client has already acknowledged the response to request {Actual}; the first open request is {Limit}"),
-        // No store fits into one byte. A leader gives this quota to a write that has no room beside the history.
-        KvReason.StoreFull when Limit == 1 =>
+        KvReason.StoreFull when Limit == OlderRefusals.NoRoomQuota =>
             "the store is full: keys and history have reached the quota; delete keys and compact",
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")

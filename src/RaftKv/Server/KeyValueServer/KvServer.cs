@@ -74,6 +74,9 @@ public sealed class KvServer : IDisposable
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
 
+    /// <summary>Says which formats the members can apply.</summary>
+    internal MemberVersions Versions => new(Node, Replica.Raft);
+
     /// <summary>Says how much memory the members have left for the store.</summary>
     internal MemoryGuard Memory { get; }
 
@@ -253,9 +256,7 @@ public sealed class KvServer : IDisposable
         : _options.Limits;
 
     /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
-    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
-        (member.Id == Replica.Raft.Id ? Node.Options.Versions.Newest : Node.Links.VersionOf(member.Id))
-        >= ProtocolVersions.WithEtcdRules);
+    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Versions.AllowEtcdRules;
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
     internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)

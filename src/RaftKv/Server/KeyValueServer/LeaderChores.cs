@@ -2,7 +2,6 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -44,7 +43,7 @@ internal sealed class LeaderChores : IDisposable
     /// </summary>
     public void BeginHistory()
     {
-        if (!_isBusy && !_server.StateMachine.HasHistory && AllUnderstandHistory())
+        if (!_isBusy && !_server.StateMachine.HasHistory && _server.Versions.AllowHistory)
             Propose(KvRequest.BeginHistory);
     }
 
@@ -126,25 +125,5 @@ internal sealed class LeaderChores : IDisposable
         // One command ends a limited number of leases.
         if (reply.Status == KvStatus.Ok && request.Operation == KvOperation.ExpireLeases)
             DoNext();
-    }
-
-    private bool AllUnderstandHistory()
-    {
-        var raft = _server.Replica.Raft;
-        var (voters, known) = (0, 0);
-        foreach (var member in raft.Configuration.Members)
-        {
-            var version = member.Id == raft.Id
-                ? _server.Node.Options.Versions.Newest
-                : _server.Node.Links.VersionOf(member.Id);
-            if (version is > 0 and < ProtocolVersions.WithHistory)
-                return false;
-            if (member.Role != MemberRole.Voter)
-                continue;
-            voters++;
-            known += version > 0 ? 1 : 0;
-        }
-
-        return 2 * known > voters;
     }
 }

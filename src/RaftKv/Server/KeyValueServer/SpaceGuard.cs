@@ -14,7 +14,7 @@ namespace RaftKv.Server;
 internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool historyCounts)
 {
     /// <summary>Any lease exceeds this quota.</summary>
-    private static readonly KvLimits _noRoom = new() { MaxStoreBytes = 1 };
+    private static readonly KvLimits _noRoom = new() { MaxStoreBytes = OlderRefusals.NoRoomQuota };
 
     private bool _isRaising;
 

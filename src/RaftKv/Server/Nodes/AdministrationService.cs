@@ -88,7 +88,8 @@ internal sealed class AdministrationService(
         var raft = replica.Raft;
         if (request.Changes.Count > 0)
         {
-            if (raft.Role == Role.Leader && request.Changes.Any(each => each.Note is not null) && !AllReadNotes(raft))
+            var hasNotes = request.Changes.Any(each => each.Note is not null);
+            if (raft.Role == Role.Leader && hasNotes && !new MemberVersions(node, raft).AllowNotes)
                 return new KvReply(KvStatus.Rejected, "the leader has not met every member in this release yet");
             if (!request.Force && await CheckNewMembersAsync(replica, request.Changes) is { } objection)
                 return objection;
@@ -116,9 +117,6 @@ internal sealed class AdministrationService(
         changes is [{ Kind: MemberChangeKind.Promote, Id: var id }] && raft.SilenceOfLostLearner(id) is { } silence
             ? new KvRefusal(KvReason.LearnerSilent, (ulong)id.Value, (ulong)silence.TotalMilliseconds)
             : null;
-
-    private bool AllReadNotes(Raft raft) => raft.Configuration.HasNotes || raft.Configuration.Members.All(member =>
-        (member.Id == raft.Id ? self.Versions.Newest : node.Links.VersionOf(member.Id)) >= ProtocolVersions.WithNotes);
 
     /// <summary>Checks the identity of new members, unless the change is refused for another reason anyway.</summary>
     private async Task<KvReply?> CheckNewMembersAsync(IReplica replica, IReadOnlyList<MemberChange> changes)

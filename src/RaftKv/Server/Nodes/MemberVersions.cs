@@ -1,0 +1,57 @@
+using RaftKv.Consensus;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The gates of a rolling upgrade: says whether a leader may put a newer format into the log of its group. A member's
+/// version is that of its last connection, and 0 if this node has not met it.
+/// </summary>
+internal readonly struct MemberVersions(RaftNode node, Raft raft)
+{
+    /// <summary>Whether commands may have etcd's rules, forbidden ranges and alarms.</summary>
+    public bool AllowEtcdRules => AllHave(ProtocolVersions.WithEtcdRules);
+
+    /// <summary>Whether a configuration may have notes. All members have read those that it has already.</summary>
+    public bool AllowNotes => raft.Configuration.HasNotes || AllHave(ProtocolVersions.WithNotes);
+
+    /// <summary>
+    /// Whether the history may begin. A new cluster must not wait for its last member, so a majority of the voters is
+    /// enough unless a member is known to be too old.
+    /// </summary>
+    public bool AllowHistory
+    {
+        get
+        {
+            var voters = 0;
+            var knownVoters = 0;
+            foreach (var member in raft.Configuration.Members)
+            {
+                var version = VersionOf(member.Id);
+                if (version is > 0 and < ProtocolVersions.WithHistory)
+                    return false;
+                if (member.Role != MemberRole.Voter)
+                    continue;
+                voters++;
+                if (version > 0)
+                    knownVoters++;
+            }
+
+            return 2 * knownVoters > voters;
+        }
+    }
+
+    private bool AllHave(int version)
+    {
+        foreach (var member in raft.Configuration.Members)
+        {
+            if (VersionOf(member.Id) < version)
+                return false;
+        }
+
+        return true;
+    }
+
+    private int VersionOf(NodeId member) =>
+        member == raft.Id ? node.Options.Versions.Newest : node.Links.VersionOf(member);
+}
