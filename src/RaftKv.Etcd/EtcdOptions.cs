@@ -51,7 +51,7 @@ public sealed record EtcdOptions
 
     /// <summary>
     /// The most memory for the responses of large ranges. A range that needs more is refused with "too many requests",
-    /// unless it is the only one. Default: a fifth of the memory that the process may use.
+    /// unless it is the only one and the node has the room. Default: a fifth of the memory that the process may use.
     /// </summary>
     public long MaxRangeMemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5;
 

@@ -15,7 +15,7 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The bytes of a long response that are sent at a time.</summary>
     private const int ChunkBytes = 64 * 1024;
 
-    /// <summary>The approximate memory of a call without its request.</summary>
+    /// <summary>The approximate memory of a call with a short request. So a full node ends no open stream.</summary>
     private const int CallBytes = 8 * 1024;
 
     /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
@@ -151,7 +151,7 @@ internal abstract class HttpCall : IDisposable
 
     private void Reserve(long requestBytes)
     {
-        if (Memory?.TryResize(CallBytes + (CopiesOfRequest * requestBytes)) == false)
+        if (Memory?.TryResize(Math.Max(CallBytes, CopiesOfRequest * requestBytes)) == false)
             throw EtcdException.TooManyRequests();
     }
 

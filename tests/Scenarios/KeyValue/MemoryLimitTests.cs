@@ -171,6 +171,23 @@ public sealed class MemoryLimitTests
         Assert.InRange(keys, 100 * 300, 100 * 600);
     }
 
+    [Fact]
+    public void A_closed_store_leaves_nothing_in_the_account_even_during_a_restore()
+    {
+        var account = new MemoryAccount(Limit);
+        var values = new ValueMemory(long.MaxValue, () => throw new IOException("Unused.")) { Account = account };
+        var rig = new KvRig(new KvOptions(), clients: 1, KvCommands.Of(KvRequest.BeginHistory));
+        rig.Apply(KvCommands.Of(Puts("k", 10, 2_000)));
+        var machine = new KvStateMachine(new KvOptions { Memory = account, ValueMemory = values });
+        SnapshotTests.RestoreParts(machine, [rig.Snapshot]);
+        machine.BeginRestore().Read(rig.Snapshot);
+        Assert.Equal(40_000, account.BytesOf(MemoryUse.Values));
+
+        machine.Close();
+
+        Assert.All(Enum.GetValues<MemoryUse>(), use => Assert.Equal(0, account.BytesOf(use)));
+    }
+
     private static long StoreBytes(KvServer server) =>
         server.Node.Memory.BytesOf(MemoryUse.Keys) + server.Node.Memory.BytesOf(MemoryUse.History);
 

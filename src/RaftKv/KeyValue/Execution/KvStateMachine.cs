@@ -10,6 +10,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private readonly KvLimits _etcdLimits;
     private KvState _state;
     private KvExecution _execution;
+    private KvSnapshotRestore? _restore;
 
     // Runs reads, which must not disturb a command that is applied in part.
     private KvExecution _reads;
@@ -20,8 +21,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private KvResult _result;
     private long _unseen;
 
-    // The oldest revision when its changes were last measured, their bytes and their number.
-    private (long Revision, long Bytes, long Records) _oldest;
+    // The oldest revision when its changes were last measured, and their bytes.
+    private (long Revision, long Bytes) _oldest;
 
     /// <summary>Creates an empty store.</summary>
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
@@ -309,7 +310,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     /// <inheritdoc/>
     /// <remarks>Stale reads use the old state until the new one is complete.</remarks>
-    public ISnapshotRestore BeginRestore() => new KvSnapshotRestore(_options, Replace);
+    public ISnapshotRestore BeginRestore() => _restore = new KvSnapshotRestore(_options, Replace);
 
     /// <summary>Whether the write of a caller is applied in part.</summary>
     internal bool IsApplying(KvViews views) => _applying is { } command && ViewsOf(command) == views;
@@ -335,7 +336,11 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     }
 
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>
-    internal void Close() => _state.Close();
+    internal void Close()
+    {
+        _restore?.Abandon();
+        _state.Close();
+    }
 
     /// <summary>Frees a slice of the compacted history. No command may be in progress.</summary>
     internal void DropCompacted()
@@ -348,18 +353,15 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         SettledHistoryBytes = HistoryBytes;
         if (_oldest.Revision != OldestRevision)
-        {
-            var next = History.FirstOf(OldestRevision + 1);
-            _oldest = (OldestRevision, HistoryBytes - History.BytesFrom(next), History.Count - History.CountFrom(next));
-        }
-
+            _oldest = (OldestRevision, SettledHistoryBytes - History.BytesFrom(History.FirstOf(OldestRevision + 1)));
         CompactableBytes = SettledHistoryBytes - _oldest.Bytes;
-        _state.Memory.Measure(compactableRecords: History.Count - _oldest.Records);
+        _state.Memory.Measure();
     }
 
     private void Replace(KvState state)
     {
-        Close();
+        _restore = null;
+        _state.Close();
         Enter(state);
         _oldest = default;
         MeasureHistory();

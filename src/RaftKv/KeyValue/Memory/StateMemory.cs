@@ -7,15 +7,15 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     private readonly MemoryHold _history = new(account, MemoryUse.History);
     private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
 
+    // The oldest revision when its changes were last counted, and their number.
+    private (long Revision, long Records) _oldest;
+
     /// <summary>The sum of <see cref="KvEntry.ResidentBytes"/> of the present keys.</summary>
     public long EntriesBytes { get; set; }
 
-    /// <summary>The state's part of <see cref="MemoryUse.History"/>.</summary>
-    public long HistoryBytes => _history.Bytes;
-
     /// <summary>
-    /// The part of <see cref="HistoryBytes"/> that has not been compacted. Like the quota, it leaves out the changes of
-    /// the oldest revision, which no compaction can free.
+    /// The part of <see cref="MemoryUse.History"/> that has not been compacted. Like the quota, it leaves out the
+    /// changes of the oldest revision, which no compaction can free.
     /// </summary>
     public long CompactableBytes { get; private set; }
 
@@ -24,11 +24,18 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     private long DeletedBytes => ((long)KvEntry.ObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 
     /// <summary>Updates the account for a state in service.</summary>
-    /// <param name="compactableRecords">The number of records after the oldest revision.</param>
-    public void Measure(long compactableRecords)
+    public void Measure()
     {
+        var history = state.History;
+        if (_oldest.Revision != state.OldestRevision)
+        {
+            var later = history.CountFrom(history.FirstOf(state.OldestRevision + 1));
+            _oldest = (state.OldestRevision, history.Count - later);
+        }
+
+        var compactableRecords = history.Count - _oldest.Records;
         _keys.Resize(KeysBytes);
-        _history.Resize(state.History.ResidentBytes + DeletedBytes);
+        _history.Resize(history.ResidentBytes + DeletedBytes);
         _snapshots.Resize(state.SavedBytes);
         var deletedKeys = Math.Min(state.Deleted.Count, compactableRecords);
         var bytesPerDeletedKey = DeletedBytes / Math.Max(1, state.Deleted.Count);

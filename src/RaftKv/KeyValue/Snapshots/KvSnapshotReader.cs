@@ -25,6 +25,9 @@ internal sealed class KvSnapshotReader
         _sessions = new SessionsReader(_state.Sessions);
     }
 
+    /// <summary>The state, as far as it has been read.</summary>
+    public KvState State => _state;
+
     private enum Expected
     {
         Header,
@@ -84,7 +87,8 @@ internal sealed class KvSnapshotReader
         }
 
         reader.End();
-        _state.Memory.MeasureRestore();
+        if (!_state.IsClosed)
+            _state.Memory.MeasureRestore();
     }
 
     /// <exception cref="InvalidDataException">Blocks are missing.</exception>

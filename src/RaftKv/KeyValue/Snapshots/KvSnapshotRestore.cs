@@ -10,6 +10,9 @@ internal sealed class KvSnapshotRestore(KvOptions options, Action<KvState> repla
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
 
+    /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
+    public void Abandon() => _reader.State.Close();
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)

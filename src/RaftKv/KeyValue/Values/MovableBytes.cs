@@ -80,6 +80,13 @@ internal sealed class MovableBytes
         Leave();
     }
 
+    /// <summary>Stops counting the bytes if their store is closed. The collector frees them with the store.</summary>
+    public void ReleaseIfClosed()
+    {
+        if (_space.IsClosed)
+            Uncount();
+    }
+
     private void Enter(byte[] bytes)
     {
         _bytes = bytes;
@@ -89,10 +96,14 @@ internal sealed class MovableBytes
 
     private void Leave()
     {
-        if (_bytes is null)
-            return;
-        _space.Memory.Remove(_node!, _bytes.Length);
+        Uncount();
         _bytes = null;
+    }
+
+    private void Uncount()
+    {
+        if (_node is not null)
+            _space.Memory.Remove(_node, _bytes!.Length);
         _node = null;
     }
 

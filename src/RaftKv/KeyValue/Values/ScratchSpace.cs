@@ -54,6 +54,7 @@ internal sealed class ScratchSpace(ValueMemory memory)
     public void Close()
     {
         IsClosed = true;
+        memory.ReleaseClosed();
         _file?.Dispose();
     }
 

@@ -54,6 +54,18 @@ public sealed class ValueMemory(
         }
     }
 
+    /// <summary>Lets go of the values of closed stores, which would otherwise stay until the memory is full.</summary>
+    internal void ReleaseClosed()
+    {
+        var node = _inMemory.First;
+        while (node is not null)
+        {
+            var value = node.Value;
+            node = node.Next;
+            value.ReleaseIfClosed();
+        }
+    }
+
     internal void Remove(LinkedListNode<MovableBytes> removed, int bytes)
     {
         Bytes -= bytes;

@@ -137,9 +137,19 @@ public sealed class KvServer : IDisposable
     {
         options.Validate();
         var machine = new KvStateMachine(options with { Memory = node.Memory });
-        var server = new KvServer(
-            node, group, options, replica.Raft.ElectionTimeout,
-            await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine)), machine);
+        Replica<KvResult> started;
+        try
+        {
+            started = await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine));
+        }
+        catch
+        {
+            // A repair starts the store again, with the same account of memory.
+            machine.Close();
+            throw;
+        }
+
+        var server = new KvServer(node, group, options, replica.Raft.ElectionTimeout, started, machine);
         server.ServeAs(group);
         return server;
     }
