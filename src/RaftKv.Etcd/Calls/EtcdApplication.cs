@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Metrics;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 
 namespace RaftKv.Etcd.Calls;
@@ -52,11 +53,17 @@ internal sealed class EtcdApplication(
     /// <summary>Counts the calls; <see langword="null"/> if the node has no metrics.</summary>
     public CallMetrics? Metrics { get; init; }
 
-    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
+    /// <summary>Decides which calls may run while the port is full.</summary>
+    public required ConnectionLimit Connections { get; init; }
 
-    public void DisposeContext(IFeatureCollection context, Exception? exception)
+    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures)
     {
+        Connections.Use(contextFeatures, isBusy: true);
+        return contextFeatures;
     }
+
+    public void DisposeContext(IFeatureCollection context, Exception? exception) =>
+        Connections.Use(context, isBusy: false);
 
     public async Task ProcessRequestAsync(IFeatureCollection context)
     {
@@ -78,7 +85,12 @@ internal sealed class EtcdApplication(
         using HttpCall call = isGrpc
             ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
-        await RunAsync(method, call, request.Path);
+        if (!ReferenceEquals(method, health))
+            call.Memory = new MemoryHold(services.Memory, isStream ? MemoryUse.Watches : MemoryUse.Requests);
+        if (method is not null && Connections.Refusal(context, method) is { } refusal)
+            await call.EndAsync(refusal);
+        else
+            await RunAsync(method, call, request.Path);
     }
 
     private async Task RunAsync(Method? method, HttpCall call, string path)

@@ -47,6 +47,7 @@ internal sealed class OperatorActs
             (2, _restarts.Restart),
             (6, _restarts.Upgrade),
             (3, strangers.Meet),
+            (2, new SecondLifeActs(_site, _backups).Repeat),
             (2, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
         ];

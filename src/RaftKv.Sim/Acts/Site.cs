@@ -301,7 +301,7 @@ internal sealed class Site
         });
     }
 
-    private Machine NewMachine(string address, int id)
+    public Machine NewMachine(string address, int id)
     {
         var machine = _cluster.NewMachine(address, id);
         machine.Stop();

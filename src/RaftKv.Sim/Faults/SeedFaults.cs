@@ -17,6 +17,7 @@ internal sealed class SeedFaults
         _injectors =
         [
             new PartitionFaults(world, cluster.Hosts, configuration.Faults),
+            new SlowConnectFaults(world, configuration),
             new SlowLinkFaults(world, cluster, configuration),
             new CrashFaults(world, cluster.Hosts, configuration.Faults),
             new LeaderFaults(world, cluster, configuration),

@@ -20,6 +20,12 @@ public sealed record ClerkOptions
     /// </summary>
     internal Func<ulong>? Founding { get; init; }
 
+    /// <summary>Like <see cref="Founding"/>, for the life to which the node is bound.</summary>
+    internal Func<ulong>? Life { get; init; }
+
+    /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
+    internal Action<KeyValue.KvCommand>? Sending { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 
@@ -101,7 +107,11 @@ public sealed record ClerkOptions
             throw new ArgumentException($"ClerkOptions.{option} {problem}.", option);
     }
 
+    /// <summary>The options of a short-lived Clerk, whose first attempt must have the time to connect.</summary>
+    internal ClerkOptions ForOneCall(TimeSpan timeout) =>
+        this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
+
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() =>
-        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Trust = Trust };
+        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Life = Life, Trust = Trust };
 }

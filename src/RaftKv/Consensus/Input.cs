@@ -55,6 +55,12 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="Gone"/>. It follows the public kinds.</summary>
     internal const InputKind GoneKind = (InputKind)13;
 
+    /// <summary>The kind of <see cref="Mark"/>.</summary>
+    internal const InputKind MarkKind = (InputKind)14;
+
+    /// <summary>The kind of <see cref="AnnounceCommit"/>.</summary>
+    internal const InputKind AnnounceCommitKind = (InputKind)15;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -149,8 +155,14 @@ public readonly record struct Input
     public static Input Transfer(long proposalNumber, NodeId target) =>
         new(InputKind.Transfer, proposalNumber) { Target = target };
 
+    /// <summary>The leader shall send its commit index to the followers that lack it.</summary>
+    internal static Input AnnounceCommit() => new(AnnounceCommitKind);
+
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
     internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };
+
+    /// <summary>Lets a leader append an <see cref="EntryKind.NoOp"/> with data. There is no result.</summary>
+    internal static Input Mark(ReadOnlyMemory<byte> data) => new(MarkKind) { Command = data };
 
     /// <summary>A linearizable read.</summary>
     public static Input Read(long readNumber, bool byLease) => new(InputKind.Read, readNumber, byLease);

@@ -104,18 +104,27 @@ internal static class StoreBackup
     /// <param name="disk">The directory of the file.</param>
     /// <param name="name">The name of the file.</param>
     /// <param name="inspect">Looks at the content of each part.</param>
+    /// <param name="options">Settings for that content; <see langword="null"/>: all of it is in memory.</param>
     /// <exception cref="IOException">The file cannot be read or is damaged.</exception>
     public static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(
-        IDisk disk, string name, Action<KvStateMachine>? inspect = null)
+        IDisk disk, string name, Action<KvStateMachine>? inspect = null, KvOptions? options = null)
     {
         using var backup = await BackupFile.OpenAsync(disk, name);
         var parts = new List<VerifiedPart>();
         foreach (var (shard, file) in backup.Parts)
         {
-            var store = new KvStateMachine(new KvOptions());
-            var members = await ClusterBackup.ReadAsync(file, store);
-            inspect?.Invoke(store);
-            parts.Add(new(shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+            var store = new KvStateMachine(options ?? new KvOptions());
+            try
+            {
+                var members = await ClusterBackup.ReadAsync(file, store);
+                inspect?.Invoke(store);
+                parts.Add(new(
+                    shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+            }
+            finally
+            {
+                store.Close();
+            }
         }
 
         return parts;
@@ -166,6 +175,9 @@ internal static class StoreBackup
             }
 
             await storage.FlushAsync();
+            // Only the restore knows that this snapshot is the cluster's first, and not one that a node took later.
+            if (backup.Shards == 0)
+                await new LifeFile(founding, Life: 0, backup.Parts.Single().Snapshot.Id.Index.Next).WriteAsync(disk);
 
             async Task BeginAsync(
                 int group, SnapshotId old, NodeId highest, long bump, Func<KvStateMachine, Task>? load = null) =>

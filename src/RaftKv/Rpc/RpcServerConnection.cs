@@ -253,6 +253,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // use ascending numbers.
         if (frame.Correlation <= _lastRequest)
             return null;
+        // The server may have welcomed the dialler before it knew its own life.
+        if (_server.Self.HasOtherLife(_peer!))
+            return RpcIdentity.OtherLife(_server.Self.Node);
         _lastRequest = frame.Correlation;
         var reply = new RpcReply(this, frame.Correlation);
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)

@@ -10,6 +10,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private readonly KvLimits _etcdLimits;
     private KvState _state;
     private KvExecution _execution;
+    private KvSnapshotRestore? _restore;
 
     // Runs reads, which must not disturb a command that is applied in part.
     private KvExecution _reads;
@@ -280,14 +281,20 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// none although there are some later.
     /// </summary>
     /// <returns>The changes, or why they cannot be read.</returns>
-    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null) =>
-        !HasHistory ? KvResult.Refused(KvStatus.Busy, KvReason.NoHistory)
-        : revision < OldestRevision ? KvResult.Refused(
-            KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision)
-        : KvResult.Applied(Revision) with
-        {
-            Events = new KvScanner(_state).ReadEvents(range, revision, _options.Limits.MaxScanBytes, seen),
-        };
+    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null, long mostBytes = int.MaxValue)
+    {
+        if (!HasHistory)
+            return KvResult.Refused(KvStatus.Busy, KvReason.NoHistory);
+        if (revision < OldestRevision)
+            return KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision);
+        var pageBytes = _options.Limits.MaxScanBytes;
+        var mostOfRevision = seen is null ? _options.Memory?.ShareOf(MemoryUse.Events) ?? long.MaxValue : pageBytes;
+        var events = new KvScanner(_state).ReadEvents(
+            range, revision, Math.Min(mostBytes, pageBytes), mostOfRevision, seen);
+        return events is null
+            ? KvResult.Rejected($"the changes of one revision need more than {mostOfRevision} bytes of memory")
+            : KvResult.Applied(Revision) with { Events = events };
+    }
 
     /// <summary>The current value of a key; <see langword="null"/> if it is absent.</summary>
     public ReadOnlyMemory<byte>? Read(KvKey key) => _state.Store.Find(key)?.Value;
@@ -303,7 +310,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     /// <inheritdoc/>
     /// <remarks>Stale reads use the old state until the new one is complete.</remarks>
-    public ISnapshotRestore BeginRestore() => new KvSnapshotRestore(_options, Replace);
+    public ISnapshotRestore BeginRestore() => _restore = new KvSnapshotRestore(_options, Replace);
 
     /// <summary>Whether the write of a caller is applied in part.</summary>
     internal bool IsApplying(KvViews views) => _applying is { } command && ViewsOf(command) == views;
@@ -329,7 +336,18 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     }
 
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>
-    internal void Close() => _state.Close();
+    internal void Close()
+    {
+        _restore?.Abandon();
+        _state.Close();
+    }
+
+    /// <summary>Frees a slice of the compacted history. No command may be in progress.</summary>
+    internal void DropCompacted()
+    {
+        _state.DropCompacted(Sizes.DeletedPerTurn);
+        MeasureHistory();
+    }
 
     private void MeasureHistory()
     {
@@ -337,11 +355,13 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         if (_oldest.Revision != OldestRevision)
             _oldest = (OldestRevision, SettledHistoryBytes - History.BytesFrom(History.FirstOf(OldestRevision + 1)));
         CompactableBytes = SettledHistoryBytes - _oldest.Bytes;
+        _state.Memory.Measure();
     }
 
     private void Replace(KvState state)
     {
-        Close();
+        _restore = null;
+        _state.Close();
         Enter(state);
         _oldest = default;
         MeasureHistory();

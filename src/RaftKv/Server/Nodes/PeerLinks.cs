@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -34,8 +35,7 @@ internal sealed class PeerLinks(
     public IReadOnlyList<PeerTraffic> Traffic { get; private set; } = [];
 
     /// <summary>
-    /// Limits the time to connect. A failed attempt must not cost several elections. If an election time-out is too
-    /// short to connect, it is too short to elect a leader.
+    /// Limits the time until another attempt to connect begins. A lost attempt must not cost several elections.
     /// </summary>
     public void LimitConnectTimeout(TimeSpan most)
     {
@@ -64,7 +64,13 @@ internal sealed class PeerLinks(
     }
 
     /// <summary>Counts a message from a node.</summary>
-    public void CountReceived(NodeId server, int bytes) => TrafficOf(server)?.ReceivedBytes += bytes;
+    public void CountReceived(Wire.Hello sender, int bytes)
+    {
+        if (TrafficOf(sender.From) is not { } traffic)
+            return;
+        traffic.ReceivedBytes += bytes;
+        traffic.MemoryBytes = sender.MemoryBytes;
+    }
 
     /// <summary>The address of a replica; <see langword="null"/> if it is unknown.</summary>
     public string? AddressOf(NodeId replica, Configuration configuration) =>
@@ -78,17 +84,17 @@ internal sealed class PeerLinks(
         _links.FindLast(link => link.Server == nodeOf(replica)).Link?.Version ?? 0;
 
     /// <summary>Sends a message of a group if the receiver is reachable.</summary>
-    public void Send(GroupId group, in Message message, Configuration configuration)
+    public void Send(GroupId group, in Message message, Configuration configuration, LifeStamp stamp = default)
     {
         if (AddressOf(message.To, configuration) is not { } address)
             return;
         var server = nodeOf(message.To);
         var link = LinkTo(server, address, configuration);
-        link.Send(message, group);
+        link.Send(message, group, stamp);
         // A follower that is behind may know only a former address of its leader, and needs to answer to get further.
         if (message.Kind is MessageKind.AppendReply or MessageKind.SnapshotReply && link.Problem is not null
             && _reportedAddresses.TryGetValue(server, out var reported) && reported != address)
-            LinkTo(server, reported, configuration).Send(message, group);
+            LinkTo(server, reported, configuration).Send(message, group, stamp);
     }
 
     /// <summary>Why no message reaches a replica, or <see langword="null"/> if the connection works.</summary>

@@ -38,6 +38,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly StateHashes _hashes;
     private readonly TurnWatch _watch;
     private readonly ReplicaInbox _inbox;
+    private readonly CommitNotice _commitNotice;
     private EntryTraces? _traces;
     private LogIndex _applied;
     private bool _stopped;
@@ -57,6 +58,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(send, observer);
+        _commitNotice = new(_raft);
         _inbox = new(platform, memory, Now, RunTurn);
         _persister.MoveWanted = Storage.PlanMove;
         _inbox.WakeAt(_raft.NextDeadline);
@@ -90,6 +92,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal PendingProposals<TResult> Proposals => _pending;
 
+    /// <summary>The node's life, if this is the group that agrees on it.</summary>
+    internal ClusterLife? Life { get; set; }
+
+    /// <summary>The log's part in the account of the node.</summary>
+    internal KeyValue.MemoryHold? LogMemory { get; set; }
+
     /// <summary>The largest command that fits into a message.</summary>
     internal int MaxCommandBytes { get; set; } = int.MaxValue;
 
@@ -116,11 +124,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     public bool IsStopped => _stopped;
 
     /// <summary>
-    /// Whether the log could use up the memory before the snapshot is saved that lets this replica shorten it.
-    /// </summary>
-    private bool IsLogTooLong => Snapshots.IsSaving && _raft.Log.PayloadBytes >= _options.MaxLogBytes;
-
-    /// <summary>
     /// Handles a message from a peer. Drops it if it has a command that the state machine cannot read, as if it were
     /// lost. Otherwise every server that applies the command would stop, and again at each start.
     /// </summary>
@@ -128,7 +131,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
-            if (!_raft.Accepts(message))
+            if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
                 return;
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
@@ -163,7 +166,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Task.FromResult(Stopped<TResult>());
-        if (IsLogTooLong)
+        if (Snapshots.IsLogTooLong)
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
@@ -242,6 +245,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (_stopped)
             return;
         _stopped = true;
+        LogMemory?.Dispose();
         _inbox.Dispose();
         _persister.Dispose();
         _pending.Stop();
