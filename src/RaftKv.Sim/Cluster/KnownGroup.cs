@@ -80,6 +80,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
         var raft = server.Replica.Raft;
         server.Replica.Failed += failure => HasFailed |= failure is InvariantViolationException;
         server.StateMachine.Applied += OnApplied;
+        MemoryCheck.Watch(server);
         if (_first is null)
             Begin(raft);
         if (FirstState is not null && raft.Snapshot.Index == _first && raft.LastIndex == _first)
