@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 
 namespace RaftKv.Sim.Workload;

@@ -126,7 +126,8 @@ internal static class KeyOperations
     /// <summary>Reads a range page by page, sometimes all at the revision of the first one.</summary>
     public static async Task ReadPagesAsync(Job job, KvScan range, int mostPages)
     {
-        var staysAtRevision = range.Revision == 0 && mostPages < int.MaxValue && job.Draw.OneIn(2);
+        var hasHistory = job.Store.Oracle.Present.BeganAt > 0;
+        var staysAtRevision = hasHistory && range.Revision == 0 && mostPages < int.MaxValue && job.Draw.OneIn(2);
         for (var pages = 0; pages < mostPages; pages++)
         {
             var page = await job.CallAsync(
