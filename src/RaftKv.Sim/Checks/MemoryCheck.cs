@@ -1,4 +1,4 @@
-using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 

@@ -212,7 +212,6 @@ internal sealed class Machine
             running.GetAwaiter().GetResult();
             return true;
         };
-        Host.DiskFaults.Reported = RequireExit;
     }
 
     private async void ServeAsync(NodePlatform platform, int shards, IReadOnlyList<Machine> others)
