@@ -123,7 +123,7 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
         return authority;
     }
 
-    private void Issue(X509Certificate2 authority, string file, string commonName, IReadOnlyCollection<string> hosts)
+    private void Issue(X509Certificate2 authority, string file, string commonName, string[] hosts)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var name = new X500DistinguishedNameBuilder();
@@ -133,7 +133,7 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
         request.CertificateExtensions.Add(new X509KeyUsageExtension(
             X509KeyUsageFlags.DigitalSignature, critical: true));
         var purposes = new OidCollection { new("1.3.6.1.5.5.7.3.2", "client authentication") };
-        if (hosts.Count > 0)
+        if (hosts.Length > 0)
         {
             purposes.Add(new("1.3.6.1.5.5.7.3.1", "server authentication"));
             request.CertificateExtensions.Add(Names(hosts));
@@ -147,7 +147,7 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
         Write(file, certificate, key);
     }
 
-    private static X509Extension Names(IReadOnlyCollection<string> hosts)
+    private static X509Extension Names(string[] hosts)
     {
         var names = new SubjectAlternativeNameBuilder();
         foreach (var host in hosts)
