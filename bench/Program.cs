@@ -15,12 +15,19 @@ const string Usage = """
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
                                      and parts (leader, single, follower, failover, kubernetes)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: gets, renewals, watchers, ranges or delete
+                                     CASE: renewals, watchers, ranges or delete
+           etcd gets OLD NEW         the CPU time for a get through the etcd API of two builds
     """;
 
 if (args is ["start", _, ..])
 {
     await StartBench.RunAsync(args[1..], rounds: 9);
+    return 0;
+}
+
+if (args is ["etcd", "gets", var oldProgram, var newProgram])
+{
+    await EtcdGetBench.RunAsync(oldProgram, newProgram);
     return 0;
 }
 

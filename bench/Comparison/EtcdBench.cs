@@ -12,7 +12,6 @@ internal static class EtcdBench
     public static IReadOnlyDictionary<string, Func<string, Task<string>>> Cases { get; } =
         new Dictionary<string, Func<string, Task<string>>>
         {
-            ["gets"] = GetAsync,
             ["renewals"] = RenewAsync,
             ["watchers"] = WatchAsync,
             ["ranges"] = ReadAllAsync,
@@ -23,29 +22,6 @@ internal static class EtcdBench
     {
         foreach (var program in programs)
             Console.WriteLine($"{program}\t{await Cases[name](program)}");
-    }
-
-    /// <summary>Reads one key with 64 callers at the leader of three members.</summary>
-    private static async Task<string> GetAsync(string program)
-    {
-        const int Gets = 30_000;
-        const int WarmUpRounds = 4;
-        using var servers = await StartAsync(program, 3);
-        var put = new PutRequest { Key = Bytes("key"), Value = Bytes(new string('v', 64)) };
-        await servers.Leader.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser);
-        var get = new RangeRequest { Key = put.Key };
-        var rounds = new List<double>();
-        for (var round = 0; round < WarmUpRounds + 5; round++)
-        {
-            var before = servers.Processes.Cpu;
-            await Parallel.ForAsync(
-                0, Gets, new ParallelOptions { MaxDegreeOfParallelism = 64 },
-                async (_, _) => await servers.Leader.CallAsync("/etcdserverpb.KV/Range", get, RangeResponse.Parser));
-            if (round >= WarmUpRounds)
-                rounds.Add((servers.Processes.Cpu - before).TotalMicroseconds / Gets);
-        }
-
-        return $"{rounds.Order().ElementAt(rounds.Count / 2):F1} us of the servers' CPU for each get";
     }
 
     /// <summary>Renews 1,000 leases again and again on one stream to the leader of three members.</summary>

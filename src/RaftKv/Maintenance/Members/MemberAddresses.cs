@@ -12,6 +12,9 @@ internal sealed class MemberAddresses
     private Configuration? _told;
     private LogIndex _toldAt;
 
+    /// <summary>Raised when a server is turned away.</summary>
+    public event Action? Doubted;
+
     /// <summary>Whether a server has been turned away since the other members were last asked.</summary>
     public bool AreInDoubt { get; private set; }
 
@@ -34,6 +37,8 @@ internal sealed class MemberAddresses
     {
         var isKnown = _told is null || All.Any(test);
         AreInDoubt |= !isKnown;
+        if (!isKnown)
+            Doubted?.Invoke();
         return isKnown;
     }
 

@@ -22,6 +22,7 @@ internal sealed partial class MemberPublisher : IDisposable
     private readonly ILogger _log;
     private readonly string _note;
     private int _timeoutsToWait = 1;
+    private TaskCompletionSource? _sleep;
     private string? _problem;
     private bool _disposed;
 
@@ -31,6 +32,8 @@ internal sealed partial class MemberPublisher : IDisposable
         (_server, _options, _plan, _log) = (server, options, plan, log);
         _note = (plan.Profile with { HasRun = true }).ToNote();
         plan.Addresses.Follow(Raft);
+        plan.Addresses.Doubted += Wake;
+        server.Replica.Notices.Changed += Wake;
         Run();
     }
 
@@ -45,6 +48,9 @@ internal sealed partial class MemberPublisher : IDisposable
         ? MemberProfile.Of(self) is { HasRun: false }
         : !Raft.IsRemoved;
 
+    private bool HasWork =>
+        _plan.Addresses.AreInDoubt || (Raft.Configuration.Find(Raft.Id) is { } self && self.Note != _note);
+
     /// <summary>Waits until the cluster would refuse this member without its data, or until the member stops.</summary>
     /// <returns>Whether the member still runs.</returns>
     public async Task<bool> WaitUntilKnownAsync()
@@ -57,7 +63,14 @@ internal sealed partial class MemberPublisher : IDisposable
     }
 
     /// <summary>Stops publishing.</summary>
-    public void Dispose() => _disposed = true;
+    public void Dispose()
+    {
+        _disposed = true;
+        _plan.Addresses.Doubted -= Wake;
+        Wake();
+    }
+
+    private void Wake() => _sleep?.TrySetResult();
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void Run()
@@ -72,6 +85,10 @@ internal sealed partial class MemberPublisher : IDisposable
             var isCheap = self is null || Raft.Configuration.Members.Count == 1;
             var timeout = _options.Replica.Raft.ElectionTimeout;
             await Task.Delay(isCheap && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
+            if (HasWork || IsStopped)
+                continue;
+            _sleep = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            await _sleep.Task;
         }
     }
 
