@@ -74,6 +74,9 @@ public sealed class KvServer : IDisposable
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
 
+    /// <summary>Says which formats the members can apply.</summary>
+    internal MemberVersions Versions => new(Node, Replica.Raft);
+
     /// <summary>Says how much memory the members have left for the store.</summary>
     internal MemoryGuard Memory { get; }
 
@@ -137,9 +140,19 @@ public sealed class KvServer : IDisposable
     {
         options.Validate();
         var machine = new KvStateMachine(options with { Memory = node.Memory });
-        var server = new KvServer(
-            node, group, options, replica.Raft.ElectionTimeout,
-            await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine)), machine);
+        Replica<KvResult> started;
+        try
+        {
+            started = await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine));
+        }
+        catch
+        {
+            // A repair starts the store again, with the same account of memory.
+            machine.Close();
+            throw;
+        }
+
+        var server = new KvServer(node, group, options, replica.Raft.ElectionTimeout, started, machine);
         server.ServeAs(group);
         return server;
     }
@@ -253,9 +266,7 @@ public sealed class KvServer : IDisposable
         : _options.Limits;
 
     /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
-    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
-        (member.Id == Replica.Raft.Id ? Node.Options.Versions.Newest : Node.Links.VersionOf(member.Id))
-        >= ProtocolVersions.WithEtcdRules);
+    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Versions.AllowEtcdRules;
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
     internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)
