@@ -35,6 +35,7 @@ internal sealed class Store
                 Endpoints = [node.Address],
                 ClusterId = node.ClusterId,
                 Founding = () => server.Node.Founding,
+                IsEtcdApi = true,
                 AttemptTimeout = AttemptTimeout,
                 Life = () => server.Node.Life,
                 OperationTimeout = limits.RequestTimeout,
@@ -45,6 +46,7 @@ internal sealed class Store
             },
             node.Address,
             server.ExecuteAsync);
+        server.HasEtcdApi = true;
         server.Turns.KeysPerTurn = limits.KeysPerTurn;
         server.StateMachine.Applied += (_, _, _) => OnChange();
         server.StateMachine.Restored += OnChange;

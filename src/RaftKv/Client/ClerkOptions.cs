@@ -26,6 +26,9 @@ public sealed record ClerkOptions
     /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
     internal Action<KeyValue.KvCommand>? Sending { get; init; }
 
+    /// <summary>Whether this is the Clerk of a member's etcd API.</summary>
+    internal bool IsEtcdApi { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 
@@ -112,6 +115,11 @@ public sealed record ClerkOptions
         this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
 
     /// <summary>How the Clerk introduces itself to a server.</summary>
-    internal RpcIdentity CreateIdentity() =>
-        new(ClusterId, NodeId.None) { Founding = Founding?.Invoke() ?? 0, Life = Life, Trust = Trust };
+    internal RpcIdentity CreateIdentity() => new(ClusterId, NodeId.None)
+    {
+        Founding = Founding?.Invoke() ?? 0,
+        Life = Life,
+        Trust = Trust,
+        IsEtcdApi = IsEtcdApi,
+    };
 }

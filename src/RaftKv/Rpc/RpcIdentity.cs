@@ -24,6 +24,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
+    public bool IsEtcdApi { get; init; }
+
     /// <summary>See <see cref="Hello.MemoryBytes"/>.</summary>
     public long MemoryBytes { get; init; }
 
@@ -36,6 +39,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     public Hello Introduce(NodeId expected) => new(Versions, ClusterId, Node, expected, Address, Founding)
     {
         IsSharded = IsSharded,
+        IsEtcdApi = IsEtcdApi,
         MemoryBytes = MemoryBytes,
         Life = Life?.Invoke() ?? 0,
     };

@@ -19,6 +19,9 @@ internal sealed class RpcReply
     /// <summary>Whether the client may be another member.</summary>
     public bool IsToMember => _connection is not { MayBeServer: false };
 
+    /// <summary>Whether the client has introduced itself as the etcd API of a member.</summary>
+    public bool IsToEtcdApi => _connection is { IsEtcdApi: true };
+
     /// <summary>The name in the client's certificate; <see langword="null"/> if it has none.</summary>
     public string? ClientName => _connection?.PeerName;
 

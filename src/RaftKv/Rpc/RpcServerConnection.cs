@@ -68,6 +68,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>See <see cref="IConnection.MayBeServer"/>.</summary>
     public bool MayBeServer => _connection.MayBeServer;
 
+    /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
+    public bool IsEtcdApi => _peer is { IsEtcdApi: true };
+
     /// <summary>See <see cref="IConnection.PeerName"/>.</summary>
     public string? PeerName => _connection.PeerName;
 

@@ -32,6 +32,9 @@ internal sealed record Hello(
     /// <summary>The memory limit of the dialling server; 0 if it has none, or runs an older release.</summary>
     public long MemoryBytes { get; init; }
 
+    /// <summary>Whether the dialler forwards the calls of a member's etcd API. Older releases do not say it.</summary>
+    public bool IsEtcdApi { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -46,6 +49,7 @@ internal sealed record Hello(
             Founding = Founding,
             Sharded = IsSharded,
             Life = Life,
+            EtcdApi = IsEtcdApi,
         });
 
     /// <summary>Decodes the body of a frame.</summary>
@@ -73,6 +77,7 @@ internal sealed record Hello(
                 MemoryBytes = Math.Clamp(parsed.MemoryBytes, 0, 1L << 50),
                 IsSharded = parsed.Sharded,
                 Life = parsed.Life,
+                IsEtcdApi = parsed.EtcdApi,
             };
         return hello is not null;
     }

@@ -125,6 +125,8 @@ internal sealed class StoreClient : RepeatingFaults
             Endpoints = Servers,
             ClusterId = SimCluster.ClusterId,
             Group = Group,
+            // An operator's mix has requests with the limits of etcd.
+            IsEtcdApi = _configuration.Operator is not null,
             AttemptTimeout = _configuration.Workload.AttemptTimeout,
             OperationTimeout = Timeout.InfiniteTimeSpan,
             Observer = history is null ? calls : history.ObserverOf(_number, calls),

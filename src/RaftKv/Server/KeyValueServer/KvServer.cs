@@ -74,6 +74,9 @@ public sealed class KvServer : IDisposable
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
 
+    /// <summary>Whether the node serves the etcd API from this store.</summary>
+    internal bool HasEtcdApi { get; set; }
+
     /// <summary>Says which formats the members can apply.</summary>
     internal MemberVersions Versions => new(Node, Replica.Raft);
 

@@ -34,9 +34,17 @@ internal sealed class KvService(KvServer server) : IRpcService
     /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
     private IClientAccess? AccessOf(RpcReply caller) => caller.IsToMember ? null : server.Node.Access;
 
+    /// <summary>
+    /// Whether a caller may use the limits of the etcd API. Without TLS, every client passes for a member, so a node
+    /// without that API also asks how the caller has introduced itself. Members before 0.3.0 do not say it, and a
+    /// cluster gets no life while it has one.
+    /// </summary>
+    private bool MayBeEtcdApi(RpcReply caller) =>
+        caller.IsToMember && (server.HasEtcdApi || caller.IsToEtcdApi || server.Node.Life == 0);
+
     private KvReply? RefusalOf(KvRequest request, RpcReply caller)
     {
-        if ((request.IsOfEtcd || request.Operation == KvOperation.Alarm) && !caller.IsToMember)
+        if ((request.IsOfEtcd || request.Operation == KvOperation.Alarm) && !MayBeEtcdApi(caller))
             return new KvReply(KvStatus.Rejected, "only the etcd API of a member may send this request");
         if (AccessOf(caller) is not { } access)
             return null;
