@@ -17,6 +17,10 @@ public sealed class ProgramTest
 
     private ProgramTest(ProgramOptions options) => _options = options;
 
+    private int Jobs { get; init; } = Environment.ProcessorCount;
+
+    private Action<string> Progress { get; init; } = ParallelSeeds.WriteToTerminal;
+
     /// <summary>Tests the program that has a certain type, such as its class <c>Program</c>.</summary>
     /// <typeparam name="TProgram">Any type of the program.</typeparam>
     /// <param name="nodes">The number of hosts that run the program: node1, node2, …</param>
@@ -43,24 +47,24 @@ public sealed class ProgramTest
     /// <exception cref="InvalidOperationException">The test has services, each with its own arguments.</exception>
     public ProgramTest WithArguments(string arguments) => _options.Program is null
         ? throw new InvalidOperationException($"Call {nameof(WithArguments)} on the service that gets the arguments.")
-        : new(_options with { Arguments = arguments });
+        : With(_options with { Arguments = arguments });
 
     /// <summary>Sets an environment variable of all programs and of the client.</summary>
     /// <inheritdoc cref="SimService.WithEnvironment"/>
     public ProgramTest WithEnvironment(string name, string value) =>
-        new(_options with { Environment = Variables.With(_options.Environment, name, value) });
+        With(_options with { Environment = Variables.With(_options.Environment, name, value) });
 
     /// <summary>Applies <see cref="SimService.WithRestarts"/> to all programs but the client.</summary>
-    public ProgramTest WithRestarts() => new(_options with { Restarts = true });
+    public ProgramTest WithRestarts() => With(_options with { Restarts = true });
 
     /// <summary>Sets the date and time at which each seed starts. Without this call, it is a fixed date.</summary>
-    public ProgramTest StartingAt(DateTimeOffset date) => new(_options with { Date = date });
+    public ProgramTest StartingAt(DateTimeOffset date) => With(_options with { Date = date });
 
     /// <summary>Sets the faults that may occur. Without this call, it is <see cref="FaultKinds.All"/>.</summary>
-    public ProgramTest With(FaultKinds faults) => new(_options with { Faults = faults });
+    public ProgramTest With(FaultKinds faults) => With(_options with { Faults = faults });
 
     /// <summary>Sets the time for which faults occur. Without this call, it is 20 seconds.</summary>
-    public ProgramTest During(TimeSpan duration) => new(_options with { Duration = duration });
+    public ProgramTest During(TimeSpan duration) => With(_options with { Duration = duration });
 
     /// <summary>
     /// Adds a client, which runs on a host of its own. The seed fails if it throws an exception.
@@ -70,7 +74,7 @@ public sealed class ProgramTest
     /// cannot use variables of the test.
     /// </param>
     /// <exception cref="ArgumentException">The client uses variables of the test.</exception>
-    public ProgramTest Client(Func<Task> client) => new(_options with
+    public ProgramTest Client(Func<Task> client) => With(_options with
     {
         ClientMethod = NameOf(client),
         Client = client.Method.Module.Assembly.Location,
@@ -82,7 +86,7 @@ public sealed class ProgramTest
     /// </summary>
     /// <param name="program">The path of its main assembly.</param>
     /// <param name="arguments">Its arguments.</param>
-    public ProgramTest Client(string program, string arguments = "") => new(_options with
+    public ProgramTest Client(string program, string arguments = "") => With(_options with
     {
         Client = Path.GetFullPath(program),
         ClientMethod = null,
@@ -104,18 +108,65 @@ public sealed class ProgramTest
     /// Demands that a condition is true at least once in at least one seed. This shows that the test reaches the case
     /// that it is about.
     /// </summary>
-    /// <inheritdoc cref="Always"/>
+    /// <inheritdoc cref="Always(string, Func{Task{bool}})"/>
     public ProgramTest Sometimes(string name, Func<Task<bool>> condition) =>
         With(PropertyKind.Sometimes, name, condition);
 
     /// <summary>
     /// Demands that a condition becomes true after the client has ended, and within a minute after the last fault.
     /// </summary>
-    /// <inheritdoc cref="Always"/>
+    /// <inheritdoc cref="Always(string, Func{Task{bool}})"/>
     public ProgramTest Eventually(string name, Func<Task<bool>> condition) =>
         With(PropertyKind.Eventually, name, condition);
 
-    /// <summary>Runs seeds until one fails.</summary>
+    /// <summary>Like the other overload, with a condition that also says which values it saw.</summary>
+    /// <param name="name">The name in reports.</param>
+    /// <param name="condition">Returns whether it holds, and a text for the message of a failure.</param>
+    [OverloadResolutionPriority(-1)]
+    public ProgramTest Always(string name, Func<Task<(bool Holds, string Values)>> condition) =>
+        With(PropertyKind.Always, name, condition, tellsValues: true);
+
+    /// <inheritdoc cref="Always(string, Func{Task{ValueTuple{bool, string}}})"/>
+    [OverloadResolutionPriority(-1)]
+    public ProgramTest Eventually(string name, Func<Task<(bool Holds, string Values)>> condition) =>
+        With(PropertyKind.Eventually, name, condition, tellsValues: true);
+
+    /// <summary>
+    /// Adds an outside HTTP API, such as that of a payment provider. Programs reach it under its real host name, with
+    /// HTTP on port 80 and HTTPS on port 443. It never crashes, but its messages can be lost or late.
+    /// </summary>
+    /// <param name="host">The host name, such as "api.example.com".</param>
+    /// <param name="handler">
+    /// Static code that answers a request. It runs in the client's process, so conditions can read what it has stored
+    /// in static fields. An exception fails the seed.
+    /// </param>
+    /// <exception cref="ArgumentException">The handler uses variables of the test.</exception>
+    /// <exception cref="InvalidOperationException">There is no client from the handler's assembly yet.</exception>
+    public ProgramTest WithHttpApi(string host, Func<HttpRequestMessage, Task<HttpResponseMessage>> handler)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(host);
+        var api = new HttpApi(host, NameOf(handler));
+        RequireClient(handler, $"The handler of {host}");
+        return With(_options with { Apis = [.. _options.Apis, api] });
+    }
+
+    /// <summary>Sets how many seeds run at once. Without this call, it is the number of processors.</summary>
+    public ProgramTest WithJobs(int jobs)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(jobs);
+        return new(_options) { Jobs = jobs, Progress = Progress };
+    }
+
+    /// <summary>
+    /// Sets who receives a line on the progress, about every ten seconds. Without this call, it is the terminal.
+    /// </summary>
+    public ProgramTest WithProgress(Action<string> progress)
+    {
+        ArgumentNullException.ThrowIfNull(progress);
+        return new(_options) { Jobs = Jobs, Progress = progress };
+    }
+
+    /// <summary>Runs seeds until one fails. Of several that fail at once, it reports the lowest.</summary>
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
     /// <exception cref="ProgramTestException">
@@ -127,13 +178,14 @@ public sealed class ProgramTest
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
         if (_options.Problem is { } problem)
             throw new InvalidOperationException(problem);
-        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), _options);
+        var dotnet = PrivateRuntime.Prepare(Progress);
+        var seeds = new ParallelSeeds(() => new WorkerProcess(dotnet, _options), firstSeed, lastSeed, Progress);
         var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
             .Select(property => property.Name).ToList();
         var reached = new HashSet<string>();
-        for (var seed = firstSeed; seed <= lastSeed && seed >= firstSeed; seed++)
+        foreach (var result in seeds.Run(Jobs))
         {
-            var result = worker.Run(seed);
+            var seed = result.Seed;
             reached.UnionWith(result.ReachedProperties);
             reached.UnionWith(result.Assertions.Keys.Where(name => result.Assertions[name]));
             unreached = [.. unreached.Union(result.Assertions.Keys).Except(reached)];
@@ -152,17 +204,23 @@ public sealed class ProgramTest
                 null, $"{name}: the condition was never true in seeds {firstSeed} to {lastSeed}");
     }
 
-    private ProgramTest With(PropertyKind kind, string name, Func<Task<bool>> condition)
+    private ProgramTest With(ProgramOptions options) => new(options) { Jobs = Jobs, Progress = Progress };
+
+    private ProgramTest With(PropertyKind kind, string name, Delegate condition, bool tellsValues = false)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var property = new ProgramProperty(kind, name, NameOf(condition));
+        var property = new ProgramProperty(kind, name, NameOf(condition)) { TellsValues = tellsValues };
         if (_options.Properties.Any(other => other.Name == name))
             throw new ArgumentException($"There is already a property \"{name}\".", nameof(name));
-        if (_options.Client != condition.Method.Module.Assembly.Location)
+        RequireClient(condition, $"The condition of \"{name}\"");
+        return With(_options with { Properties = [.. _options.Properties, property] });
+    }
+
+    private void RequireClient(Delegate code, string subject)
+    {
+        if (_options.Client != code.Method.Module.Assembly.Location)
             throw new InvalidOperationException(
-                $"The condition of \"{name}\" runs in the client's process. Call Client first, with code from the same "
-                + "assembly.");
-        return new(_options with { Properties = [.. _options.Properties, property] });
+                $"{subject} runs in the client's process. Call Client first, with code from the same assembly.");
     }
 
     private static MethodName NameOf(Delegate code, [CallerArgumentExpression(nameof(code))] string parameter = "")

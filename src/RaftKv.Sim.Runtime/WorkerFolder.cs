@@ -29,7 +29,7 @@ internal sealed class WorkerFolder
         var included = options["includedFrameworks"]?.AsArray();
         var wanted = options["frameworks"]?.AsArray() ?? included ?? [options["framework"]!.DeepClone()];
         foreach (var framework in wanted)
-            _frameworks[(string)framework!["name"]!] = framework.DeepClone();
+            _frameworks[(string)framework!["name"]!] = RolledForward(framework);
         foreach (var (name, value) in options["configProperties"]?.AsObject() ?? [])
             _properties[name] = value?.DeepClone();
         var (copy, replacements) =
@@ -101,6 +101,18 @@ internal sealed class WorkerFolder
     private static KeyValuePair<string, JsonNode?> Asset(AssemblyFile file) => new(
         $"{file.Name}.dll",
         new JsonObject { ["assemblyVersion"] = $"{file.Version}", ["fileVersion"] = $"{file.FileVersion}" });
+
+    /// <summary>Only one version of .NET has hooks, so programs for earlier ones run on it, too.</summary>
+    private JsonNode RolledForward(JsonNode framework)
+    {
+        var name = (string)framework["name"]!;
+        var installed = _installed.FirstOrDefault(folder => Path.GetFileName(Path.GetDirectoryName(folder)) == name);
+        var isEarlier = Version.TryParse((string?)framework["version"], out var version)
+            && version.Major < Environment.Version.Major;
+        return isEarlier && installed is not null
+            ? new JsonObject { ["name"] = name, ["version"] = Path.GetFileName(installed) }
+            : framework.DeepClone();
+    }
 
     private string[] FoldersOf(IEnumerable<string> frameworks) =>
     [

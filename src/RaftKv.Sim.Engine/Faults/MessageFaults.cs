@@ -17,18 +17,27 @@ internal sealed class MessageFaults : RepeatingFaults
     private readonly bool _crashes;
 
     private MessageFaults(
-        SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, TimeSpan every, Concern concern)
-        : base(world, every, concern, lane: 7) =>
+        SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, TimeSpan every, Concern concern,
+        int lane = 7)
+        : base(world, every, concern, lane) =>
         (_servers, _settings, _crashes) = (servers, settings, concern == Concern.Crash);
+
+    /// <summary>True if only messages on connections that the victim has accepted count.</summary>
+    private bool HitsOnlyRequests { get; init; }
 
     /// <summary>Returns the faults that belong to the seed's crashes and to its broken connections.</summary>
     public static FaultInjector[] Of(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
     [
         new MessageFaults(world, servers, settings, settings.CrashEvery * 2, Concern.Crash),
-        new MessageFaults(
-            world, servers, settings, settings.Break == Ratio.Zero ? default : settings.TimeScale * 4,
-            Concern.Partition),
+        new MessageFaults(world, servers, settings, BreakEvery(settings), Concern.Partition),
     ];
+
+    /// <summary>Returns the faults that lose answers of the outside APIs on a host.</summary>
+    public static FaultInjector OfApis(SimWorld world, SimNode host, FaultSettings settings) =>
+        new MessageFaults(world, [host], settings, BreakEvery(settings), Concern.Partition, lane: 9)
+        {
+            HitsOnlyRequests = true,
+        };
 
     protected override void Strike()
     {
@@ -46,7 +55,8 @@ internal sealed class MessageFaults : RepeatingFaults
 
         void Count(int host, SimConnection connection)
         {
-            if (host != victim.Index || skipped-- > 0)
+            var isIgnored = HitsOnlyRequests && connection.Tcp is { IsAccepted: false };
+            if (host != victim.Index || isIgnored || skipped-- > 0)
                 return;
             World.Network.Arriving -= Count;
             hit = connection;
@@ -54,6 +64,9 @@ internal sealed class MessageFaults : RepeatingFaults
                 strike();
         }
     }
+
+    private static TimeSpan BreakEvery(FaultSettings settings) =>
+        settings.Break == Ratio.Zero ? default : settings.TimeScale * 4;
 
     private void Crash(SimNode victim)
     {

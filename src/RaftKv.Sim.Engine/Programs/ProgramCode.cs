@@ -57,6 +57,10 @@ internal sealed class ProgramCode
     /// <summary>Calls a method of the program, inside the program.</summary>
     public object? Invoke(MethodName method) => Invoke(Find(method), []);
 
+    /// <summary>Calls the handler of an API, inside the program.</summary>
+    public object? Invoke(MethodName handler, HttpRequestMessage request) =>
+        Invoke(Find(handler, typeof(HttpRequestMessage)), [request]);
+
     private static object? Invoke(MethodInfo method, object?[] parameters) => method.Invoke(
         method.IsStatic ? null : Activator.CreateInstance(method.DeclaringType!, nonPublic: true),
         BindingFlags.DoNotWrapExceptions, null, parameters, null);
@@ -69,8 +73,8 @@ internal sealed class ProgramCode
         return arguments => Invoke(main, main.GetParameters().Length == 0 ? [] : [arguments]);
     }
 
-    private MethodInfo Find(MethodName name) =>
-        Main.GetType(name.Type)?.GetMethod(name.Method, Any, Type.EmptyTypes)
+    private MethodInfo Find(MethodName name, params Type[] parameters) =>
+        Main.GetType(name.Type)?.GetMethod(name.Method, Any, parameters)
         ?? throw new UnsupportedProgramException(
             $"{Main.GetName().Name} no longer has the method {name.Type}.{name.Method}. Run the test again.");
 

@@ -44,6 +44,9 @@ internal sealed class ProgramHost
     /// <inheritdoc cref="ProgramOptions.MustEndAfterFailedFlush"/>
     public bool MustEndAfterFailedFlush { get; set; }
 
+    /// <summary>Whether the program is <see cref="Garnet"/>, and so none of the user's.</summary>
+    public bool IsRedis { get; set; }
+
     /// <summary>The random numbers of the program.</summary>
     public IDecisions Entropy { get; }
 
@@ -56,8 +59,20 @@ internal sealed class ProgramHost
     /// <summary>The services, whose names the host can look up.</summary>
     public IReadOnlyList<ServiceOptions> Services { get; init; } = [];
 
+    /// <summary>The outside APIs, whose names the host can look up.</summary>
+    public IReadOnlyList<HttpApi> Apis { get; init; } = [];
+
+    /// <summary>Serves those APIs inside this host's process; null: another host does.</summary>
+    public ApiServer? ApiServer { get; set; }
+
     /// <inheritdoc cref="ServiceOptions.Restarts"/>
     public bool Restarts { get; set; }
+
+    /// <summary>
+    /// A process that starts before this time may end if a database is away during its start. Later, the databases
+    /// must be there.
+    /// </summary>
+    public long ExcusesStartsUntilTicks { get; set; } = -1;
 
     /// <summary>The command line, as a program sees it.</summary>
     public string[] CommandLine => [Code.Main.Location, .. Arguments];
@@ -94,7 +109,7 @@ internal sealed class ProgramHost
     public void Exited(ProgramProcess process, int code)
     {
         World.Scheduler.Record(process.Loop, TraceKind.Exit, code, 0, $"exits with code {code}");
-        HasEnded = !Restarts && (code == 0 || !_hasDiskFailed);
+        HasEnded = !Restarts && (code == 0 || !(_hasDiskFailed || MissesDatabase(process)));
         Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);
@@ -107,9 +122,17 @@ internal sealed class ProgramHost
     {
         const int Aborted = 134;
         World.Scheduler.Record(process.Loop, TraceKind.Exit, Aborted, 0, $"unhandled exception: {failure}");
-        if (!_hasDiskFailed && !Restarts)
+        var isOutage = Outages.Explain(failure);
+        if (!_hasDiskFailed && !Restarts && !(isOutage && MissesDatabase(process)))
+        {
             World.Scheduler.Fail(process.Loop, new InvariantViolationException(
                 "no unhandled exception", $"{failure.GetType().Name}: {failure.Message}"));
+            if (isOutage && Checks is null)
+                Unsupported.Hint(
+                    $"if {Node} may end after a network error, and is started again then, use WithRestarts, "
+                    + "\"restarts\" or --restarts.");
+        }
+
         Node.Crash(isPowerLoss: false);
         StartAgain();
     }
@@ -119,6 +142,9 @@ internal sealed class ProgramHost
         if (_exitCode is { } code)
             process.Exit(code);
     }
+
+    private bool MissesDatabase(ProgramProcess process) =>
+        process.StartTicks <= ExcusesStartsUntilTicks && process.Start.MissesDatabase;
 
     /// <summary>Repairs the disk, and starts the program again, as an administrator would.</summary>
     private void StartAgain() => World.After(_restartDelay, () =>
@@ -146,6 +172,7 @@ internal sealed class ProgramHost
     /// </summary>
     private async void Start(ProgramProcess process)
     {
+        ApiServer?.Start();
         var code = await (Checks?.RunBesideAsync(() => Code.RunAsync(Arguments)) ?? Code.RunAsync(Arguments));
         using (HookTable.Leave())
         {

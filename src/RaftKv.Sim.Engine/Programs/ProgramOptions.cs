@@ -49,6 +49,9 @@ internal sealed record ProgramOptions
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasFirstRules { get; init; }
 
+    /// <inheritdoc cref="Rules.AreThird"/>
+    public bool HasThirdRules { get; init; } = true;
+
     public FaultKinds Faults { get; init; } = FaultKinds.All;
 
     /// <summary>The time for which faults occur.</summary>
@@ -74,6 +77,9 @@ internal sealed record ProgramOptions
 
     /// <summary>The properties that are checked in the client's process.</summary>
     public IReadOnlyList<ProgramProperty> Properties { get; init; } = [];
+
+    /// <summary>The outside APIs that the client's process serves.</summary>
+    public IReadOnlyList<HttpApi> Apis { get; init; } = [];
 
     /// <summary>The nodes and the services, in the order of their hosts.</summary>
     [JsonIgnore]
@@ -146,7 +152,10 @@ internal sealed record ProgramOptions
             return $"A system has from 1 to {ServiceOptions.MostHosts} hosts, but this one has {hosts.Count}.";
         if (!Assemblies.Any())
             return "The system has only databases. Add a program or a client.";
-        if (names.Append("client").Append("localhost").CountBy(name => name, StringComparer.OrdinalIgnoreCase)
+        if (Apis.FirstOrDefault(api => Uri.CheckHostName(api.Host) != UriHostNameType.Dns) is { } api)
+            return $"'{api.Host}' is no host name. Name an API without scheme, port and path, as in api.example.com.";
+        var reserved = Apis.Select(each => each.Host).Append("client").Append("localhost");
+        if (names.Concat(reserved).CountBy(name => name, StringComparer.OrdinalIgnoreCase)
             .FirstOrDefault(name => name.Value > 1).Key is { } taken)
             return $"The host name '{taken}' is taken. Give the service another name.";
         var stranger = Targets?.Split(',')
@@ -158,5 +167,5 @@ internal sealed record ProgramOptions
     }
 }
 
-/// <summary>A method without parameters.</summary>
+/// <summary>A method of the client's assembly.</summary>
 internal sealed record MethodName(string Type, string Method);

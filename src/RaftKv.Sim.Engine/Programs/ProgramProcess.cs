@@ -49,6 +49,7 @@ internal sealed class ProgramProcess
         Timers = new ProcessTimers(this, platform.Time);
         (Entropy, StartTicks) = (host.Entropy, Scheduler.NowTicks);
         Console = new ProcessConsole(this);
+        Start = new StartWatch(Scheduler);
         _runItem = RunItem;
         _runItemInside = static item =>
         {
@@ -80,6 +81,7 @@ internal sealed class ProgramProcess
     public ProcessPolls Polls { get; }
     public ProcessTimers Timers { get; }
     public ProcessConsole Console { get; }
+    public StartWatch Start { get; }
     public IDecisions Entropy { get; }
     public SimTime Clock => Host.Node.Time;
     public Scheduler Scheduler => Host.World.Scheduler;

@@ -20,8 +20,12 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
 
     internal override string Command => command;
 
-    internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>
-        new() { Mode = settings.Faults.Delivery, Conditions = new LinkConditions { Break = settings.Faults.Break } };
+    internal override NetworkOptions NetworkOf(ScenarioSettings settings) => new()
+    {
+        Mode = settings.Faults.Delivery,
+        Conditions = new LinkConditions { Break = settings.Faults.Break },
+        IsLikeLinux = options.HasThirdRules && settings.Faults.Delivery != DeliveryMode.Adversarial,
+    };
 
     internal override bool HasThreads => true;
 

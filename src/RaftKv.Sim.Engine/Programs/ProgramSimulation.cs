@@ -46,6 +46,7 @@ internal sealed class ProgramSimulation
             _checks = new PropertyChecks(options.Properties, client, Fail);
             var host = AddHost(options.ClientService, "client", 0, client);
             (host.Ended, host.Checks) = (ClientEnded, _checks);
+            host.ApiServer = new ApiServer(options.Apis, client, Fail);
         }
 
         run.CompleteResult = result => result with
@@ -81,7 +82,13 @@ internal sealed class ProgramSimulation
 
         var host = AddHost(service, name, copy, code.Of(service));
         if (service.Kind == ServiceKind.Redis)
+        {
             _databases.Add(host.Node);
+            host.IsRedis = true;
+            // Redis runs one command or script at a time.
+            host.SwitchesThreads &= !_options.HasThirdRules;
+        }
+
         host.Restarts = service.Restarts || _options.Restarts;
         ExpectSuccess(host, "programs succeed");
         if (service.Setup is { } setup)
@@ -93,6 +100,7 @@ internal sealed class ProgramSimulation
         var host = new ProgramHost(_world, name, code, service.Split(service.Arguments, copy))
         {
             Services = _options.Services,
+            Apis = _options.Apis,
             Environment = Variables.Of(_options, service, copy),
         };
         if (_options.IsTarget(service, name))
@@ -143,9 +151,22 @@ internal sealed class ProgramSimulation
         _run.Inject(_run.GeneralFaults(_targets));
         if (!_options.HasFirstRules)
             _run.Inject(MessageFaults.Of(_world, _targets, _faults));
+        if (_options.Apis.Count > 0)
+            _run.Inject([MessageFaults.OfApis(_world, _hosts[^1].Node, _faults)]);
+        var stalls = new MessageStalls(_world, _targets, _faults);
+        if (_world.Network.Options.IsLikeLinux)
+            _run.Inject([stalls]);
+        ExcuseStartsUntil(long.MaxValue);
         _world.RunUntil(() => _isClientDone, _faults.Duration);
+        if (stalls.Remaining > TimeSpan.Zero)
+        {
+            Repair(_world.Nodes.Where(node => !stalls.Holds(node)));
+            _world.RunUntil(() => _isClientDone, stalls.Remaining);
+        }
+
         _checks?.IsRepaired = true;
-        _run.Repair(_world.Nodes, staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+        Repair(_world.Nodes);
+        ExcuseStartsUntil(_world.Scheduler.NowTicks);
         if (_options.Client is null)
             _world.RunFor(_faults.Duration / 4);
         else if (!_world.RunUntil(() => _isClientDone, _patience))
@@ -159,6 +180,16 @@ internal sealed class ProgramSimulation
         {
             Fail("the client writes a history", malformed.Message);
         }
+    }
+
+    private void Repair(IEnumerable<SimNode> nodes) =>
+        _run.Repair([.. nodes], staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+
+    /// <summary>Nobody starts the client again, so it has no excuse.</summary>
+    private void ExcuseStartsUntil(long ticks)
+    {
+        foreach (var host in _hosts.Where(host => host.Checks is null && _options.HasThirdRules))
+            host.ExcusesStartsUntilTicks = ticks;
     }
 
     private void FailForLackOfProgress()

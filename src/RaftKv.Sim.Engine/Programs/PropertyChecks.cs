@@ -1,7 +1,3 @@
-using System.Data.Common;
-using System.Net;
-using System.Net.Sockets;
-
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
@@ -14,6 +10,8 @@ namespace RaftKv.Sim.Programs;
 internal sealed class PropertyChecks(
     IReadOnlyList<ProgramProperty> properties, ProgramCode client, Action<string, string> fail)
 {
+    private const string IsFalse = "the condition is false";
+
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
@@ -72,24 +70,22 @@ internal sealed class PropertyChecks(
     {
         try
         {
-            var condition = Task.Run(() => (Task<bool>)client.Invoke(property.Condition)!);
-            return (await condition.WaitAsync(_timeout), "the condition is false");
+            if (!property.TellsValues)
+                return (await StartAsync<bool>(property), IsFalse);
+            var (holds, values) = await StartAsync<(bool, string?)>(property);
+            return (holds, $"{IsFalse}: {OneLine.Of(values ?? "")}");
         }
         catch (Exception problem) when (problem is not ProcessEndedException)
         {
             var why = $"the condition throws {problem.GetType().Name}: {problem.Message}";
-            if (!IsUnavailable(problem))
+            if (!Outages.Explain(problem))
                 Fail(property, why);
             return (null, why);
         }
     }
 
-    private static bool IsUnavailable(Exception problem) =>
-        problem is SocketException or TimeoutException or OperationCanceledException
-            or DbException { IsTransient: true }
-            or (IOException and not (FileNotFoundException or DirectoryNotFoundException))
-            or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
-        || (problem.InnerException is { } cause && IsUnavailable(cause));
+    private Task<T> StartAsync<T>(ProgramProperty property) =>
+        Task.Run(() => (Task<T>)client.Invoke(property.Condition)!).WaitAsync(_timeout);
 
     private void Fail(ProgramProperty property, string why)
     {

@@ -12,4 +12,10 @@ internal static class Rules
     /// and stay.
     /// </summary>
     public static bool AreFirst { get; set; }
+
+    /// <summary>
+    /// False for a schedule that release 0.2.0 or an earlier one has saved. There, TCP has short time-outs and no
+    /// options, a crash resets connections, a request to PostgreSQL is one step, and no stall is aimed at a message.
+    /// </summary>
+    public static bool AreThird { get; set; }
 }

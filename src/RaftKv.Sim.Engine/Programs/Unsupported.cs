@@ -46,7 +46,8 @@ internal static class Unsupported
     public static void Note(string feature, string advice)
     {
         var process = ProgramProcess.Current;
-        if (process.HasEnded || _notes.Exists(note => note.Contains($"support {feature}. ", StringComparison.Ordinal)))
+        if (process.HasEnded || process.Host.IsRedis
+            || _notes.Exists(note => note.Contains($"support {feature}. ", StringComparison.Ordinal)))
             return;
         _notes.Add($"{process.Host.Node.Name} got an error, because {Describe(feature, advice)}");
         if (process.Scheduler.Trace.IsRecording)
@@ -54,10 +55,12 @@ internal static class Unsupported
     }
 
     /// <summary>Adds a hint to the message of the seed, if it fails.</summary>
-    public static void Hint(string text)
+    /// <param name="text">The hint.</param>
+    /// <param name="example">Follows the text. Only the first example for a text is kept.</param>
+    public static void Hint(string text, string example = "")
     {
-        if (!_notes.Contains(text))
-            _notes.Add(text);
+        if (!_notes.Exists(note => note.StartsWith(text, StringComparison.Ordinal)))
+            _notes.Add(text + example);
     }
 
     /// <summary>Treats a native library as one that is not installed.</summary>

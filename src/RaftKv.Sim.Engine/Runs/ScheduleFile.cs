@@ -95,6 +95,7 @@ internal sealed record ScheduleFile
                 FirstScheduleFormat.Convert(content, scenario.SettingsType);
             else if (format != ThisFormat)
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
+            (content["programs"] as JsonObject)?.TryAdd("hasThirdRules", false);
             var read = content.Deserialize<ScheduleFile>(Json)!;
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each, FolderOf(path)));
             if (programs is not null)

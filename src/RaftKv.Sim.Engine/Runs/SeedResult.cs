@@ -32,6 +32,9 @@ internal sealed record SeedResult
     /// <summary>The exception that nothing has handled, with its stack; null if the seed has no such failure.</summary>
     public string? Exception { get; init; }
 
+    /// <summary>True if a request has thrown that exception before the failure. It need not be the cause.</summary>
+    public bool IsExceptionEarlier { get; init; }
+
     /// <summary>The time of the violation; null if there was none, or if it was found after the run.</summary>
     public long? FailedAtTicks { get; init; }
 

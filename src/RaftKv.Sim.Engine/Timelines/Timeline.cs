@@ -61,20 +61,16 @@ internal sealed partial record Timeline
             .OrderBy(name => result.Servers.Contains(name) ? 0 : 1).ThenBy(name => name.Length)
             .ThenBy(name => name, StringComparer.Ordinal)];
         var end = Micros(Math.Max(result.FailedAtTicks ?? 0, lines.LastOrDefault().TimeTicks));
+        var violation = result.Violation?.Split('\n');
         return new Timeline
         {
             Title = $"Seed {result.Seed}",
-            Violation = result.Violation,
+            Violation = violation?[0],
             End = end,
             Lanes = hosts,
             Vocabulary = result.Vocabulary,
             OpensAt = plan is null ? null : Math.Min(end, Micros(plan.Min(each => (long?)each.AtTicks) ?? 0)),
-            Sections = result.Exception is { } exception
-                ? [new("The exception", "", [.. exception.ReplaceLineEndings("\n").Split('\n').Take(StackLinesMost)])
-                {
-                    IsAbovePicture = true,
-                }]
-                : [],
+            Sections = [.. Explanations(result, details: violation?[1..] ?? [])],
             Messages = [.. Delivered(lines, hosts, result)],
             States =
             [
@@ -107,6 +103,17 @@ internal sealed partial record Timeline
     /// <summary>Describes an event in the words of the list below the picture.</summary>
     internal static string Describe(in TraceLine line, Vocabulary vocabulary) => string.Create(
         CultureInfo.InvariantCulture, $"{Micros(line.TimeTicks) / 1e6,10:F6} s  {Words(line, vocabulary)}");
+
+    private static IEnumerable<Section> Explanations(SeedResult result, string[] details)
+    {
+        if (details.Length > 0)
+            yield return new("Details", "", details) { IsAbovePicture = true };
+        if (result.Exception is not { } exception)
+            yield break;
+        var title = result.IsExceptionEarlier ? "The last exception in a request" : "The exception";
+        var stack = exception.ReplaceLineEndings("\n").Split('\n').Take(StackLinesMost);
+        yield return new(title, "", [.. stack]) { IsAbovePicture = true };
+    }
 
     private static string Words(in TraceLine line, Vocabulary vocabulary)
     {

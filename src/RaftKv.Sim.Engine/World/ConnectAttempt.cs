@@ -26,6 +26,8 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
         TimedOut,
     }
 
+    public TimeSpan Timeout { get; init; } = fabric.Options.ConnectTimeout;
+
     private Scheduler Scheduler => fabric.Scheduler;
 
     public ValueTask<ConnectResult> StartAsync(CancellationToken cancellationToken)
@@ -34,7 +36,7 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
             return new(new ConnectResult(null, "cancelled"));
         _cancellation = cancellationToken.UnsafeRegister(
             static attempt => ((ConnectAttempt)attempt!).Settle(null, "cancelled"), this);
-        _timeout = Scheduler.After(fabric.Options.ConnectTimeout, client.Loop, this, (long)Step.TimedOut);
+        _timeout = Scheduler.After(Timeout, client.Loop, this, (long)Step.TimedOut);
         if (fabric.HostOf(address) is { } host)
         {
             _there = fabric.Link(client.Loop.Index, host);

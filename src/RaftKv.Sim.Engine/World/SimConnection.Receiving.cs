@@ -31,6 +31,8 @@ internal sealed partial class SimConnection
             case Passage.Free when _state != State.Open:
                 AnswerForNobody(packet);
                 break;
+            case Passage.Free when Tcp?.HoldsBack(packet) == true:
+                break;
             case Passage.Free when _early is not null:
                 _early.Enqueue(packet);
                 break;
@@ -51,7 +53,7 @@ internal sealed partial class SimConnection
         }
 
         _peer.Lose(packet);
-        if (!isHostUp)
+        if (!isHostUp && Tcp is null)
             _peer.AwaitSilence();
     }
 
@@ -60,7 +62,9 @@ internal sealed partial class SimConnection
     {
         if (packet.Kind == PacketKind.Data)
             Refuse();
-        _fabric.Return(packet);
+        // The reset may be lost.
+        if (packet.Kind != PacketKind.Data || !_peer.IsOpen || _peer.Tcp?.Retransmits(packet) != true)
+            _fabric.Return(packet);
     }
 
     private void HandOverEarly()

@@ -63,7 +63,7 @@ internal sealed partial class SimConnection
     public void Refuse() => SendControl(PacketKind.Reset, Packet.OutOfBand);
 
     /// <summary>Sends a packet that does not overtake earlier ones.</summary>
-    private void Carry(Packet packet, TimeSpan? delay)
+    public void Carry(Packet packet, TimeSpan? delay)
     {
         var arrivalTicks = Scheduler.NowTicks + (delay ?? _outgoing.DrawLatency()).Ticks;
         _lastArrivalTicks = Math.Max(_lastArrivalTicks, arrivalTicks);
@@ -122,6 +122,8 @@ internal sealed partial class SimConnection
     {
         Scheduler.Record(
             _owner.Loop, TraceKind.Lose, _outgoing.To, packet.Bytes.Length, $"to {RemoteAddress}, {packet}");
+        if (packet.Sequence < _holeAt && Tcp?.Retransmits(packet) == true)
+            return;
         if (packet.Kind is PacketKind.Data or PacketKind.Finish)
         {
             if (IsOrdered || packet.Sequence == 0)

@@ -53,7 +53,10 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     /// <summary>True if the other end is closed, and this one does not know it yet.</summary>
     public bool IsHalfOpen => IsOpen && _peer._state == State.Closed;
 
-    private Scheduler Scheduler => _fabric.Scheduler;
+    /// <summary>Null unless <see cref="NetworkOptions.IsLikeLinux"/> is set.</summary>
+    public TcpEnd? Tcp { get; private set; }
+
+    public Scheduler Scheduler => _fabric.Scheduler;
 
     private bool IsOrdered => _fabric.Options.Mode != DeliveryMode.Adversarial;
 
@@ -67,6 +70,13 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         var serverEnd = new SimConnection(fabric, server, back, client.Loop.Name);
         clientEnd._peer = serverEnd;
         serverEnd._peer = clientEnd;
+        if (fabric.Options.IsLikeLinux)
+        {
+            clientEnd.Tcp = new TcpEnd(clientEnd, fabric, client.Loop);
+            serverEnd.Tcp = new TcpEnd(serverEnd, fabric, server.Loop) { IsAccepted = true, Peer = clientEnd.Tcp };
+            clientEnd.Tcp.Peer = serverEnd.Tcp;
+        }
+
         return (clientEnd, serverEnd);
     }
 
@@ -95,10 +105,12 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         _handler = null;
         if (_state != State.Open)
             return;
-        if (HasUnread)
+        if (HasUnread || Tcp is { ResetsOnClose: true })
         {
             // TCP resets a connection that is closed with unread bytes, and drops unsent data.
-            _holeAt = 0;
+            if (Tcp is null)
+                _holeAt = 0;
+            Tcp?.GiveUp();
             SendControl(PacketKind.Reset, Packet.OutOfBand);
         }
         else
@@ -109,11 +121,16 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         Close();
     }
 
-    /// <summary>
-    /// Ends the connection after a crash. If the host still runs, it resets the connection at the peer.
-    /// </summary>
+    /// <summary>Ends the connection after a crash. A host that still runs tells the peer.</summary>
     public void Die(bool isPowerLoss)
     {
+        if (Tcp is not null && !isPowerLoss)
+        {
+            Dispose();
+            return;
+        }
+
+        Tcp?.GiveUp();
         if (!isPowerLoss)
             SendControl(PacketKind.Reset, Packet.OutOfBand);
         Close();
@@ -144,10 +161,12 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         }
     }
 
-    private void End(string reason)
+    /// <summary>Closes this end without a word to the peer, and tells its owner why.</summary>
+    public void End(string reason)
     {
         if (_state != State.Open)
             return;
+        Tcp?.GiveUp();
         Close();
         if (_early is not null)
             _closedEarly = reason;

@@ -51,11 +51,14 @@ internal sealed class SimVolume
         return file;
     }
 
-    public void Rename(string from, string to)
+    /// <param name="from">The old name.</param>
+    /// <param name="to">The new name.</param>
+    /// <param name="joinsPrevious">Whether a power loss keeps or loses it together with the previous change.</param>
+    public void Rename(string from, string to, bool joinsPrevious = false)
     {
         if (!_names.TryGetValue(from, out var file))
             throw new FileNotFoundException($"There is no file {from}.", from);
-        Change(new NameChange(from, to, file));
+        Change(new NameChange(from, to, file, joinsPrevious));
     }
 
     public void Delete(string name)
@@ -74,9 +77,12 @@ internal sealed class SimVolume
     /// <summary>Simulates a power loss. No process may be using the disk.</summary>
     public void LosePower(IDecisions decisions)
     {
+        var isKept = false;
         foreach (var change in _unflushed)
         {
-            if (decisions.Choose("name", 2) == 0)
+            if (!change.JoinsPrevious)
+                isKept = decisions.Choose("name", 2) == 0;
+            if (isKept)
                 change.Apply(_durable);
         }
 
@@ -105,7 +111,7 @@ internal sealed class SimVolume
         _unflushed.Add(change);
     }
 
-    private readonly record struct NameChange(string? From, string? To, SimFile File)
+    private readonly record struct NameChange(string? From, string? To, SimFile File, bool JoinsPrevious = false)
     {
         public void Apply(SortedDictionary<string, SimFile> names)
         {

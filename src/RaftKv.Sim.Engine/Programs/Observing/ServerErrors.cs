@@ -37,6 +37,7 @@ internal sealed class ServerErrors
         {
             Violation = $"{result.Violation}\n  The last exception in a request: {summary}",
             Exception = result.Exception ?? $"{summary}\n{exception}",
+            IsExceptionEarlier = result.Exception is null,
         };
     }
 

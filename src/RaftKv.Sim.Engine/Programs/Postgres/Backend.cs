@@ -16,6 +16,7 @@ internal sealed unsafe class Backend : IDisposable
     private readonly List<byte> _received = [];
     private List<byte[]> _answer = [];
     private ReadOnlyMemory<byte> _unsent;
+    private bool _isStep;
     private bool _isAnswered;
 
     /// <param name="path">The server's Unix socket.</param>
@@ -52,7 +53,14 @@ internal sealed unsafe class Backend : IDisposable
     public bool HasEnded { get; private set; }
 
     /// <summary>Begins a request. <see cref="Pump"/> sends it.</summary>
-    public void Send(byte[] request) => (_unsent, _isAnswered) = (request, false);
+    /// <param name="request">The messages.</param>
+    /// <param name="isStep">True if they end with one Execute and a Flush, so that the server waits for more.</param>
+    public void Send(byte[] request, bool isStep = false)
+    {
+        _unsent = request;
+        _isStep = isStep;
+        _isAnswered = false;
+    }
 
     public void Send(Signal signal)
     {
@@ -119,7 +127,9 @@ internal sealed unsafe class Backend : IDisposable
             _answer.Add(message);
             if (message[0] == 'K')
                 Pid = Wire.NumberAt(message, Wire.Header);
-            _isAnswered = (char)message[0] is 'Z' or 'G';
+            // A statement is complete, has failed, is empty or is suspended.
+            var endsStep = (char)message[0] is 'C' or 'E' or 'I' or 's';
+            _isAnswered = (char)message[0] is 'Z' or 'G' || (_isStep && endsStep);
         }
 
         _received.RemoveRange(0, _received.Count - rest.Length);

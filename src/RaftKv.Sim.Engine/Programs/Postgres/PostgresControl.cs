@@ -88,9 +88,9 @@ internal sealed class PostgresControl : IDisposable
     }
 
     /// <summary>Returns the answer to a request that waits for no lock.</summary>
-    public List<byte[]> Ask(Backend backend, byte[] request)
+    public List<byte[]> Ask(Backend backend, byte[] request, bool isStep = false)
     {
-        backend.Send(request);
+        backend.Send(request, isStep);
         return Run(backend) ? backend.TakeAnswer() : throw new UnsupportedProgramException(
             "A new session of PostgreSQL waits for a lock, which the simulator does not support. Change or drop a "
             + "database before other programs connect to it.");
@@ -119,13 +119,12 @@ internal sealed class PostgresControl : IDisposable
     /// <summary>Runs a statement as the superuser, and returns the values of its only column.</summary>
     private IEnumerable<string> Rows(string sql)
     {
-        const int FirstValue = Wire.Header + sizeof(short) + sizeof(int);
         _admin ??= Open(
             Version3, new Dictionary<string, string> { ["user"] = "simulator_admin", ["database"] = "postgres" })
             .Backend;
         var answer = Ask(_admin, Wire.Query(sql));
         return _admin.HasEnded
             ? throw new IOException("PostgreSQL has closed the simulator's own connection.")
-            : answer.Where(message => message[0] == 'D').Select(row => Wire.Text(row.AsSpan(FirstValue)));
+            : Wire.FirstColumn(answer);
     }
 }

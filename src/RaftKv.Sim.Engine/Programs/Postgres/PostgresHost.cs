@@ -31,6 +31,9 @@ internal sealed class PostgresHost : IDisposable
     public PostgresControl Control { get; }
     public IDecisions Choose { get; }
 
+    /// <summary>False until a client has mentioned a time-out. Sessions need not ask for their values before.</summary>
+    public bool UsesTimeouts { get; set; }
+
     /// <summary>Gives a real process the number by which programs know it.</summary>
     public int Register(int pid) => _numbers[pid] = ++_lastNumber;
 

@@ -9,10 +9,18 @@ namespace RaftKv.Sim.Programs;
 internal sealed partial class PostgresSession(PostgresHost host, SimConnection client) : IConnectionHandler, IDisposable
 {
     private const string Cancelled = "57014";
-    private const char Idle = 'I';
+    private const char Idle = 'I', Failed = 'E';
+
+    /// <summary>The mean time between two <see cref="RequestSteps"/>.</summary>
+    private static readonly TimeSpan _stepTime = TimeSpan.FromMicroseconds(300);
 
     private readonly RequestReader _reader = new();
-    private readonly SqlRewriter _sql = new();
+    private readonly SqlRewriter _sql = new(host.Node.Time);
+    private readonly SessionTimeouts _timeouts = new();
+    private readonly RequestSteps _steps = new();
+
+    /// <summary>The answers to the earlier steps. The server sends them at the end of the request.</summary>
+    private readonly List<byte[]> _answers = [];
     private readonly Queue<byte[]> _unsent = [];
     private Backend? _backend;
     private ITimer? _timeout;
@@ -39,7 +47,9 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     public bool HasEnded { get; private set; }
 
     /// <summary>Like the real server, a session notices that its client is gone only after its statement.</summary>
-    public bool CanProceed => !HasEnded && !IsWaiting && (_reader.Requests.Count > 0 || _reader.IsAtEnd);
+    public bool CanProceed => !HasEnded && !IsInRequest && (_reader.Requests.Count > 0 || _reader.IsAtEnd);
+
+    private bool IsInRequest => IsWaiting || !_steps.IsEmpty;
 
     private SimTime Clock => host.Node.Time;
 
@@ -76,15 +86,15 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         }
         else
         {
-            (_statementStart, _statementTimestamp) = (Clock.GetUtcNow(), Clock.GetTimestamp());
             if (_state == Idle)
-                _transactionStart = _statementStart;
-            _backend.Send([.. request.SelectMany(_sql.Rewrite)]);
-            Resume();
+                _transactionStart = Clock.GetUtcNow();
+            host.UsesTimeouts |= request.Exists(MentionsTimeout);
+            _steps.Begin(request.Select(_sql.Rewrite), isInTransaction: _state != Idle);
+            RunStep();
         }
     }
 
-    /// <summary>Lets the present request run until it is answered, or waits for a lock.</summary>
+    /// <summary>Lets the present step run until it is answered, or waits for a lock.</summary>
     public void Resume()
     {
         _timeout?.Dispose();
@@ -93,7 +103,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         if (IsWaiting)
             LimitWait();
         else
-            Answer(_backend!.TakeAnswer());
+            EndStep(_backend!.TakeAnswer());
     }
 
     /// <summary>Cancels a statement that waits for a lock. Other statements take no time.</summary>
@@ -110,7 +120,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     /// <summary>Passes on what the sessions that have just run have sent with NOTIFY.</summary>
     public void DeliverNotifications()
     {
-        if (!_hasListened || HasEnded || IsWaiting || _state != Idle)
+        if (!_hasListened || HasEnded || IsInRequest || _state != Idle)
             return;
         // The server sends pending notifications before it answers a Sync.
         var answer = host.Control.Ask(_backend!, Wire.Message('S', []));
@@ -125,6 +135,45 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
             _backend?.Dispose();
         (HasEnded, IsWaiting) = (true, false);
     }
+
+    private static bool MentionsTimeout(byte[] message) =>
+        Rules.AreThird && Wire.Text(message).Contains("_timeout", StringComparison.OrdinalIgnoreCase);
+
+    private void RunStep()
+    {
+        _statementStart = Clock.GetUtcNow();
+        _statementTimestamp = Clock.GetTimestamp();
+        var step = _steps.Take();
+        _backend!.Send(step, isStep: !_steps.IsEmpty);
+        Resume();
+    }
+
+    private void EndStep(List<byte[]> messages)
+    {
+        _answers.AddRange(messages);
+        // A COPY that asks for rows ignores the Sync.
+        if (_backend!.HasEnded || messages is [.., [(byte)'G', ..]])
+            _steps.Clear();
+        if (_steps.IsEmpty)
+        {
+            List<byte[]> answers = [.. _answers];
+            _answers.Clear();
+            Answer(answers);
+        }
+        else if (messages is [.., [(byte)'E', ..]])
+        {
+            _steps.SkipStatements();
+            RunStep();
+        }
+        else
+        {
+            if (host.UsesTimeouts && _steps.HasStatement)
+                _answers.AddRange(_timeouts.Read(host.Control, _backend, isInRequest: true));
+            _timeout = After(host.Choose.Exponential("step", _stepTime), RunStep);
+        }
+    }
+
+    private TimeSpan? TimeoutOf(string name) => _sql.OlderTimeouts?.Of(name) ?? _timeouts.Of(name);
 
     private void End()
     {
@@ -154,10 +203,14 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         var parameters = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var pair in Wire.Text(message.AsSpan(Rest)).Split('\0').Chunk(2))
         {
-            if (pair is [not "" and var name, var value])
-                parameters[name] = name == "options" ? _sql.RewriteOptions(value) : value;
+            if (pair is not [not "" and var name, var value])
+                continue;
+            if (Rules.AreThird && SessionTimeouts.Names.Contains(name))
+                name = SessionTimeouts.Prefix + name;
+            parameters[name] = name == "options" ? _sql.RewriteOptions(value) : value;
         }
 
+        host.UsesTimeouts |= MentionsTimeout(message);
         if (parameters.ContainsKey("replication"))
             throw new UnsupportedProgramException(
                 "The simulator does not support PostgreSQL's replication protocol. Poll a table, or use LISTEN.");
@@ -186,9 +239,11 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
             return;
         // A COPY that asks for rows is in the middle of a transaction.
         _state = last[0] == 'Z' ? (char)state : 'T';
+        if (host.UsesTimeouts && last[0] == 'Z' && _state != Failed)
+            Send([.. _timeouts.Read(host.Control, _backend, isInRequest: false).SelectMany(Translate)]);
         if (_state == Idle)
-            _sql.TransactionEnded();
-        else if (last[0] == 'Z' && _sql.Timeout("idle_in_transaction_session_timeout") is { } limit)
+            _sql.OlderTimeouts?.TransactionEnded();
+        else if (last[0] == 'Z' && TimeoutOf(SessionTimeouts.OfIdleTransaction) is { } limit)
             _timeout = After(limit, EndIdleTransaction);
     }
 
@@ -220,8 +275,8 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
 
     private void LimitWait()
     {
-        var forLock = _sql.Timeout("lock_timeout");
-        var forStatement = _sql.Timeout("statement_timeout") - Clock.GetElapsedTime(_statementTimestamp);
+        var forLock = TimeoutOf(SessionTimeouts.OfLock);
+        var forStatement = TimeoutOf(SessionTimeouts.OfStatement) - Clock.GetElapsedTime(_statementTimestamp);
         var (limit, code, name) = forLock is null || forStatement <= forLock
             ? (forStatement, Cancelled, "statement")
             : (forLock, "55P03", "lock");
@@ -238,6 +293,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
 
     private void Send(byte[] bytes)
     {
+        RunValues.Record(client.Scheduler, client.Scheduler.Current!, "sends", bytes);
         _unsent.Enqueue(bytes);
         if (_unsent.Count == 1)
             Flush();

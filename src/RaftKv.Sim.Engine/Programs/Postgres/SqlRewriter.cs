@@ -1,37 +1,39 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftKv.Sim.Compatibility;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
 /// Takes the real clock out of the SQL of one session. Keywords such as CURRENT_TIMESTAMP become calls of the functions
-/// in functions.sql. Time-outs become 0 for the server, and the session applies them in simulated time.
+/// in functions.sql, and time-outs get the names of <see cref="SessionTimeouts"/>.
 /// </summary>
-internal sealed partial class SqlRewriter
+/// <param name="clock">The clock of the server.</param>
+internal sealed partial class SqlRewriter(SimTime clock)
 {
-    private const string Timeouts = "statement_timeout|lock_timeout|idle_in_transaction_session_timeout";
-    private const string Amount = @"(?<amount>\d{1,10})\s*(?<unit>ms|s|min|h|d)?";
-    private const string StatementStart = @"(?<=(^|;|\*/|--[^\n]*\n)\s*)";
+    /// <summary>The extensions that the simulator installs although they need a superuser, as a pattern.</summary>
+    public const string Extensions = "amcheck|autoinc|bloom|dict_xsyn|earthdistance|insert_username|intagg"
+        + "|pg_buffercache|pg_freespacemap|pg_prewarm|pg_stat_statements|pg_visibility|pgrowlocks|pgstattuple|refint"
+        + "|sslinfo|vector";
+
+    private const string Timeouts =
+        $"{SessionTimeouts.OfStatement}|{SessionTimeouts.OfLock}|{SessionTimeouts.OfIdleTransaction}";
+
+    private const string Amount = SessionTimeouts.Amount;
+    private const string StatementStart = @"(?<=(^|;|\*/|--[^\n]*\n|\b(BEGIN|THEN|ELSE|LOOP)\s)\s*)";
+    private const string TimeType = @"(TIMESTAMP(TZ)?(\s*\(\d\))?(\s+WITH(OUT)?\s+TIME\s+ZONE)?|DATE)";
+    private const string Moment = @"'\(?(?<moment>now|today|tomorrow|yesterday)(\(\))?\)?'";
 
     private const RegexOptions Syntax = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
         | RegexOptions.Singleline | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
 
-    // The values of the connection, of SET and of SET LOCAL. Each hides those before it.
-    private readonly Dictionary<string, TimeSpan> _ofConnection = [], _ofSession = [], _ofTransaction = [];
-
-    /// <summary>Returns the present value of a time-out, such as lock_timeout; null if it is off.</summary>
-    public TimeSpan? Timeout(string name) =>
-        (_ofTransaction.TryGetValue(name, out var time) || _ofSession.TryGetValue(name, out time)
-            || _ofConnection.TryGetValue(name, out time)) && time > TimeSpan.Zero ? time : null;
-
-    public void TransactionEnded() => _ofTransaction.Clear();
+    /// <summary>The time-outs under older rules; otherwise null.</summary>
+    public TimeoutsFromText? OlderTimeouts { get; } = Rules.AreThird ? null : new();
 
     /// <summary>Rewrites the options of a connection, such as <c>-c lock_timeout=5s</c>.</summary>
-    public string RewriteOptions(string options) => Option().Replace(options, match =>
-    {
-        _ofConnection[NameOf(match)] = DurationOf(match);
-        return $"{NameOf(match)}=0";
-    });
+    public string RewriteOptions(string options) =>
+        Option().Replace(options, match => OlderTimeouts?.RewriteOption(match) ?? WithPrefix(match));
 
     /// <summary>Rewrites the SQL in a message Query or Parse. Other messages stay as they are.</summary>
     public byte[] Rewrite(byte[] message)
@@ -57,37 +59,41 @@ internal sealed partial class SqlRewriter
             return $"{groups["function"]}{groups["tag"]}{body}{groups["tag"]}";
         }
 
-        if (groups["reset"].Success && !isInFunction)
-        {
-            foreach (var values in new[] { _ofSession, _ofTransaction })
-            {
-                if (groups["name"].Success)
-                    values.Remove(NameOf(match));
-                else
-                    values.Clear();
-            }
-        }
-
-        if (!groups["amount"].Success)
-            return match.Value;
-        if (!isInFunction)
-        {
-            _ofTransaction.Remove(NameOf(match));
-            (groups["local"].Success ? _ofTransaction : _ofSession)[NameOf(match)] = DurationOf(match);
-        }
-
-        return $"SET {groups["local"]} {NameOf(match)} = 0";
+        if (OlderTimeouts is not null)
+            return OlderTimeouts.Rewrite(match, isInFunction);
+        // The server converts such a literal when it parses the statement: in a function, at its call.
+        if (groups["moment"].Success && !isInFunction)
+            return Literal(Lower(groups["moment"].Value));
+        if (groups["extension"].Success)
+            return Install(groups);
+        return groups["name"].Success ? WithPrefix(match) : match.Value;
     }
 
-    private static string NameOf(Match match) => Lower(match.Groups["name"].Value);
+    private string Literal(string moment)
+    {
+        var now = clock.GetUtcNow().UtcDateTime;
+        var time = moment switch
+        {
+            "today" => now.Date,
+            "tomorrow" => now.Date.AddDays(1),
+            "yesterday" => now.Date.AddDays(-1),
+            _ => now,
+        };
+        return string.Create(CultureInfo.InvariantCulture, $"'{time:yyyy-MM-dd HH:mm:ss.ffffff}+00'");
+    }
 
-    private static string Lower(string word) => string.Concat(word.Select(char.ToLowerInvariant));
+    private static string Install(GroupCollection groups)
+    {
+        return $"CALL pg_catalog.simulated_extension('{Lower(groups["extension"].Value)}', "
+            + $"{groups["mayExist"].Success}, {Text("schema")}, {Text("version")}, {groups["cascade"].Success})";
 
-    private static TimeSpan DurationOf(Match match) => TimeSpan.FromMilliseconds(Math.Min(
-        int.MaxValue,
-        long.Parse(match.Groups["amount"].Value, CultureInfo.InvariantCulture) * Lower(match.Groups["unit"].Value)
-            switch
-        { "s" => 1000, "min" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 1 }));
+        string Text(string name) => groups[name].Success ? $"'{groups[name].Value}'" : "NULL";
+    }
+
+    private static string WithPrefix(Match match) =>
+        match.Value.Insert(match.Groups["name"].Index - match.Index, SessionTimeouts.Prefix);
+
+    public static string Lower(string word) => string.Concat(word.Select(char.ToLowerInvariant));
 
     [GeneratedRegex($@"\b(?<name>{Timeouts})={Amount}(?!\S)", Syntax)]
     private static partial Regex Option();
@@ -95,12 +101,17 @@ internal sealed partial class SqlRewriter
     /// <summary>Matches comments, quoted texts and other words, too, so that nothing inside them changes.</summary>
     [GeneratedRegex(
         $$"""
-        --[^\n]* | /\*.*?\*/ | E'([^'\\]|\\.|'')*' | '[^']*' | "[^"]*"
+        (?=') ((?<=\b{{TimeType}}\s+((NOT\s+)?NULL\s+)?(DEFAULT\s+)?) {{Moment}}
+            | {{Moment}} (?=\s*::\s*{{TimeType}}\b))
+        | --[^\n]* | /\*.*?\*/ | E'([^'\\]|\\.|'')*' | '[^']*' | "[^"]*"
         | (?<function>(AS|DO(\s+LANGUAGE\s+\w+)?)\s+)? (?<tag>\$([a-z_]\w*)?\$) (?<body>.*?) \k<tag>
         | (?=SET\s) {{StatementStart}} SET\s+ ((?<local>LOCAL)\s+|SESSION\s+)? (?<name>{{Timeouts}})
             (\s*=\s*|\s+TO\s+) ('{{Amount}}'|(?<amount>\d{1,10})(?![\w.]))
         | (?=[SRD]) {{StatementStart}} (?<reset>(RESET|DISCARD)\s+ALL\b | RESET\s+(?<name>{{Timeouts}})\b
-            | SET\s+(?<name>{{Timeouts}})(\s*=\s*|\s+TO\s+)DEFAULT\b)
+            | SET\s+((LOCAL|SESSION)\s+)?(?<name>{{Timeouts}})(\s*=\s*|\s+TO\s+)DEFAULT\b)
+        | SHOW\s+(?<name>{{Timeouts}})\b
+        | CREATE\s+EXTENSION\s+ (?<mayExist>IF\s+NOT\s+EXISTS\s+)? "?(?<extension>{{Extensions}})\b"? (\s+WITH\b)?
+            (\s+SCHEMA\s+(?<schema>\w+|"[^"']+") | \s+VERSION\s+['"]?(?<version>[\w.]+)['"]? | \s+(?<cascade>CASCADE))*
         | (?<!\.|\bAS\s+) (?<clock>CURRENT_(TIMESTAMP|TIME|DATE)|LOCALTIME(STAMP)?) (?![\w$\x80-\xff])
             (?=(?<digits>\s*\()?)
         | [\w\x80-\xff][\w$\x80-\xff]*

@@ -34,6 +34,13 @@ internal static class Wire
         ? Array.Find(Text(message.AsSpan(Header)).Split('\0'), field => field.StartsWith(name))?[1..]
         : null;
 
+    /// <summary>Returns the values of an answer with one column.</summary>
+    public static IEnumerable<string> FirstColumn(IEnumerable<byte[]> answer)
+    {
+        const int FirstValue = Header + sizeof(short) + sizeof(int);
+        return answer.Where(message => message[0] == 'D').Select(row => Text(row.AsSpan(FirstValue)));
+    }
+
     public static byte[] Number(int value)
     {
         var bytes = new byte[sizeof(int)];

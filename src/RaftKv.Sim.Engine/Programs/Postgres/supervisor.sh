@@ -1,6 +1,6 @@
 # Runs a private PostgreSQL server. Each line of input restarts it with the data that it had at first. At the end of the
 # input, the script stops the server and deletes its folder. So it also cleans up after a simulator that was killed.
-programs=$1 temp=$2 database=$3 functions=$4
+programs=$1 temp=$2 database=$3 functions=$4 locale=$5
 folder= server=
 
 stop() {
@@ -20,6 +20,10 @@ fail() {
     exit 1
 }
 
+create() {
+    "$programs/initdb" -D first -U simulator_admin -A trust -E UTF8 --no-sync --wal-segsize=1 "$@" >log 2>&1
+}
+
 run_sql() {
     printf '%s\n' "$2" | "$programs/postgres" --single -j -D first -c exit_on_error=on "$1" >/dev/null 2>log || fail
 }
@@ -31,7 +35,12 @@ name=raftkv-sim-postgres.XXXXXX
 folder=$(mktemp -d "$temp/$name" 2>/dev/null || mktemp -d "/tmp/$name") && cd "$folder" || exit 1
 echo "$folder"
 
-"$programs/initdb" -D first -U simulator_admin -A trust -E UTF8 --no-locale --no-sync --wal-segsize=1 >log 2>&1 || fail
+if [ "$locale" = english ]; then
+    # Few machines have the C library's locale en_US. Before version 15, PostgreSQL cannot use that of ICU.
+    create --locale=C.UTF-8 --locale-provider=icu --icu-locale=en-US || create --locale=C.UTF-8 || fail
+else
+    create --no-locale || fail
+fi
 cat >first/postgresql.conf <<END
 listen_addresses = ''
 unix_socket_directories = '$folder'
@@ -56,6 +65,11 @@ log_lock_waits = on
 log_min_messages = log
 log_min_error_statement = panic
 log_error_verbosity = terse
+
+# The simulator applies these in place of the real time-outs.
+simulated.statement_timeout = 0
+simulated.lock_timeout = 0
+simulated.idle_in_transaction_session_timeout = 0
 END
 for each in template0 template1 postgres; do run_sql "$each" "$functions"; done
 # A superuser could write real files and reach real servers.

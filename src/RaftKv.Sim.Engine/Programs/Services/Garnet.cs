@@ -17,8 +17,13 @@ internal static class Garnet
     private static string[][] Defaults =>
     [
         ["--bind", "0.0.0.0"], ["--memory", "64m"], ["--page", "1m"], ["--index", "1m"],
-        ["--device-type", "RandomAccess"],
+        ["--device-type", "RandomAccess"], .. Rules.AreThird ? [["--lua"]] : Array.Empty<string[]>(),
     ];
+
+    /// <summary>Returns whether a native function, "NAME of LIBRARY", belongs to the Lua of this server.</summary>
+    /// <remarks>Lua only computes: the server gives scripts no files, clocks or sockets.</remarks>
+    public static bool MayCall(string function) =>
+        function.EndsWith(" of lua54", StringComparison.Ordinal) && ProgramProcess.Current.Host.IsRedis;
 
     /// <summary>Returns whether a program has the package.</summary>
     public static bool IsBeside(string? program) =>

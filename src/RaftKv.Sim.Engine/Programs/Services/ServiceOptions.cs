@@ -51,7 +51,7 @@ internal sealed record ServiceOptions
     /// <summary>The first problem of this service alone; null: there is none.</summary>
     [JsonIgnore]
     public string? Problem => !IsHostName(Name)
-            ? $"'{Name}' cannot name a service. Use up to 60 letters, digits and hyphens, with a letter first."
+            ? $"'{Name}' cannot name a service. Use up to 60 letters, digits, hyphens and dots, with a letter first."
         : Cause is { } cause ? $"The service '{Name}': {cause}"
         : null;
 
@@ -102,7 +102,8 @@ internal sealed record ServiceOptions
     private static string[] Words(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static bool IsHostName(string name) => name.Length is > 0 and <= 60 && char.IsAsciiLetter(name[0])
-        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-');
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.')
+        && Array.TrueForAll(name.Split('.'), label => label is [not '-', ..]);
 }
 
 /// <summary>What runs on the hosts of a service.</summary>

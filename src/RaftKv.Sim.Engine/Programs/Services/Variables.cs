@@ -40,7 +40,12 @@ internal static class Variables
         if (options.Services.Any(other => other.Kind == ServiceKind.Postgres))
             all["PGGSSENCMODE"] = "disable";
         if (service is { Port: { } port, ConnectionString: null })
-            all["ASPNETCORE_URLS"] = $"http://*:{port}";
+        {
+            // A name with dots belongs to the mock of an outside API, which its callers reach with HTTPS.
+            var hasHttps = service.Name.Contains('.', StringComparison.Ordinal) && port != 443;
+            all["ASPNETCORE_URLS"] = $"http://*:{port}{(hasHttps ? ";https://*:443" : "")}";
+        }
+
         foreach (var own in new[] { options.Environment, service.Environment })
         {
             // .NET's configuration ignores case, so an earlier variable in another spelling could win.

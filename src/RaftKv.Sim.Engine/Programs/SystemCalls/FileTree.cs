@@ -60,8 +60,8 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
 
         var folder = FolderName(from);
         string[] names = [.. Volume.Files.Keys.Where(name => name.StartsWith(folder, StringComparison.Ordinal))];
-        foreach (var name in names)
-            Volume.Rename(name, FolderName(to) + name[folder.Length..]);
+        foreach (var (index, name) in names.Index())
+            Volume.Rename(name, FolderName(to) + name[folder.Length..], joinsPrevious: index > 0 && Rules.AreThird);
     }
 
     /// <summary>The names in a folder. The names of folders end with a slash.</summary>

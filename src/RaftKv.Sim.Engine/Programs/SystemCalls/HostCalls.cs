@@ -62,6 +62,8 @@ internal static unsafe class HostCalls
         if (AddressOf(name) is { } address)
             return [address];
         var process = ProgramProcess.Current;
+        if (process.Host.Apis.Any(api => api.HasHost(name)))
+            return [AddressOf("client")!.Value];
         if (process.Host.Services.FirstOrDefault(each => name.Equals(each.Name, StringComparison.OrdinalIgnoreCase))
             is not { } service)
             return [];

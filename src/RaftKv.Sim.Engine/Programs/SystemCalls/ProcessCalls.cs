@@ -44,7 +44,7 @@ internal static unsafe class ProcessCalls
     public static void Forbidden(object function)
     {
         using var outside = HookTable.Leave();
-        if (OpenSsl.Allows($"{function}"))
+        if (OpenSsl.Allows($"{function}") || Garnet.MayCall($"{function}"))
             return;
         ProgramProcess.Current.ThrowIfEnded();
         // No program has a plan for a system without the C library.

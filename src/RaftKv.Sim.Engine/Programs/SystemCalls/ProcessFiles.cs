@@ -251,8 +251,10 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             return 0;
         }
 
+        // Linux promises no order.
+        var names = Tree.List(name).OrderBy(_ => Rules.AreThird ? process.Entropy.Choose("order", int.MaxValue) : 0);
         var handle = process.NextDescriptor();
-        _listings.Add(handle, new Queue<string>(Tree.List(name)));
+        _listings.Add(handle, new Queue<string>(names));
         return handle;
     }
 

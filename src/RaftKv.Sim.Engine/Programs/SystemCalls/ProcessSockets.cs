@@ -69,6 +69,8 @@ internal sealed class ProcessSockets(ProgramProcess process)
             Unsupported.Hint(
                 $"{host.Name} listens at port {remote.Port} only on localhost, so {OwnName} cannot reach it. Let it "
                 + $"listen on all addresses, for example with --urls http://*:{remote.Port}.");
+        socket.LeadsToDatabase = host is not null && process.Host.Services.Any(
+            service => service.ConnectionString is not null && service.Hosts.Contains(host.Name));
         return socket.Connect(
             remote with { Address = address }, host is null ? null : AddressOf(host.Name, remote.Port, false));
     }
@@ -114,6 +116,7 @@ internal sealed class ProcessSockets(ProgramProcess process)
         var (own, other) = isLocal
             ? (Endpoint.Loopback, Endpoint.Loopback)
             : (OwnAddress, Endpoint.AddressOf(peer.Index));
+        socket.Options.Inherit(listener.Options);
         socket.Adopt(connection, new Endpoint(own, port), new Endpoint(other, NextPort()));
         listener.AddPending(socket);
     }

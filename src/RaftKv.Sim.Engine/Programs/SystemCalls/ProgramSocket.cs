@@ -10,14 +10,22 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     /// <summary>A program that reads the end of one connection this often has not noticed it.</summary>
     private const int MaxEofReads = 100;
 
+    /// <summary>Linux repeats its request to connect six times, and waits twice as long each time.</summary>
+    private const int ConnectAttempts = 7;
+
     private static readonly TimeSpan _retryWhenFull = TimeSpan.FromMilliseconds(1);
 
     private readonly List<Waiter> _waiters = [];
     private readonly ByteQueue _received = new();
+    private readonly MissingCommands? _missingCommands = process.Host.IsRedis ? new(process.Host.Node.Name) : null;
     private SimConnection? _connection;
     private bool _isEnded;
     private bool _hasFinished;
+    private bool _isClosed;
     private int _eofReads;
+
+    /// <summary>True after the peer has closed. The next send still succeeds, and the peer resets then.</summary>
+    private bool _swallowsSend;
 
     /// <summary>True while the system's buffer has no room, so that a non-blocking socket sends nothing.</summary>
     private bool _isFull;
@@ -40,6 +48,14 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     /// <summary>The time after which a blocking read gives up, in ticks; -1: never.</summary>
     public long ReceiveTimeoutTicks { get; set; } = -1;
 
+    /// <summary>The time after which a blocking send gives up, in ticks; -1: never.</summary>
+    public long SendTimeoutTicks { get; set; } = -1;
+
+    public SocketOptions Options { get; } = new();
+
+    /// <summary>True if the peer is a database or another ready-made server.</summary>
+    public bool LeadsToDatabase { get; set; }
+
     public bool IsConnected => _connection is not null;
     public int Available => _received.Count;
     public bool IsReadable => _received.Count > 0 || _isEnded || Pending.Count > 0 || HasFailed;
@@ -47,7 +63,24 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
 
     private bool HasFailed => Error is not SocketError.None and not SocketError.InProgress;
 
+    /// <summary>The watch that wants to know about this connection; null: none does.</summary>
+    private StartWatch? DatabaseWatch => LeadsToDatabase ? process.Start : null;
+
+    /// <summary>The free bytes of the send buffer. It fills up when the peer does not read.</summary>
+    private int Room => _connection is { IsOpen: true, Tcp: { } tcp }
+        ? Math.Max(0, SendBufferBytes - tcp.BufferedBytes)
+        : int.MaxValue;
+
+    private int SendBufferBytes => Options.SendBufferBytes ?? process.Host.World.Network.Options.SendBufferBytes;
+
     public void Listen() => IsListening = true;
+
+    /// <summary>Lets the present <see cref="Options"/> take effect.</summary>
+    public void ApplyOptions()
+    {
+        if (_connection?.Tcp is { } tcp)
+            Options.ApplyTo(tcp);
+    }
 
     /// <summary>Connects to another process, and waits for the result if the socket is blocking.</summary>
     public int Connect(Endpoint remote, string? address)
@@ -57,6 +90,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         if (address is null)
             return SocketError.HostUnreachable;
         (Remote, Error) = (remote, SocketError.InProgress);
+        DatabaseWatch?.Asked();
         // The answer arrives on the loop of this process.
         SynchronizationContext.SetSynchronizationContext(process.Loop);
         _ = ConnectAsync(address);
@@ -71,10 +105,11 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     public void Adopt(IConnection connection, Endpoint local, Endpoint remote)
     {
         (Local, Remote, _connection) = (local, remote, (SimConnection)connection);
+        ApplyOptions();
         connection.Start(this);
     }
 
-    /// <summary>Sends bytes. A non-blocking socket may take only the first of them.</summary>
+    /// <summary>Sends bytes. The socket may take only the first of them.</summary>
     public int Send(ReadOnlySpan<byte> bytes, out int count)
     {
         process.ThrowIfEnded();
@@ -83,11 +118,20 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return TakeError();
         if (_connection is null)
             return SocketError.NotConnected;
-        if (_isEnded && _hasFinished)
+        if (_swallowsSend)
+        {
+            _swallowsSend = false;
+            count = bytes.Length;
+            return SocketError.None;
+        }
+
+        if (_hasFinished && (_isEnded || Rules.AreThird))
             return SocketError.BrokenPipe;
         if (_isFull && !IsBlocking)
             return SocketError.TryAgain;
-        var taken = IsBlocking ? bytes.Length : process.Host.BytesTaken(bytes.Length);
+        if (Room == 0 && !WaitForRoom())
+            return SocketError.TryAgain;
+        var taken = Math.Min(Room, IsBlocking ? bytes.Length : process.Host.BytesTaken(bytes.Length));
         while (!_connection.Send(bytes[..taken]))
         {
             if (HasFailed)
@@ -104,6 +148,10 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         }
 
         RunValues.Record(process, "sends", bytes[..taken]);
+        _missingCommands?.Answered(bytes);
+        DatabaseWatch?.Asked();
+        if (_connection.Tcp is { IsAccepted: true })
+            process.Start.Served();
         if (taken < bytes.Length)
             Fill();
         count = taken;
@@ -119,6 +167,9 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         if (_received.Count > 0)
         {
             count = _received.Read(destination, isPeek);
+            _connection!.Tcp?.UnreadBytes = _received.Count;
+            DatabaseWatch?.Answered();
+            _missingCommands?.Asked(destination[..count]);
             return SocketError.None;
         }
 
@@ -128,6 +179,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return SocketError.NotConnected;
         if (!_isEnded)
             return SocketError.TryAgain;
+        DatabaseWatch?.Failed();
         if (++_eofReads == MaxEofReads)
             process.Scheduler.Fail(process.Loop, new InvariantViolationException("programs notice closed connections",
                 $"this code has read the end of one connection {MaxEofReads} times:\n{ProcessCalls.Callers()}"));
@@ -137,6 +189,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     /// <summary>Says that nothing more will be sent. The peer can still send.</summary>
     public void FinishSending()
     {
+        _swallowsSend = false;
         if (_connection is null || _hasFinished)
             return;
         _hasFinished = true;
@@ -152,16 +205,21 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     public void Close()
     {
         Signal = null;
+        _isClosed = true;
         if (_connection is { } connection)
         {
             // The system resets a connection whose data nobody has read.
-            if (_received.Count > 0)
+            if (_received.Count > 0 && connection.Tcp is null)
                 connection.Refuse();
             connection.Dispose();
         }
 
         foreach (var pending in Pending)
+        {
+            pending._connection!.Tcp?.AbortsOnClose = true;
             pending.Close();
+        }
+
         Wake();
     }
 
@@ -203,32 +261,68 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             _isEnded = true;
         else
             _received.Add(bytes);
+        _connection!.Tcp?.UnreadBytes = _received.Count;
         Changed(bytes.IsEmpty ? SocketSignal.Read | SocketSignal.ReadClose : SocketSignal.Read);
     }
 
     void IConnectionHandler.Closed(string reason)
     {
+        _swallowsSend = Rules.AreThird && !_hasFinished && reason == "closed by the peer";
         _isEnded = _hasFinished = true;
         if (reason.StartsWith("timed out", StringComparison.Ordinal))
             Error = SocketError.TimedOut;
         else if (reason != "closed by the peer")
             Error = SocketError.ConnectionReset;
+        if (HasFailed)
+            DatabaseWatch?.Failed();
         Changed(SocketSignal.Read | SocketSignal.Write | SocketSignal.ReadClose | SocketSignal.Close);
     }
 
     private async Task ConnectAsync(string address)
     {
-        var (connection, problem) = await process.Network.ConnectAsync(address, CancellationToken.None);
+        var (connection, problem) = await (Rules.AreThird
+            ? ConnectPatientlyAsync(address)
+            : process.Network.ConnectAsync(address, CancellationToken.None));
+        if (_isClosed && Rules.AreThird)
+        {
+            connection?.Dispose();
+            return;
+        }
+
         if (connection is null)
         {
+            DatabaseWatch?.Failed();
             Error = problem == "refused" ? SocketError.ConnectionRefused : SocketError.TimedOut;
             Changed(SocketSignal.Write | SocketSignal.Close | SocketSignal.Error);
             return;
         }
 
         (_connection, Error) = ((SimConnection)connection, SocketError.None);
+        ApplyOptions();
         connection.Start(this);
         Changed(SocketSignal.Write);
+    }
+
+    private async ValueTask<ConnectResult> ConnectPatientlyAsync(string address)
+    {
+        for (var number = 1; ; number++)
+        {
+            var attempt = new ConnectAttempt(process.Host.World.Network, (SimNetwork)process.Network, address)
+            {
+                Timeout = TimeSpan.FromSeconds(1 << (number - 1)),
+            };
+            var result = await attempt.StartAsync(CancellationToken.None);
+            if (result.Connection is not null || result.IsRefused || _isClosed || number == ConnectAttempts)
+                return result;
+        }
+    }
+
+    /// <returns>False if the socket does not block, or after the time-out.</returns>
+    private bool WaitForRoom()
+    {
+        if (!_isFull)
+            Fill();
+        return IsBlocking && WaitUntil(() => Room > 0, SendTimeoutTicks);
     }
 
     private void Fill()
@@ -236,6 +330,12 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         _isFull = true;
         process.Host.World.After(_retryWhenFull, () =>
         {
+            if (Room == 0)
+            {
+                Fill();
+                return;
+            }
+
             _isFull = false;
             Changed(SocketSignal.Write);
         });

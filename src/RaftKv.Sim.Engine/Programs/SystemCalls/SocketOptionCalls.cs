@@ -58,28 +58,77 @@ internal static unsafe class SocketOptionCalls
         return SocketError.None;
     }
 
-    // Nothing else depends on these options in the simulated network.
-    public static int SetSendTimeout(nint descriptor, int milliseconds) => SocketError.None;
-
-    public static int SetSockOpt(nint descriptor, int level, int option, byte* value, int length) => SocketError.None;
-
-    public static int SetRawSockOpt(nint descriptor, int level, int option, byte* value, int length) =>
-        SocketError.None;
-
-    public static int SetLingerOption(nint descriptor, void* option) => SocketError.None;
-
-    public static int GetSockOpt(nint descriptor, int level, int option, byte* value, int* length)
+    public static int SetSendTimeout(nint descriptor, int milliseconds)
     {
-        new Span<byte>(value, *length).Clear();
+        if (WithOptions(descriptor) is { } socket)
+            socket.SendTimeoutTicks = milliseconds <= 0 ? -1 : milliseconds * TimeSpan.TicksPerMillisecond;
         return SocketError.None;
     }
 
-    public static int GetRawSockOpt(nint descriptor, int level, int option, byte* value, int* length) =>
-        GetSockOpt(descriptor, level, option, value, length);
-
-    public static int GetLingerOption(nint descriptor, long* option)
+    public static int SetSockOpt(nint descriptor, int level, int option, byte* value, int length)
     {
-        *option = 0;
+        using var outside = HookTable.Leave();
+        return Set(descriptor, SocketOptions.KeyOf(level, option), value, length);
+    }
+
+    public static int SetRawSockOpt(nint descriptor, int level, int option, byte* value, int length)
+    {
+        using var outside = HookTable.Leave();
+        return Set(descriptor, new(level, option), value, length);
+    }
+
+    public static int SetLingerOption(nint descriptor, Linger* option)
+    {
+        using var outside = HookTable.Leave();
+        if (WithOptions(descriptor) is { } socket)
+        {
+            socket.Options.Linger = *option;
+            socket.ApplyOptions();
+        }
+
+        return SocketError.None;
+    }
+
+    public static int GetSockOpt(nint descriptor, int level, int option, byte* value, int* length)
+    {
+        using var outside = HookTable.Leave();
+        return Get(descriptor, SocketOptions.KeyOf(level, option), value, length);
+    }
+
+    public static int GetRawSockOpt(nint descriptor, int level, int option, byte* value, int* length)
+    {
+        using var outside = HookTable.Leave();
+        return Get(descriptor, new(level, option), value, length);
+    }
+
+    public static int GetLingerOption(nint descriptor, Linger* option)
+    {
+        using var outside = HookTable.Leave();
+        *option = WithOptions(descriptor)?.Options.Linger ?? default;
+        return SocketError.None;
+    }
+
+    /// <summary>Under older rules, sockets ignore their options, and all read as 0.</summary>
+    private static ProgramSocket? WithOptions(nint descriptor) => Rules.AreThird ? Sockets.Find(descriptor) : null;
+
+    private static int Set(nint descriptor, SocketOptions.Key key, byte* value, int length)
+    {
+        if (length < sizeof(int) || WithOptions(descriptor) is not { } socket)
+            return SocketError.None;
+        var error = socket.Options.Set(key, *(int*)value);
+        socket.ApplyOptions();
+        return error;
+    }
+
+    private static int Get(nint descriptor, SocketOptions.Key key, byte* value, int* length)
+    {
+        new Span<byte>(value, *length).Clear();
+        if (*length >= sizeof(int) && WithOptions(descriptor) is { } socket)
+        {
+            *(int*)value = socket.Options.Get(key);
+            *length = sizeof(int);
+        }
+
         return SocketError.None;
     }
 

@@ -17,6 +17,9 @@ internal sealed class FrameworkState
     private const BindingFlags Any =
         BindingFlags.Static | BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
+    private const string KeyFolders = "Microsoft.AspNetCore.DataProtection.Repositories.DefaultKeyStorageDirectories, "
+        + "Microsoft.AspNetCore.DataProtection";
+
     private readonly List<(FieldInfo Field, object? Owner, object? Value)> _saved = [];
 
     /// <summary>Remembers the present state.</summary>
@@ -34,6 +37,9 @@ internal sealed class FrameworkState
         Save(typeof(CultureInfo), null, "s_DefaultThreadCurrentCulture", "s_DefaultThreadCurrentUICulture");
         Save(typeof(Activity), null, "s_currentRootId", "CurrentChanged");
         Save(DiagnosticListener.AllListeners.GetType(), DiagnosticListener.AllListeners, "_subscriptions");
+        // Data Protection creates the folder of its keys when it first asks for it.
+        if (Type.GetType(KeyFolders) is { } keys && Read(keys, null, "_defaultDirectoryLazy") is { } folder)
+            Save(folder.GetType(), folder, "_state", "_factory", "_value");
     }
 
     /// <summary>

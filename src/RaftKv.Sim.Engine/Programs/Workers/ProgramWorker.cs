@@ -59,6 +59,7 @@ internal static class ProgramWorker
         _ = Signal(Terminate, Ignore);
         Install();
         Rules.AreFirst = settings.Options.HasFirstRules;
+        Rules.AreThird = settings.Options.HasThirdRules;
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");
         _ = new Watchdog(ProgramProcess.Carriers, problem =>

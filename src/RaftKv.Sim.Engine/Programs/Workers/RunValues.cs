@@ -19,6 +19,14 @@ internal static class RunValues
         if (!AreRecorded || process.HasEnded)
             return;
         using var outside = HookTable.Leave();
+        Record(process.Scheduler, process.Loop, verb, bytes);
+    }
+
+    /// <summary>Records bytes that leave a server which is no program.</summary>
+    public static void Record(Scheduler scheduler, SimLoop loop, string verb, ReadOnlySpan<byte> bytes)
+    {
+        if (!AreRecorded)
+            return;
         for (var offset = 0; offset < bytes.Length; offset += BytesInLine)
         {
             var text = new StringBuilder($"{verb} {bytes.Length} bytes{(offset > 0 ? $", from {offset}" : "")}: ");
@@ -30,7 +38,7 @@ internal static class RunValues
                     text.Append("\\x").Append(Convert.ToHexStringLower([each]));
             }
 
-            process.Scheduler.Remark(process.Loop, TraceKind.Output, $"{text}");
+            scheduler.Remark(loop, TraceKind.Output, $"{text}");
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed class WorkerProcess : ISeedRunner
 
         _simulator = folder.Prepare(typeof(WorkerProcess).Assembly);
         _databases = options.Services.Where(service => service.Kind == ServiceKind.Postgres)
-            .ToDictionary(service => service.Name, service => new PostgresServer(service.Name));
+            .ToDictionary(service => service.Name, service => new PostgresServer(service.Name, options.HasThirdRules));
         _settings = new WorkerSettings(options, copies, _databases.ToDictionary(db => db.Key, db => db.Value.Folder));
     }
 

@@ -1,0 +1,59 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>
+/// Tells whether a database is away during the start of a process. Many services end then, and rely on being started
+/// again. The start is over when the process answers a request, or has run for some seconds without waiting for a
+/// database.
+/// </summary>
+internal sealed class StartWatch(Scheduler scheduler)
+{
+    private const long LongestStartTicks = 5 * TimeSpan.TicksPerSecond;
+
+    /// <summary>A database that is silent for this long counts as away.</summary>
+    private const long SilenceTicks = TimeSpan.TicksPerSecond;
+
+    private long _lastAnswerTicks = scheduler.NowTicks;
+    private long? _waitsSinceTicks;
+    private long _ownTicks;
+    private bool _hasServed;
+
+    /// <summary>True if a connection has failed, or an answer was late, at some time during the start.</summary>
+    private bool _hasMissedDatabase;
+
+    public bool MissesDatabase
+    {
+        get
+        {
+            var ownTicks = _ownTicks + (_waitsSinceTicks is null ? scheduler.NowTicks - _lastAnswerTicks : 0);
+            return !_hasServed && ownTicks <= LongestStartTicks && (_hasMissedDatabase || IsAnswerLate);
+        }
+    }
+
+    private bool IsAnswerLate => scheduler.NowTicks - _waitsSinceTicks >= SilenceTicks;
+
+    /// <summary>Notes that the process connects or sends to a database.</summary>
+    public void Asked()
+    {
+        if (_waitsSinceTicks is not null)
+            return;
+        _ownTicks += scheduler.NowTicks - _lastAnswerTicks;
+        _waitsSinceTicks = scheduler.NowTicks;
+    }
+
+    /// <summary>Notes that the process has read bytes from a database.</summary>
+    public void Answered()
+    {
+        Asked();
+        _hasMissedDatabase |= IsAnswerLate;
+        _waitsSinceTicks = null;
+        _lastAnswerTicks = scheduler.NowTicks;
+    }
+
+    /// <summary>Notes that a connection to a database has failed, or that the database has closed it.</summary>
+    public void Failed() => _hasMissedDatabase = true;
+
+    /// <summary>Notes that the process sends on a connection that it has accepted.</summary>
+    public void Served() => _hasServed = true;
+}
