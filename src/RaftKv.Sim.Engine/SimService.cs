@@ -56,6 +56,17 @@ public sealed class SimService
         });
     }
 
+    /// <summary>
+    /// Returns a stand-in for a single RabbitMQ broker, which speaks AMQP 0-9-1. It needs no package and no
+    /// installation. A crash keeps the confirmed persistent messages of durable queues.
+    /// </summary>
+    /// <param name="name">The name of its host and of its connection string.</param>
+    public static SimService RabbitMq(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return new(ServiceOptions.RabbitMq(name));
+    }
+
     /// <summary>Runs the program on several hosts: NAME1, NAME2, …</summary>
     /// <param name="copies">The number of hosts.</param>
     public SimService WithCopies(int copies) => new(Options with { Copies = copies });

@@ -74,9 +74,13 @@ internal sealed class ProgramSimulation
         {
             var database = new PostgresHost(_world, service, code.Databases[name]);
             _postgres.Add(database);
-            _databases.Add(database.Node);
-            if (_options.IsTarget(service, name))
-                _targets.Add(database.Node);
+            AddDatabase(service, database.Node);
+            return;
+        }
+
+        if (service.Kind == ServiceKind.RabbitMq)
+        {
+            AddDatabase(service, new RabbitMqHost(_world, service).Node);
             return;
         }
 
@@ -93,6 +97,13 @@ internal sealed class ProgramSimulation
         ExpectSuccess(host, "programs succeed");
         if (service.Setup is { } setup)
             _setups.Add((host, service.Split(setup, copy)));
+    }
+
+    private void AddDatabase(ServiceOptions service, SimNode node)
+    {
+        _databases.Add(node);
+        if (_options.IsTarget(service, node.Name))
+            _targets.Add(node);
     }
 
     private ProgramHost AddHost(ServiceOptions service, string name, int copy, ProgramCode code)

@@ -14,6 +14,7 @@ internal static class RunCommand
     {
         ["postgres"] = ServiceOptions.Postgres,
         ["redis"] = ServiceOptions.Redis,
+        ["rabbitmq"] = ServiceOptions.RabbitMq,
         ["raftkv"] = RaftKvService.OptionsOf,
     };
 

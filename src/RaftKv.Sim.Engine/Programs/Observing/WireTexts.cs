@@ -18,7 +18,7 @@ internal sealed class WireTexts
     /// <summary>Describes bytes that are not encrypted; empty if they belong to no known protocol.</summary>
     public static string OfPlain(ReadOnlySpan<byte> bytes) => OneLine.Of(
         HttpText.Of(bytes) ?? Http2Text.Of(bytes) ?? PostgresText.Of(bytes) ?? RedisText.Of(bytes)
-        ?? PayloadText.Of(bytes));
+        ?? AmqpText.Of(bytes) ?? PayloadText.Of(bytes));
 
     /// <summary>Notes the bytes that a program gives to TLS. <see cref="Encrypted"/> follows at once.</summary>
     public void Encrypting(ReadOnlySpan<byte> bytes) => _encrypting = OfPlain(bytes);

@@ -21,7 +21,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
 
     /// <summary>The answers to the earlier steps. The server sends them at the end of the request.</summary>
     private readonly List<byte[]> _answers = [];
-    private readonly Queue<byte[]> _unsent = [];
+    private readonly Outbox _outbox = new(client, host.Node.Time);
     private Backend? _backend;
     private ITimer? _timeout;
     private DateTimeOffset _transactionStart;
@@ -291,21 +291,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         End();
     }
 
-    private void Send(byte[] bytes)
-    {
-        RunValues.Record(client.Scheduler, client.Scheduler.Current!, "sends", bytes);
-        _unsent.Enqueue(bytes);
-        if (_unsent.Count == 1)
-            Flush();
-    }
-
-    private void Flush()
-    {
-        while (_unsent.TryPeek(out var next) && (client.Send(next) || !client.IsOpen))
-            _unsent.Dequeue();
-        if (_unsent.Count > 0)
-            _ = After(TimeSpan.FromMilliseconds(10), Flush);
-    }
+    private void Send(byte[] bytes) => _outbox.Send(bytes);
 
     private ITimer After(TimeSpan delay, Action action) => Clock.CreateTimer(
         _ =>

@@ -12,7 +12,7 @@ internal sealed record ServiceOptions
 
     public ServiceKind Kind { get; init; }
 
-    /// <summary>The main assembly; null for PostgreSQL.</summary>
+    /// <summary>The main assembly; null for PostgreSQL and RabbitMQ.</summary>
     public string? Program { get; init; }
 
     /// <summary>The number of hosts NAME1, NAME2, …; null: there is one host, without a number.</summary>
@@ -60,9 +60,11 @@ internal sealed record ServiceOptions
         : Port is < 1 or > ushort.MaxValue ? $"the port must be from 1 to {ushort.MaxValue}, but is {Port}."
         : Kind != ServiceKind.Program && Copies is not null ? "this database has one host, and no copies."
         : Kind == ServiceKind.Redis && !Garnet.IsBeside(Program) ? Garnet.HowToInstall
-        : Kind != ServiceKind.Postgres ? Program is null ? "it names no program." : Variables.ProblemOf(Environment)
+        : Kind is ServiceKind.Program or ServiceKind.Redis
+            ? Program is null ? "it names no program." : Variables.ProblemOf(Environment)
         : Program is not null || Arguments.Length > 0 || Setup is not null || Environment.Count > 0 || Restarts
-            ? "PostgreSQL takes only a name and a port."
+            ? $"{(Kind == ServiceKind.Postgres ? "PostgreSQL" : "RabbitMQ")} takes only a name and a port."
+        : Kind == ServiceKind.RabbitMq ? null
         : Name is "template0" or "template1" ? "PostgreSQL has a database of this name already."
         : PostgresServer.Programs is null ? PostgresServer.HowToInstall
         : null;
@@ -83,6 +85,14 @@ internal sealed record ServiceOptions
         Port = 6379,
         FixedArguments = "--port {port}",
         ConnectionString = "{host}:{port},abortConnect=false",
+    };
+
+    public static ServiceOptions RabbitMq(string name) => new()
+    {
+        Name = name,
+        Kind = ServiceKind.RabbitMq,
+        Port = 5672,
+        ConnectionString = "amqp://guest:guest@{host}:{port}",
     };
 
     /// <summary>Replaces {i} and {n}.</summary>
@@ -117,4 +127,7 @@ internal enum ServiceKind
 
     /// <summary>The server <see cref="Garnet"/> from the packages of a compiled program.</summary>
     Redis,
+
+    /// <summary>The stand-in <see cref="RabbitMqHost"/>.</summary>
+    RabbitMq,
 }
