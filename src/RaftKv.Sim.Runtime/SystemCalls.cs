@@ -27,7 +27,7 @@ internal static class SystemCalls
     private static readonly string[] _simulated = Names("""
         Open Close FStat Stat LStat Access PRead PReadV PWrite PWriteV Read Write LSeek FTruncate FAllocate PosixFAdvise
         FSync FLock LockFileRegion GetFileSystemType Unlink Rename MkDir RmDir OpenDir ReadDir CloseDir ReadLink ChMod
-        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp Dup RealPath
+        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp Dup RealPath Link
         INotifyInit INotifyAddWatch INotifyRemoveWatch GetSpaceInfoForMountPoint GetNetworkInterfaces
         Socket Bind Listen Accept Connect Connectx Send SendMessage Receive ReceiveMessage Poll Shutdown Disconnect
         GetSockName GetPeerName GetSocketErrorOption GetSocketType GetSockOpt SetSockOpt GetRawSockOpt SetRawSockOpt
@@ -73,7 +73,7 @@ internal static class SystemCalls
         ForkAndExecProcess Kill WaitIdAnyExitedNoHangNoWait WaitPidExitedNoHang SchedSetAffinity SetPriority SetEUid
         Pipe FcntlGetPipeSz FcntlSetPipeSz GetPeerID ReadStdin SysLog
         MMap MUnmap MSync MAdvise ShmOpen ShmUnlink MemfdCreate
-        SymLink Link MkFifo MkNod FChflags LChflags
+        SymLink MkFifo MkNod FChflags LChflags
         GetAllMountPoints GetFileSystemTypeNameForMountPoint
         Select SendFile WaitForSocketEvents GetAtOutOfBandMark ReceiveSocketError
         GetIPv4MulticastOption SetIPv4MulticastOption GetIPv6MulticastOption SetIPv6MulticastOption

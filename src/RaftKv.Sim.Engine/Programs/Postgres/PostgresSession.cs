@@ -167,8 +167,10 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         }
         else
         {
+            // Without a Sync, the question would begin a transaction that the client has just ended.
+            var hasEndedTransaction = Wire.Text(messages[^1].AsSpan(Wire.Header)) is "COMMIT\0" or "ROLLBACK\0";
             if (host.UsesTimeouts && _steps.HasStatement)
-                _answers.AddRange(_timeouts.Read(host.Control, _backend, isInRequest: true));
+                _answers.AddRange(_timeouts.Read(host.Control, _backend, isInRequest: !hasEndedTransaction));
             _timeout = After(host.Choose.Exponential("step", _stepTime), RunStep);
         }
     }

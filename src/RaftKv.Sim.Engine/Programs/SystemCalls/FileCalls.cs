@@ -187,6 +187,12 @@ internal static unsafe class FileCalls
         return Files.Rename(Name(from), Name(to));
     }
 
+    public static int Link(byte* from, byte* to)
+    {
+        using var outside = HookTable.Leave();
+        return Rules.AreThird ? Files.Link(Name(from), Name(to)) : throw Unsupported.FailAt(nameof(Link));
+    }
+
     public static int MkDir(byte* path, int mode)
     {
         using var outside = HookTable.Leave();

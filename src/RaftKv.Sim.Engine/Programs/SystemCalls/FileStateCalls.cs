@@ -28,7 +28,7 @@ internal static unsafe class FileStateCalls
     {
         using var outside = HookTable.Leave();
         return Simulated(path, state) ?? (FileCalls.Real(FileCalls.Text(path)) is null
-            ? SystemError.Set(SystemError.NoSuchFile)
+            ? SystemError.Set(Files.Tree.ErrorOfMissing(FileCalls.Name(path)))
             : RealFiles.Stat(path, state));
     }
 

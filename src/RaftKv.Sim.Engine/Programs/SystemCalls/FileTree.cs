@@ -41,6 +41,18 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     /// <summary>Returns whether a new file or folder can have this name.</summary>
     public bool HasParent(string name) => IsFolder(ParentOf(name));
 
+    /// <summary>Returns the error for a name that does not exist. It differs if the path leads through a file.</summary>
+    public int ErrorOfMissing(string name)
+    {
+        for (var parent = ParentOf(name); parent != "/" && Rules.AreThird; parent = ParentOf(parent))
+        {
+            if (Find(parent) is not null)
+                return SystemError.NotADirectory;
+        }
+
+        return SystemError.NoSuchFile;
+    }
+
     public SimFile Create(string name) => Volume.OpenOrCreate(name);
 
     public void CreateFolder(string name) => Volume.OpenOrCreate(FolderName(name));

@@ -12,6 +12,10 @@ internal sealed class OpenFile(SimFile file, FileAttributes attributes, bool isS
     /// <summary>True if each write is durable when it returns.</summary>
     public bool IsSynchronous { get; } = isSynchronous;
 
+    public bool IsReadOnly { get; init; }
+
+    public bool IsWriteOnly { get; init; }
+
     public long Position { get; set; }
 
     /// <summary>Locks the file as <c>flock</c> does.</summary>

@@ -47,6 +47,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public nint Open(string path, int flags)
     {
         var name = NameOf(path);
+        if (Tree.IsFolder(name) && (flags & (Create | Exclusive)) == (Create | Exclusive) && Rules.AreThird)
+            return SystemError.Set(SystemError.Exists);
         if (Tree.IsFolder(name))
             return SystemError.Set((flags & AccessMode) == 0 ? SystemError.AccessDenied : SystemError.IsADirectory);
         if (name == ProgramAssertions.FileName)
@@ -55,7 +57,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         if (file is null)
         {
             if ((flags & Create) == 0 || !Tree.HasParent(name))
-                return SystemError.Set(SystemError.NoSuchFile);
+                return Missing(name);
             if (ChangeNames() < 0)
                 return -1;
             file = Tree.Create(name);
@@ -72,7 +74,11 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
         if ((flags & Truncate) != 0 && file.Length > 0)
             file.SetLength(0);
-        return Add(new OpenFile(file, Tree.AttributesOf(file), (flags & Synchronous) != 0));
+        return Add(new OpenFile(file, Tree.AttributesOf(file), (flags & Synchronous) != 0)
+        {
+            IsReadOnly = (flags & AccessMode) == 0 && Rules.AreThird,
+            IsWriteOnly = (flags & AccessMode) == 1 && Rules.AreThird,
+        });
     }
 
     /// <summary>Opens a folder, which can then be flushed.</summary>
@@ -104,6 +110,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int Read(OpenFile file, long offset, Span<byte> destination)
     {
+        if (file.IsWriteOnly)
+            return SystemError.Set(SystemError.BadDescriptor);
         Hang();
         if (Faults.NextReadFails)
         {
@@ -117,6 +125,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public int Write(OpenFile file, long offset, ReadOnlySpan<byte> data)
     {
         process.ThrowIfEnded();
+        if (file.IsReadOnly)
+            return SystemError.Set(SystemError.BadDescriptor);
         if (file.File.Name == ProgramAssertions.FileName)
         {
             Witness.Current.Assertions.Write(process, data);
@@ -142,6 +152,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public int SetLength(OpenFile file, long length)
     {
         process.ThrowIfEnded();
+        if (file.IsReadOnly)
+            return SystemError.Set(SystemError.InvalidArgument);
         if (SetLengthProblem(file, length) is { } problem)
             return Fail(problem);
         file.File.SetLength(length);
@@ -192,7 +204,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public int Delete(string name)
     {
         if (Tree.Find(name) is null)
-            return SystemError.Set(Tree.IsFolder(name) ? SystemError.IsADirectory : SystemError.NoSuchFile);
+            return Tree.IsFolder(name) ? SystemError.Set(SystemError.IsADirectory) : Missing(name);
         if (ChangeNames() < 0)
             return -1;
         Tree.Delete(name);
@@ -202,10 +214,14 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int Rename(string from, string to)
     {
-        if (Tree.Find(from) is null && !Tree.IsFolder(from))
-            return SystemError.Set(SystemError.NoSuchFile);
+        if (!Tree.HasParent(from))
+            return Missing(from);
         if (!Tree.HasParent(to))
-            return SystemError.Set(SystemError.NoSuchFile);
+            return Missing(to);
+        if (Tree.Find(from) is null && !Tree.IsFolder(from))
+            return Missing(from);
+        if (Rules.AreThird && RenameOverExisting(from, to) is { } result)
+            return result;
         if (Tree.IsFolder(to))
             return SystemError.Set(Tree.Find(from) is null ? SystemError.NotEmpty : SystemError.IsADirectory);
         if (ChangeNames() < 0)
@@ -222,7 +238,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         if (Tree.IsFolder(name) || Tree.Find(name) is not null)
             return SystemError.Set(SystemError.Exists);
         if (!Tree.HasParent(name))
-            return SystemError.Set(SystemError.NoSuchFile);
+            return Missing(name);
         if (ChangeNames() < 0)
             return -1;
         Tree.CreateFolder(name);
@@ -233,7 +249,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public int DeleteFolder(string name)
     {
         if (!Tree.IsFolder(name))
-            return SystemError.Set(Tree.Find(name) is null ? SystemError.NoSuchFile : SystemError.NotADirectory);
+            return NoFolder(name);
         if (Tree.List(name).Any())
             return SystemError.Set(SystemError.NotEmpty);
         if (ChangeNames() < 0)
@@ -247,7 +263,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     {
         if (!Tree.IsFolder(name))
         {
-            SystemError.Set(Tree.Find(name) is null ? SystemError.NoSuchFile : SystemError.NotADirectory);
+            NoFolder(name);
             return 0;
         }
 
@@ -267,6 +283,37 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         file.Attributes.ChangedTicks = process.Clock.GetUtcNow().Ticks - DateTime.UnixEpoch.Ticks;
         Notify(file.File.Name, FileWatcher.Modified);
     }
+
+    /// <summary>The disk has no hard links. .NET copies the file then, as on other such file systems.</summary>
+    public int Link(string from, string to)
+    {
+        if (Tree.Find(from) is null && !Tree.IsFolder(from))
+            return Missing(from);
+        if (!Tree.HasParent(to))
+            return Missing(to);
+        var isTaken = Tree.Find(to) is not null || Tree.IsFolder(to);
+        return SystemError.Set(isTaken ? SystemError.Exists : SystemError.NotPermitted);
+    }
+
+    /// <summary>Handles a new name that exists, or lies in the old one. A folder replaces an empty one.</summary>
+    /// <returns>The result of the rename; null if it goes on.</returns>
+    private int? RenameOverExisting(string from, string to)
+    {
+        if (from == to)
+            return 0;
+        if (to.StartsWith(from + "/", StringComparison.Ordinal))
+            return SystemError.Set(SystemError.InvalidArgument);
+        if (from.StartsWith(to + "/", StringComparison.Ordinal))
+            return SystemError.Set(SystemError.NotEmpty);
+        if (Tree.IsFolder(from) && Tree.Find(to) is not null)
+            return SystemError.Set(SystemError.NotADirectory);
+        return Tree.IsFolder(from) && Tree.IsFolder(to) && DeleteFolder(to) < 0 ? -1 : null;
+    }
+
+    private int Missing(string name) => SystemError.Set(Tree.ErrorOfMissing(name));
+
+    private int NoFolder(string name) =>
+        Tree.Find(name) is null ? Missing(name) : SystemError.Set(SystemError.NotADirectory);
 
     private void Notify(string name, uint change)
     {

@@ -21,6 +21,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     private SimConnection? _connection;
     private bool _isEnded;
     private bool _hasFinished;
+    private bool _hasPeerFinished;
     private bool _isClosed;
     private int _eofReads;
 
@@ -257,10 +258,18 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
 
     void IConnectionHandler.Received(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.IsEmpty)
-            _isEnded = true;
-        else
-            _received.Add(bytes);
+        // After a shutdown in both directions, Linux answers data with a reset.
+        if (!bytes.IsEmpty && _isEnded && _hasFinished && _connection!.Tcp is { } tcp)
+        {
+            tcp.AbortsOnClose = true;
+            _connection.Dispose();
+            ((IConnectionHandler)this).Closed("reset");
+            return;
+        }
+
+        _hasPeerFinished |= bytes.IsEmpty;
+        _isEnded |= bytes.IsEmpty;
+        _received.Add(bytes);
         _connection!.Tcp?.UnreadBytes = _received.Count;
         Changed(bytes.IsEmpty ? SocketSignal.Read | SocketSignal.ReadClose : SocketSignal.Read);
     }
@@ -271,7 +280,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         _isEnded = _hasFinished = true;
         if (reason.StartsWith("timed out", StringComparison.Ordinal))
             Error = SocketError.TimedOut;
-        else if (reason != "closed by the peer")
+        else if (reason != "closed by the peer" && !(_hasPeerFinished && Rules.AreThird))
             Error = SocketError.ConnectionReset;
         if (HasFailed)
             DatabaseWatch?.Failed();

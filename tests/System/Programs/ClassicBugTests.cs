@@ -1,0 +1,80 @@
+using RaftKv.Sim;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.Runtime;
+using Xunit;
+using Xunit.Abstractions;
+using static RaftKv.Scenarios.Programs.SmallSystems;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>
+/// The default faults find each classic bug within 30 seeds, and the fixed program passes the same seed.
+/// <see cref="ShopTests"/> has three more. RAFTKV_ALL_BUG_SEEDS=1 tries three ranges, and 200 seeds after the fix.
+/// </summary>
+public sealed class ClassicBugTests(ITestOutputHelper output)
+{
+    private const string Property = "the bug does not show";
+
+    private static readonly bool _runsAll = Environment.GetEnvironmentVariable("RAFTKV_ALL_BUG_SEEDS") == "1";
+
+    [PostgresFact]
+    public void A_check_and_an_insert_in_one_statement_race() =>
+        Find(SystemOf("CheckThenInsert", Database), @"20 keys have \d\d rows");
+
+    [PostgresFact]
+    public void A_slow_reader_leaves_a_stale_entry_in_the_cache() =>
+        Find(SystemOf("StaleCache", Database, Cache, Service("cache-reader")), @"item \d+ has its old price");
+
+    [PostgresFact]
+    public void A_lease_of_30_seconds_expires_while_its_owner_stalls() => Find(
+        SystemOf("ExpiringLock", Database, Service("invoices") with { Copies = 2 }), "two invoices have the number");
+
+    [Fact]
+    public void A_crash_cuts_an_answer_off_without_an_error() =>
+        Find(SystemOf("CutOffAnswer", Service("reports")), "the answer was '");
+
+    [PostgresFact]
+    public void A_message_that_is_acknowledged_before_it_is_handled_gets_lost() =>
+        Find(SystemOf("EarlyAck", Database, Bus, Service("shipping")), @"3\d of 40 orders are shipped");
+
+    [Fact]
+    public void A_retry_charges_twice_at_an_outside_API()
+    {
+        // A crash of the service would repeat all orders, so only lost answers may be the cause.
+        var system = SystemOf("OutsideApi", Service("checkout")) with
+        {
+            Apis = [new HttpApi("api.payments.example", Method("OutsideApi", "AnswerAsync"))],
+            Faults = FaultKinds.Connections | FaultKinds.Pieces,
+        };
+        Find(system, @"20 orders have 2\d charges");
+    }
+
+    private static ProgramOptions SystemOf(string type, params ServiceOptions[] services) =>
+        With(Method(type, "RunAsync"), FaultKinds.All, services) with
+        {
+            Properties = [new(PropertyKind.Eventually, Property, Method(type, "HoldsAsync")) { TellsValues = true }],
+        };
+
+    private static IEnumerable<ulong> Seeds(ulong first, ulong count) =>
+        Enumerable.Sequence(first, first + count - 1, 1UL);
+
+    private void Find(ProgramOptions system, string values)
+    {
+        var found = new List<ulong>();
+        using (var worker = new WorkerProcess(PrivateRuntime.Prepare(), system))
+        {
+            foreach (var first in _runsAll ? [1, 1001, 2001] : new ulong[] { 1 })
+            {
+                var failure = Seeds(first, 30).Select(worker.Run).FirstOrDefault(each => each.Violation is not null);
+                Assert.Matches($"^{Property}: .*the condition is false: {values}", failure?.Violation);
+                output.WriteLine($"found by seed {failure!.Seed}");
+                found.Add(failure.Seed);
+            }
+        }
+
+        var repaired = system with { Environment = Variables.With(Variables.None, "Fixed", "True") };
+        Assert.All(
+            OrdinaryPrograms.Run(repaired, _runsAll ? found.Union(Seeds(1, 200)) : found),
+            result => Assert.True(result.Violation is null, $"seed {result.Seed}: {result.Violation}"));
+    }
+}

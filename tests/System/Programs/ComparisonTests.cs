@@ -1,0 +1,111 @@
+using System.Diagnostics;
+using RaftKv.Scenarios.Documents;
+using RaftKv.Sim;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.World;
+using Xunit;
+using static RaftKv.Scenarios.Programs.SmallSystems;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>
+/// Generated calls have the same results in the simulator, without faults, as on this machine and its real servers.
+/// RAFTKV_CALLS sets the number of calls of each kind, and RAFTKV_CALLS_SEED their seed.
+/// </summary>
+public sealed class ComparisonTests
+{
+    private static readonly string _seed = Environment.GetEnvironmentVariable("RAFTKV_CALLS_SEED") ?? "1";
+
+    [Fact]
+    public Task Files_behave_as_on_Linux() => CompareAsync("files", calls: 4000, Bus);
+
+    [Fact]
+    public Task Sockets_behave_as_on_Linux() => CompareAsync("sockets", calls: 1500, Bus);
+
+    [PostgresFact]
+    public async Task Sessions_behave_as_on_an_unchanged_PostgreSQL()
+    {
+        await using var server = await RealServer.StartAsync("postgres", PostgresServer.Programs!);
+        await CompareAsync(
+            "sql", calls: 600, Database,
+            $"Host=127.0.0.1;Port={server.Port};Username=postgres;GSS Encryption Mode=Disable");
+    }
+
+    [RabbitMqFact]
+    public async Task The_broker_behaves_as_RabbitMQ()
+    {
+        await using var server = await RealServer.StartAsync("rabbitmq", RabbitMqFactAttribute.Programs);
+        await CompareAsync("broker", calls: 600, Bus, $"amqp://guest:guest@127.0.0.1:{server.Port}");
+    }
+
+    private static async Task CompareAsync(string kind, int calls, ServiceOptions server, string address = "")
+    {
+        var arguments = $"calls {kind} {_seed} {Environment.GetEnvironmentVariable("RAFTKV_CALLS") ?? $"{calls}"}";
+        using var directory = new TemporaryDirectory();
+        string[] command = [SmallSystems.Program, .. arguments.Split(' ')];
+        using var process = Process.Start(new ProcessStartInfo("dotnet", command)
+        {
+            RedirectStandardOutput = true,
+            Environment = { ["FOLDER"] = directory.File(""), [$"ConnectionStrings__{server.Name}"] = address },
+        })!;
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10));
+        using var ending = deadline.Token.Register(process.Kill);
+        var real = (await process.StandardOutput.ReadToEndAsync()).TrimEnd('\n').Split('\n');
+        await process.WaitForExitAsync();
+        Assert.Equal(0, process.ExitCode);
+
+        var options = new ProgramOptions
+        {
+            Services = [server],
+            Client = SmallSystems.Program,
+            ClientArguments = arguments,
+            Faults = FaultKinds.None,
+            Duration = TimeSpan.FromHours(1),
+        };
+        var simulated = Run(options, seeds: 1).Single();
+
+        Assert.Null(simulated.Violation);
+        var lines = simulated.Lines(TraceKind.Output).ToList();
+        Assert.Equal(real.Length, lines.Count);
+        var difference = real.Zip(lines).FirstOrDefault(pair => pair.First != pair.Second);
+        Assert.True(difference == default, $"real:      {difference.First}\nsimulated: {difference.Second}");
+    }
+
+    /// <summary>A server that <c>real-server.sh</c> runs on loopback.</summary>
+    private sealed class RealServer(Process script, int port) : IAsyncDisposable
+    {
+        public int Port => port;
+
+        public static async Task<RealServer> StartAsync(string kind, string programs)
+        {
+            var port = LoopbackPorts.First(3);
+            var path = Path.Combine(Repository.Root, "tests/System/Programs/real-server.sh");
+            var script = Process.Start(new ProcessStartInfo("/bin/sh", [path, kind, programs, $"{port}"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+            if (await script.StandardOutput.ReadLineAsync() != "ready")
+                Assert.Fail($"{kind} has not started: {await script.StandardError.ReadToEndAsync()}");
+            return new RealServer(script, port);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            script.StandardInput.Close();
+            await script.WaitForExitAsync();
+            script.Dispose();
+        }
+    }
+}
+
+/// <summary>A test that needs the real RabbitMQ; skipped where it is not installed.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class RabbitMqFactAttribute : FactAttribute
+{
+    public const string Programs = "/usr/lib/rabbitmq/bin";
+
+    public RabbitMqFactAttribute() =>
+        Skip = Directory.Exists(Programs) ? null : "RabbitMQ is not installed: apt-get install rabbitmq-server";
+}

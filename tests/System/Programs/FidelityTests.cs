@@ -1,0 +1,101 @@
+using RaftKv.Sim;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.Timelines;
+using RaftKv.Sim.World;
+using Xunit;
+using static RaftKv.Scenarios.Programs.SmallSystems;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>The behaviour of Linux and of the servers that needs faults or time, which a comparison lacks.</summary>
+public sealed class FidelityTests
+{
+    [Fact]
+    public void A_connection_outlasts_partitions_and_keeps_its_bytes_in_order()
+    {
+        var system = With(Method("Tcp", "OutlastPartitionsAsync"), FaultKinds.Partitions, Service("peer", "echo"));
+        var results = Run(system, seeds: 10).ToList();
+        Assert.All(results, result => Assert.Null(result.Violation));
+        Assert.Contains(results, result => result.Lines(TraceKind.Lose).Any());
+    }
+
+    [Fact]
+    public void Keep_alive_notices_a_peer_that_has_lost_its_power()
+    {
+        var system = With(Method("Tcp", "ProbeAsync"), FaultKinds.PowerLosses, Service("peer", "silent"));
+        var results = Run(system, seeds: 12)
+            .Where(result => result.Lines(TraceKind.Crash).Any(line => line.Contains("the power failed"))).ToList();
+        Assert.All(results, result => Assert.Null(result.Violation));
+        Assert.Contains("ConnectionReset", results.SelectMany(result => result.Lines(TraceKind.Output)));
+    }
+
+    [Fact]
+    public void A_sender_waits_for_its_reader() =>
+        Assert.Null(Run(With(Method("Tcp", "FillAsync"), FaultKinds.None, Bus), seeds: 1).Single().Violation);
+
+    [Fact]
+    public void A_folder_is_renamed_whole_and_the_seed_orders_its_names()
+    {
+        var system = new ProgramOptions { Services = [Service("moves")], Faults = FaultKinds.PowerLosses };
+        var results = Run(system, seeds: 8).ToList();
+        Assert.All(results, result => Assert.Null(result.Violation));
+        Assert.Equal(6, results.SelectMany(result => result.Lines(TraceKind.Output)).Distinct().Count());
+    }
+
+    [PostgresFact]
+    public void PostgreSQL_has_the_simulated_date_and_applies_a_time_out_when_its_statement_runs() => Assert.Null(
+        Run(With(Method("Features", "UsePostgresAsync"), FaultKinds.None, Database), seeds: 1).Single().Violation);
+
+    [Fact]
+    public void Redis_runs_Lua_and_a_missing_command_gets_a_note_below_the_headline()
+    {
+        var result = Run(With(Method("Features", "UseRedisAsync"), FaultKinds.None, Cache), seeds: 1).Single();
+
+        var timeline = Timeline.Of(result);
+        Assert.Matches(@"^no unhandled exception: Redis\w+: ERR unknown command [^\n]*$", timeline.Violation);
+        var note = Assert.Single(timeline.Sections.Single(section => section.Title == "Details").Lines);
+        Assert.Matches("^Note: cache is Microsoft.Garnet, .* It did not know: XADD events", note);
+    }
+
+    [Fact]
+    public void Messages_expire_in_simulated_time_and_the_trace_shows_them()
+    {
+        var result = Run(With(Method("Features", "UseRabbitMqAsync"), FaultKinds.None, Bus), seeds: 1).Single();
+
+        Assert.Null(result.Violation);
+        Assert.Contains(result.Lines(TraceKind.Deliver), line => line.EndsWith("BasicPublish '' 'waiting': order 7"));
+        Assert.Contains(result.Lines(TraceKind.Deliver), line => line.EndsWith("BasicGetOk 1 '' 'due': order 7"));
+    }
+
+    [Theory]
+    [InlineData("throw", null)]
+    [InlineData("exit", null)]
+    [InlineData("late", "no unhandled exception: BrokerUnreachableException")]
+    [InlineData("bug", "no unhandled exception: InvalidOperationException")]
+    public void A_service_may_end_only_because_a_database_is_away_during_its_start(string way, string? violation)
+    {
+        var system = new ProgramOptions
+        {
+            Services = [Bus, Service("app", $"start {way}") with { Copies = 3 }],
+            Faults = FaultKinds.Crashes,
+        };
+
+        var results = Run(system, seeds: 30).Where(result => result.Lines(TraceKind.Exit).Any());
+
+        Assert.Equal(violation, results.First().Violation?[..violation!.Length]);
+    }
+
+    [Fact]
+    public void A_service_that_never_reaches_its_database_fails()
+    {
+        var wrong = Variables.With(Variables.None, "ConnectionStrings__bus", "amqp://bus:1");
+        var system = new ProgramOptions
+        {
+            Services = [Bus, Service("app", "start throw") with { Environment = wrong }],
+            Faults = FaultKinds.None,
+            Duration = TimeSpan.FromSeconds(8),
+        };
+
+        Assert.Contains("WithRestarts", Run(system, seeds: 1).Single().Violation, StringComparison.Ordinal);
+    }
+}
