@@ -26,6 +26,22 @@ public sealed class PropertyTests
         Counter().Always("not in the teens", static async () => _highest is < 13 or > 19));
 
     [Fact]
+    public void A_condition_can_say_what_it_saw() => Fails(
+        "seed 1 failed: small: the condition is false: the counter is at 1",
+        Counter().Always("small", static async () => (_highest < 10, $"the counter is at {_highest}")));
+
+    [Fact]
+    public void A_handler_plays_an_outside_API_and_its_exception_fails_the_seed() => Fails(
+        "seed 1 failed: the handler of api.example.com succeeds: GET https://api.example.com/rates throws",
+        Counter()
+            .Client(static async () =>
+            {
+                using var http = new HttpClient();
+                await http.GetAsync(new Uri("https://api.example.com/rates"));
+            })
+            .WithHttpApi("api.example.com", static _ => throw new InvalidOperationException()));
+
+    [Fact]
     public void Always_fails_if_the_condition_never_has_a_result() => Fails(
         "seed 1 failed: answers: 60 s after everything was repaired, the condition throws TimeoutException",
         Counter().Always("answers", static () => throw new TimeoutException()));

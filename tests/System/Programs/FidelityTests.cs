@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
+using RaftKv.Sim.Runtime;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
@@ -45,6 +46,14 @@ public sealed class FidelityTests
     [PostgresFact]
     public void PostgreSQL_has_the_simulated_date_and_applies_a_time_out_when_its_statement_runs() => Assert.Null(
         Run(With(Method("Features", "UsePostgresAsync"), FaultKinds.None, Database), seeds: 1).Single().Violation);
+
+    [PostgresFact]
+    public void Two_runs_that_differ_late_in_a_long_answer_show_the_place()
+    {
+        var system = With(Method("Features", "ReadRealClockAsync"), FaultKinds.None, Database);
+        using var twice = new TwiceRunner(PrivateRuntime.Prepare(), system);
+        Assert.Matches(@"\n 1 .* db .*sends .*xxx20\d\d-", twice.Run(1).Violation);
+    }
 
     [Fact]
     public void Redis_runs_Lua_and_a_missing_command_gets_a_note_below_the_headline()

@@ -221,6 +221,37 @@ public sealed class ProgramTests
         Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
     }
 
+    [Theory]
+    [InlineData("8.0.0")]
+    [InlineData("9.0.0")]
+    public void A_program_for_an_earlier_version_of_NET_runs(string version)
+    {
+        using var program = Compile("return Environment.Version.Major == 10 ? 0 : 1;");
+        File.WriteAllText(Path.ChangeExtension(program.Assembly, ".runtimeconfig.json"), $$"""
+            { "runtimeOptions": { "frameworks": [
+                { "name": "Microsoft.NETCore.App", "version": "{{version}}" },
+                { "name": "Microsoft.AspNetCore.App", "version": "{{version}}" } ] } }
+            """);
+        var options = new ProgramOptions { Program = program.Assembly, Faults = FaultKinds.None };
+        Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
+    }
+
+    [Fact]
+    public void Data_Protection_creates_its_folder_in_each_seed()
+    {
+        using var program = Compile("""
+            using Microsoft.AspNetCore.DataProtection;
+            using Microsoft.Extensions.DependencyInjection;
+
+            new ServiceCollection().AddDataProtection().Services.BuildServiceProvider().GetDataProtector("purpose");
+            Console.WriteLine(string.Join(' ', Directory.GetDirectories("/", "*Keys", SearchOption.AllDirectories)));
+            """);
+        var options = new ProgramOptions { Program = program.Assembly, Nodes = 1, Faults = FaultKinds.None };
+        var results = OrdinaryPrograms.Run(options, 1, 1);
+        Assert.Null(results[0].Violation);
+        Assert.Equal(Hash(results[0]), Hash(results[1]));
+    }
+
     private static PageProgram Compile(string text)
     {
         var program = new PageProgram(text);
