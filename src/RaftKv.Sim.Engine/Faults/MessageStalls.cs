@@ -7,44 +7,67 @@ namespace RaftKv.Sim.Faults;
 /// receiver then goes on with an old answer. A pause at a random time rarely hits that millisecond.
 /// </summary>
 /// <remarks>All pairs of hosts that have talked are equally likely. Otherwise polling would draw most stalls.</remarks>
-internal sealed class MessageStalls(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    : RepeatingFaults(world, settings.PauseEvery / 8, Concern.Crash, Lane)
+internal sealed class MessageStalls : RepeatingFaults
 {
-    private const int Lane = 8;
-
     /// <summary>A request with a transaction takes about this many messages.</summary>
     private const int MostSkipped = 8;
 
-    /// <summary>Long stalls outlast the usual time-outs and leases, which have 30 or 60 seconds.</summary>
-    private static readonly TimeSpan _longLeast = TimeSpan.FromSeconds(31), _longMost = TimeSpan.FromSeconds(70);
+    /// <summary>A long stall often stops all work, and few steps are in danger. So several come in a row.</summary>
+    private const int MostLongStalls = 6;
 
+    private const int ShortLane = 8, LongLane = 10;
+
+    private readonly IReadOnlyList<SimNode> _servers;
+    private readonly FaultSettings _settings;
     private readonly List<(SimNode Receiver, int Sender)> _pairs = [];
     private readonly HashSet<(int Receiver, int Sender)> _seen = [];
-    private readonly List<(SimNode? Paused, long EndTicks)> _long = [];
+    private readonly bool _areLong;
+    private int _longStalls;
+    private long _endTicks;
+    private SimNode? _paused;
 
-    /// <summary>A long stall takes a host out of the rest of the faults, so half of the seeds have none.</summary>
-    private readonly bool _hasLongStalls =
-        world.Decisions.Stream(new Incident(Concern.Crash, Lane, 0)).Choose("long stalls", 2) == 1;
+    private MessageStalls(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, int lane)
+        : base(world, settings.PauseEvery / 8, Concern.Crash, lane)
+    {
+        _servers = servers;
+        _settings = settings;
+        _areLong = lane == LongLane;
+    }
 
-    /// <summary>The time until the last long stall ends. They go on when the other faults are repaired.</summary>
-    public TimeSpan Remaining => new(Math.Max(0, _long.Select(stall => stall.EndTicks).DefaultIfEmpty().Max() - Now));
+    /// <summary>The time that all long stalls of a seed take at most.</summary>
+    public static TimeSpan LongestSeries { get; } = TimeSpan.FromSeconds(MostLongStalls * 70);
 
-    private long Now => World.Scheduler.NowTicks;
+    /// <summary>True during a long stall.</summary>
+    public bool IsUnderWay => World.Scheduler.NowTicks < _endTicks && _paused?.IsPaused != false;
+
+    public bool IsUsedUp => _longStalls == MostLongStalls;
+
+    /// <summary>Returns stalls of about a second.</summary>
+    public static MessageStalls Short(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
+        new(world, servers, settings, ShortLane);
+
+    /// <summary>Returns stalls that outlast the usual time-outs and leases, which have 30 or 60 seconds.</summary>
+    /// <returns>Null in half of the seeds with pauses, because other faults hit little during a stall.</returns>
+    public static MessageStalls? Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
+    {
+        // The stream of an incident does not change with the noise of a schedule.
+        var isChosen = world.Decisions.Stream(new Incident(Concern.Crash, LongLane, 0)).Choose("long stalls", 2) == 1;
+        return isChosen && settings.PauseEvery > TimeSpan.Zero ? new(world, servers, settings, LongLane) : null;
+    }
 
     /// <summary>Returns whether a host is in a long pause.</summary>
-    public bool Holds(SimNode host) =>
-        host.IsPaused && _long.Exists(stall => stall.Paused == host && stall.EndTicks > Now);
+    public bool Holds(SimNode host) => IsUnderWay && host == _paused;
 
     public override void Start()
     {
-        if (settings.PauseEvery > TimeSpan.Zero)
+        if (_settings.PauseEvery > TimeSpan.Zero)
             World.Network.Arriving += Remember;
         base.Start();
     }
 
     protected override void Strike()
     {
-        if (_pairs.Count == 0)
+        if (_pairs.Count == 0 || IsUnderWay || IsUsedUp)
             return;
         var (receiver, sender) = _pairs[Choose.Choose("pair", _pairs.Count)];
         var skipped = Choose.Choose("skipped messages", MostSkipped);
@@ -58,32 +81,47 @@ internal sealed class MessageStalls(SimWorld world, IReadOnlyList<SimNode> serve
                 return;
             World.Network.Arriving -= Count;
             hit = connection;
-            if (!IsStopped)
+            if (!IsStopped && !IsUnderWay && !IsUsedUp)
                 strike();
         }
     }
 
     private void Stall(SimNode receiver, SimConnection connection)
     {
-        var isPause = Choose.Choose("pause", 2) == 1 && servers.Contains(receiver);
-        var isLong = Choose.Choose("long", 4) == 3 && _hasLongStalls;
-        var length = isLong
-            ? Choose.Between("length", _longLeast, _longMost)
-            : Choose.Exponential("length", settings.TimeScale * 2);
-        if (isLong)
-            _long.Add((isPause ? receiver : null, Now + length.Ticks));
-        if (isPause)
+        var isPause = Choose.Choose("pause", 2) == 1 && _servers.Contains(receiver);
+        var length = _areLong ? DrawLongLength() : Choose.Exponential("length", _settings.TimeScale * 2);
+        if (_areLong)
         {
-            var generation = receiver.Generation;
-            receiver.Pause();
-            EvenLater(length, () =>
-            {
-                if (receiver.Generation == generation)
-                    receiver.Resume();
-            });
-            return;
+            _longStalls++;
+            _endTicks = World.Scheduler.NowTicks + length.Ticks;
+            _paused = isPause ? receiver : null;
         }
 
+        if (isPause)
+            Pause(receiver, length);
+        else
+            Delay(receiver, connection, length);
+    }
+
+    private TimeSpan DrawLongLength()
+    {
+        var outlasted = TimeSpan.FromSeconds(Choose.Choose("a minute", 4) == 3 ? 60 : 30);
+        return outlasted + Choose.Between("excess", TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
+    }
+
+    private void Pause(SimNode receiver, TimeSpan length)
+    {
+        var generation = receiver.Generation;
+        receiver.Pause();
+        EvenLater(length, () =>
+        {
+            if (receiver.Generation == generation)
+                receiver.Resume();
+        });
+    }
+
+    private void Delay(SimNode receiver, SimConnection connection, TimeSpan length)
+    {
         World.Scheduler.Record(null, TraceKind.Fault, receiver.Index, length.Ticks,
             $"a message from {World.Nodes[connection.RemoteHost]} to {receiver} is {Seconds.Duration(length)} late");
         connection.Tcp!.Delay(length);
@@ -92,7 +130,7 @@ internal sealed class MessageStalls(SimWorld world, IReadOnlyList<SimNode> serve
     private void Remember(int host, SimConnection connection)
     {
         var sender = connection.RemoteHost;
-        if (_seen.Add((host, sender)) && servers.Any(server => server.Index == host || server.Index == sender))
+        if (_seen.Add((host, sender)) && _servers.Any(server => server.Index == host || server.Index == sender))
             _pairs.Add((World.Nodes[host], sender));
     }
 }

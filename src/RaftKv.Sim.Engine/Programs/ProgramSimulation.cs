@@ -164,17 +164,15 @@ internal sealed class ProgramSimulation
             _run.Inject(MessageFaults.Of(_world, _targets, _faults));
         if (_options.Apis.Count > 0)
             _run.Inject([MessageFaults.OfApis(_world, _hosts[^1].Node, _faults)]);
-        var stalls = new MessageStalls(_world, _targets, _faults);
-        if (_world.Network.Options.IsLikeLinux)
-            _run.Inject([stalls]);
+        var hasStalls = _world.Network.Options.IsLikeLinux;
+        if (hasStalls)
+            _run.Inject([MessageStalls.Short(_world, _targets, _faults)]);
+        var longStalls = hasStalls ? MessageStalls.Long(_world, _targets, _faults) : null;
+        longStalls?.Start();
         ExcuseStartsUntil(long.MaxValue);
         _world.RunUntil(() => _isClientDone, _faults.Duration);
-        if (stalls.Remaining > TimeSpan.Zero)
-        {
-            Repair(_world.Nodes.Where(node => !stalls.Holds(node)));
-            _world.RunUntil(() => _isClientDone, stalls.Remaining);
-        }
-
+        if (longStalls is not null)
+            Outlast(longStalls);
         _checks?.IsRepaired = true;
         Repair(_world.Nodes);
         ExcuseStartsUntil(_world.Scheduler.NowTicks);
@@ -191,6 +189,18 @@ internal sealed class ProgramSimulation
         {
             Fail("the client writes a history", malformed.Message);
         }
+    }
+
+    /// <summary>Ends the other faults. The long stalls go on for as long as the client works.</summary>
+    private void Outlast(MessageStalls stalls)
+    {
+        Repair(_world.Nodes.Where(node => !stalls.Holds(node)));
+        _checks?.IsSlow = true;
+        _world.RunUntil(
+            () => _isClientDone || stalls.IsUsedUp || _checks?.HasClientEnded != false, MessageStalls.LongestSeries);
+        stalls.Stop();
+        _world.RunUntil(() => _isClientDone || !stalls.IsUnderWay, MessageStalls.LongestSeries);
+        _checks?.IsSlow = false;
     }
 
     private void Repair(IEnumerable<SimNode> nodes) =>

@@ -16,10 +16,15 @@ internal sealed class PropertyChecks(
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<string, string> _unsettled = new(StringComparer.Ordinal);
-    private bool _hasClientEnded;
 
     /// <summary>True when the faults have ended.</summary>
     public bool IsRepaired { get; set; }
+
+    /// <summary>True while only a long stall is left of the faults. Little happens then, so checks are rarer.</summary>
+    public bool IsSlow { get; set; }
+
+    /// <summary>True when the client's own code has ended.</summary>
+    public bool HasClientEnded { get; private set; }
 
     /// <summary>The names of the properties whose condition was true at least once.</summary>
     public SortedSet<string> Reached { get; } = new(StringComparer.Ordinal);
@@ -36,7 +41,7 @@ internal sealed class PropertyChecks(
     {
         var checks = Task.WhenAll(properties.Select(CheckAsync));
         var code = await main();
-        _hasClientEnded = true;
+        HasClientEnded = true;
         if (code == 0)
             await checks;
         IsComplete = checks.IsCompleted;
@@ -47,8 +52,8 @@ internal sealed class PropertyChecks(
     {
         while (true)
         {
-            await Task.Delay(_interval);
-            var isAtEnd = IsRepaired && _hasClientEnded;
+            await Task.Delay(IsSlow ? _interval * 10 : _interval);
+            var isAtEnd = IsRepaired && HasClientEnded;
             if (property.Kind == PropertyKind.Eventually && !isAtEnd)
                 continue;
             var (holds, why) = await EvaluateAsync(property);

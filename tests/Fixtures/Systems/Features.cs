@@ -30,7 +30,8 @@ internal static class Features
             4, "SET lock_timeout = 4000; COMMIT; BEGIN; SET lock_timeout = 1; ROLLBACK; SELECT pg_advisory_lock(1)");
     }
 
-    public static Task ReadRealClockAsync() => SqlAsync("SELECT repeat('x', 500) || pg_postmaster_start_time()");
+    public static Task ReadRealClockAsync() =>
+        SqlAsync("SELECT repeat('x', 500) || to_char(pg_postmaster_start_time(), 'YYYY MI:SS.US')");
 
     /// <summary>Ends with an exception, which the simulator must explain.</summary>
     public static async Task UseRedisAsync()

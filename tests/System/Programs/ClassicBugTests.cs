@@ -23,7 +23,7 @@ public sealed class ClassicBugTests(ITestOutputHelper output)
 
     [PostgresFact]
     public void A_slow_reader_leaves_a_stale_entry_in_the_cache() =>
-        Find(SystemOf("StaleCache", Database, Cache, Service("cache-reader")), @"item \d+ has its old price");
+        Find(SystemOf("StaleCache", Database, Redis, Service("cache-reader")), @"item \d+ has its old price");
 
     [PostgresFact]
     public void A_lease_of_30_seconds_expires_while_its_owner_stalls() => Find(

@@ -52,13 +52,14 @@ public sealed class FidelityTests
     {
         var system = With(Method("Features", "ReadRealClockAsync"), FaultKinds.None, Database);
         using var twice = new TwiceRunner(PrivateRuntime.Prepare(), system);
-        Assert.Matches(@"\n 1 .* db .*sends .*xxx20\d\d-", twice.Run(1).Violation);
+        var difference = twice.Run(1).Violation!.Split('\n')[^2];
+        Assert.True(difference.Contains("xxx20", StringComparison.Ordinal), difference);
     }
 
     [Fact]
     public void Redis_runs_Lua_and_a_missing_command_gets_a_note_below_the_headline()
     {
-        var result = Run(With(Method("Features", "UseRedisAsync"), FaultKinds.None, Cache), seeds: 1).Single();
+        var result = Run(With(Method("Features", "UseRedisAsync"), FaultKinds.None, Redis), seeds: 1).Single();
 
         var timeline = Timeline.Of(result);
         Assert.Matches(@"^no unhandled exception: Redis\w+: ERR unknown command [^\n]*$", timeline.Violation);

@@ -13,7 +13,7 @@ internal static class SmallSystems
 
     public static ServiceOptions Database => ServiceOptions.Postgres("db");
 
-    public static ServiceOptions Cache => ServiceOptions.Redis("cache") with { Program = Program };
+    public static ServiceOptions Redis => ServiceOptions.Redis("cache") with { Program = Program };
 
     public static ServiceOptions Bus => SimService.RabbitMq("bus").Options;
 

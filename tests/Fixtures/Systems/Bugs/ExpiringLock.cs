@@ -10,14 +10,15 @@ internal static class ExpiringLock
 {
     public static async Task WriteInvoicesAsync()
     {
-        await RunAsync();
+        await CreateTablesAsync();
         while (true)
         {
             var owner = Guid.NewGuid();
             await RetryAsync(async () =>
             {
+                // A lease that ends too late comes from a clock that has jumped.
                 var taken = await SqlAsync($"UPDATE lease SET owner = '{owner}', until = now() + '30 s' "
-                    + "WHERE until < now() RETURNING true");
+                    + "WHERE until NOT BETWEEN now() AND now() + '31 s' RETURNING true");
                 if (taken is null)
                     return;
                 var last = (int)(await SqlAsync("SELECT coalesce(max(number), 0) FROM invoices"))!;
@@ -28,14 +29,26 @@ internal static class ExpiringLock
         }
     }
 
-    public static Task RunAsync() => CreateAsync($"""
-        CREATE TABLE IF NOT EXISTS invoices (number int {(IsFixed ? "UNIQUE" : "")});
-        CREATE TABLE IF NOT EXISTS lease AS SELECT '' AS owner, '-infinity'::timestamptz AS until
-        """);
+    /// <summary>Waits for 40 invoices.</summary>
+    public static async Task RunAsync()
+    {
+        await CreateTablesAsync();
+        var count = 0L;
+        while (count < 40)
+        {
+            await Task.Delay(1000);
+            await RetryAsync(async () => count = (long)(await SqlAsync("SELECT count(*) FROM invoices"))!);
+        }
+    }
 
     public static async Task<(bool, string)> HoldsAsync()
     {
         var twice = await SqlAsync("SELECT number FROM invoices GROUP BY number HAVING count(*) > 1");
         return (twice is null, $"two invoices have the number {twice}");
     }
+
+    private static Task CreateTablesAsync() => CreateAsync($"""
+        CREATE TABLE IF NOT EXISTS invoices (number int {(IsFixed ? "UNIQUE" : "")});
+        CREATE TABLE IF NOT EXISTS lease AS SELECT '' AS owner, '-infinity'::timestamptz AS until
+        """);
 }
