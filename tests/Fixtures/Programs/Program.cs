@@ -74,6 +74,8 @@ internal static class Program
             case "timer-queue":
                 Clocks.PrintTimerQueue();
                 return 0;
+            case "keys":
+                return KeyRing.PrintFolders();
             case "remembers":
                 // The framework's static fields outlive a seed.
                 Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");

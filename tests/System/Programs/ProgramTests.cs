@@ -239,15 +239,7 @@ public sealed class ProgramTests
     [Fact]
     public void Data_Protection_creates_its_folder_in_each_seed()
     {
-        using var program = Compile("""
-            using Microsoft.AspNetCore.DataProtection;
-            using Microsoft.Extensions.DependencyInjection;
-
-            new ServiceCollection().AddDataProtection().Services.BuildServiceProvider().GetDataProtector("purpose");
-            Console.WriteLine(string.Join(' ', Directory.GetDirectories("/", "*Keys", SearchOption.AllDirectories)));
-            """);
-        var options = new ProgramOptions { Program = program.Assembly, Nodes = 1, Faults = FaultKinds.None };
-        var results = OrdinaryPrograms.Run(options, 1, 1);
+        var results = OrdinaryPrograms.Run(OrdinaryPrograms.Options("keys", FaultKinds.None, withClient: false), 1, 1);
         Assert.Null(results[0].Violation);
         Assert.Equal(Hash(results[0]), Hash(results[1]));
     }

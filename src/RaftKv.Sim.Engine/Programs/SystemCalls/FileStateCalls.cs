@@ -158,11 +158,19 @@ internal static unsafe class FileStateCalls
         else if (SystemFiles.TextOf(ProgramProcess.Current, name) is { } text)
             *state = new FileState { Mode = Regular | 0x124, Size = text.Length, Device = 2 };
         else if (Files.Tree.IsFolder(name))
-            *state = new() { Mode = Folder | Permissions.Of(Permissions.Find(name), 0x1FF), Number = 1, Device = 1 };
+            *state = DescribeFolder(Permissions.Find(name));
         else
             return null;
         return 0;
     }
+
+    /// <param name="folder">Null for the folders that always exist.</param>
+    private static FileState DescribeFolder(World.SimFile? folder) => new()
+    {
+        Mode = Folder | Permissions.Of(folder, 0x1FF),
+        Number = folder is not null && Rules.AreThird ? Files.Tree.AttributesOf(folder).Number + 1 : 1,
+        Device = 1,
+    };
 
     private static FileState Describe(World.SimFile file, FileAttributes attributes)
     {

@@ -41,7 +41,7 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     /// <summary>Returns whether a new file or folder can have this name.</summary>
     public bool HasParent(string name) => IsFolder(ParentOf(name));
 
-    /// <summary>Returns the error for a name that does not exist. It differs if the path leads through a file.</summary>
+    /// <summary>Returns the error for a missing name. It differs if the path leads through a file.</summary>
     public int ErrorOfMissing(string name)
     {
         for (var parent = ParentOf(name); parent != "/" && Rules.AreThird; parent = ParentOf(parent))
