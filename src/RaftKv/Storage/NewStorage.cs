@@ -35,7 +35,7 @@ internal static class NewStorage
         options.Validate();
         identity.Validate();
         if (HasData(await disk.ListAsync()))
-            throw new IOException("The directory has the data of a node already. Give an empty one.");
+            throw new IOException("The directory has the data of a node already, and keeps it.");
         try
         {
             (await disk.OpenAsync(Marker)).Dispose();
@@ -74,7 +74,7 @@ internal static class NewStorage
     {
         var names = await disk.ListAsync();
         await TemporaryFiles.DeleteAsync(disk, names);
-        foreach (var name in names.Where(name => IsData(name) || name == LayoutFile.Name))
+        foreach (var name in names.Where(name => IsData(name) || name is LayoutFile.Name or LifeFile.Name))
             await disk.DeleteAsync(name);
         await disk.FlushDirectoryAsync();
     }

@@ -192,6 +192,7 @@ internal static class ReplyCodec
         MaxSessions = server.MaxSessions,
         Faults = { server.Faults },
         Warnings = { server.Warnings },
+        Life = server.Life,
         Release = server.Release,
     };
 
@@ -232,6 +233,7 @@ internal static class ReplyCodec
             MaxSessions = message.MaxSessions,
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
+            Life = message.Life,
             Release = message.Release,
         };
         return null;
@@ -280,6 +282,9 @@ internal static class ReplyCodec
             {
                 Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit),
             };
+        if (message.Refusal is null && result.Status == KvStatus.Rejected
+            && OlderRefusals.Parse(message.Detail) is { } older)
+            result = result with { Refusal = older };
         return message switch
         {
             { Page: { } page } => result with

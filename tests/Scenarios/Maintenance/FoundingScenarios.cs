@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rpc;
 using RaftKv.Sim;
 using RaftKv.Storage;
 using Xunit;
@@ -46,6 +47,78 @@ public sealed class FoundingScenarios
         nodes[1].Serve();
         lab.Await("the refusal", () => refusal is not null);
         Assert.Contains("the cluster knows that it has run", refusal!.Message);
+    });
+
+    [Fact]
+    public void Founders_without_data_listen_for_a_leader_that_their_flags_do_not_name() => Run(lab =>
+    {
+        var founders = Found(lab, 2);
+        Machine[] later = [.. Enumerable.Range(3, 3).Select(lab.NewMachine)];
+        foreach (var node in later)
+        {
+            node.Serve(joins: true);
+            lab.Ask(founders, async clerk =>
+            {
+                await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, node.Member.Id, node.Address)]);
+                await clerk.ChangeMembersAsync([new(MemberChangeKind.Promote, node.Member.Id)]);
+            });
+        }
+
+        lab.Sleep(1);
+        Stop(founders);
+        lab.Sleep(8);
+        var refusals = new List<IOException>();
+
+        foreach (var wiped in founders)
+        {
+            wiped.Directory = "empty";
+            wiped.Start(0, joins: false, [], refusals.Add);
+        }
+
+        lab.Await("the decisions", () => refusals.Count == 2 || founders.Any(node => node.Node is not null));
+        Assert.Equal(2, refusals.Count(refusal => refusal.Message.Contains("the cluster knows that it has run")));
+    });
+
+    [Fact]
+    public void A_late_founder_that_finds_no_leader_names_the_recovery() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        var profile = new MemberProfile("name", UsesTls: false);
+        var initial = MemberPlan.Founders(nodes.Select(node => (node.Address, profile)), "token");
+        foreach (var node in nodes[..2])
+        {
+            Init(node, initial);
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "value");
+        nodes[1].Stop();
+        lab.Sleep(2);
+        using var log = new FakeLogger();
+        var plan = new MemberPlan(profile, initial, IsNew: true);
+
+        nodes[2].Begin(platform => new BlankMember(plan, nodes[2].Options, platform, log).DecideAsync());
+
+        lab.Await("the explanation", () => log.Lines.Count > 0);
+        Assert.Matches("waits for the cluster's leader .* `raftkv recover`", log.Lines[0]);
+    });
+
+    [Fact]
+    public void A_lone_member_is_healthy_at_another_peer_address_until_it_has_peers() => Run(lab =>
+    {
+        var node = Found(lab, 1)[0];
+        var configure = node.Configure;
+        node.Configure = options => configure(options) with
+        {
+            Server = options.Server with { Address = "elsewhere", ListenAddress = node.Address },
+        };
+
+        node.Serve();
+
+        Assert.Empty(node.Server!.Node.Health.Faults);
+        lab.Ask([node], async clerk =>
+            await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, new NodeId(2), "new")], force: true));
+        Assert.Contains("etcdctl member update", Assert.Single(node.Server.Node.Health.Faults));
     });
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class NodeHealthTests : IDisposable
             using (TcpClient first = new("127.0.0.1", _options.EtcdPort), second = new("127.0.0.1", _options.EtcdPort))
             {
                 await AnswersAsync(_options.HttpPort, "health", 503, "all 2 are in use; raise EtcdMaxConnections");
-                await Assert.ThrowsAsync<HttpRequestException>(() => GetAsync(_options.EtcdPort, "version"));
+                await AnswersAsync(_options.EtcdPort, "health", 503, "all 2 are in use; raise EtcdMaxConnections");
                 await StatusSaysAsync(_port, ExitCode.Failed, "node 1: the etcd port");
             }
 
@@ -90,6 +90,30 @@ public sealed class NodeHealthTests : IDisposable
         });
         var log = await File.ReadAllTextAsync(Directory.GetFiles(_options.LogDirectory).Single());
         Assert.Contains("node.crt expire", log, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("db1.example", false)]
+    [InlineData("127.0.0.1", true)]
+    public async Task A_node_keeps_its_certificate_when_the_next_one_would_cut_it_off(string host, bool hasOtherIssuer)
+    {
+        using var certificates = new TestCertificates();
+        using var other = new TestCertificates(hosts: host);
+        _options.UseTls(certificates.Nodes);
+        await NodeHost.InitAsync(_options);
+        await RunAsync(async () =>
+        {
+            await AnswersAsync(_options.HttpPort, "readyz", 200, "[+]cert");
+            File.Delete(certificates.Nodes.CertFile);
+            if (hasOtherIssuer)
+                certificates.ReplaceBy(other);
+            else
+                certificates.Set.Create([host], []);
+            var client = certificates.Clients;
+            await StatusSaysAsync(
+                _port, ExitCode.Good, "goes on with its previous certificates",
+                "--cacert", client.CaFile, "--cert", client.CertFile, "--key", client.KeyFile);
+        });
     }
 
     [Fact]

@@ -36,12 +36,11 @@ public sealed class KvServer : IDisposable
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
         Turns = new TurnBudget(node.Loop);
-        _space = new SpaceGuard(this);
+        Memory = new MemoryGuard(this, options);
+        _space = new SpaceGuard(this, Memory, HistoryCounts);
+        replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         _chores = new LeaderChores(this, options, electionTimeout / 3);
-        var cleaner = new HistoryCleaner(this);
-        machine.RecordsReleased = cleaner.Schedule;
-        machine.Restored += cleaner.Schedule;
-        cleaner.Schedule();
+        HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;
@@ -74,6 +73,12 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Limits the work of callers inside the node.</summary>
     internal TurnBudget Turns { get; }
+
+    /// <summary>Says which formats the members can apply.</summary>
+    internal MemberVersions Versions => new(Node, Replica.Raft);
+
+    /// <summary>Says how much memory the members have left for the store.</summary>
+    internal MemoryGuard Memory { get; }
 
     /// <summary>Returns the id under which an alarm names a member.</summary>
     internal Func<NodeId, ulong> AlarmIdOf { get; set; } = static member => (ulong)member.Value;
@@ -134,10 +139,20 @@ public sealed class KvServer : IDisposable
         Func<KvStateMachine, ReplicaObserver>? observer = null)
     {
         options.Validate();
-        var machine = new KvStateMachine(options);
-        var server = new KvServer(
-            node, group, options, replica.Raft.ElectionTimeout,
-            await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine)), machine);
+        var machine = new KvStateMachine(options with { Memory = node.Memory });
+        Replica<KvResult> started;
+        try
+        {
+            started = await node.StartGroupAsync(group, replica, machine, observer?.Invoke(machine));
+        }
+        catch
+        {
+            // A repair starts the store again, with the same account of memory.
+            machine.Close();
+            throw;
+        }
+
+        var server = new KvServer(node, group, options, replica.Raft.ElectionTimeout, started, machine);
         server.ServeAs(group);
         return server;
     }
@@ -225,9 +240,9 @@ public sealed class KvServer : IDisposable
         if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
             command = command with { Request = command.Request with { Forbidden = null } };
         var limits = LimitsOf(command.Request);
-        if ((limits.Problem(command) ?? WhyForbidden?.Invoke(command.Request)
+        if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
-            return new(new KvReply(KvStatus.Rejected, problem));
+            return new(new KvReply(problem.ToResult()));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         _chores.BeginHistory();
         if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
@@ -251,9 +266,7 @@ public sealed class KvServer : IDisposable
         : _options.Limits;
 
     /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
-    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Replica.Raft.Configuration.Members.All(member =>
-        (member.Id == Replica.Raft.Id ? Node.Options.Versions.Newest : Node.Links.VersionOf(member.Id))
-        >= ProtocolVersions.WithEtcdRules);
+    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Versions.AllowEtcdRules;
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
     internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)
@@ -267,14 +280,16 @@ public sealed class KvServer : IDisposable
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
         command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
-        if (HistoryCounts && StateMachine.HasHistory && _space.Overflows(command.Request))
-            command = _space.Refuse(command);
-        var bytes = KvCommandCodec.Encode(command);
+        var memoryCost = Memory.CostOf(command.Request);
+        if (_space.Admit(command, memoryCost) is not { } admitted)
+            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
+        var bytes = KvCommandCodec.Encode(admitted);
         // The options are checked against the size of a message, but etcd's requests can be larger.
-        if (bytes.Length > Replica.MaxCommandBytes)
-            return new KvReply(
-                KvStatus.Rejected, $"the command has {bytes.Length} bytes; the limit is {Replica.MaxCommandBytes}");
+        if (KvProblem.IfAbove(Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
+            return new KvReply(tooLarge.ToResult());
+        Memory.PendingBytes += memoryCost;
         var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
+        Memory.PendingBytes -= memoryCost;
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(_referral);
         if (outcome.Result.Status == default)
@@ -309,8 +324,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Answers when there are changes, or when the time is over.</summary>
     private async ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client)
     {
-        if (LimitsOf(request).Problem(request) is { } problem)
-            return new KvReply(KvStatus.Rejected, problem);
+        if (LimitsOf(request).Check.Of(request) is { } problem)
+            return new KvReply(problem.ToResult());
         var deadline = Deadline.After(Node.Time, request.Time);
         var revision = request.Revision;
         var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
@@ -337,6 +352,7 @@ public sealed class KvServer : IDisposable
             }
             else
             {
+                _chores.LookSoon();
                 revision = await Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
             }
         }

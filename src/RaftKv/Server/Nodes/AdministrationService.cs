@@ -88,11 +88,14 @@ internal sealed class AdministrationService(
         var raft = replica.Raft;
         if (request.Changes.Count > 0)
         {
-            if (raft.Role == Role.Leader && request.Changes.Any(each => each.Note is not null) && !AllReadNotes(raft))
+            var hasNotes = request.Changes.Any(each => each.Note is not null);
+            if (raft.Role == Role.Leader && hasNotes && !new MemberVersions(node, raft).AllowNotes)
                 return new KvReply(KvStatus.Rejected, "the leader has not met every member in this release yet");
             if (!request.Force && await CheckNewMembersAsync(replica, request.Changes) is { } objection)
                 return objection;
             var outcome = await replica.ChangeMembershipAsync(request.Changes, request.Force);
+            if (outcome.Status == ProposalStatus.Refused && RefusalOfPromotion(raft, request.Changes) is { } silent)
+                return new KvReply(new KvResult(KvStatus.Rejected) { Refusal = silent });
             if (outcome.Status != ProposalStatus.Applied)
                 return outcome.ToReply(new Referral(node, replica));
         }
@@ -109,8 +112,11 @@ internal sealed class AdministrationService(
             node.Links.AddressOf(raft.Leader, raft.Configuration));
     }
 
-    private bool AllReadNotes(Raft raft) => raft.Configuration.HasNotes || raft.Configuration.Members.All(member =>
-        (member.Id == raft.Id ? self.Versions.Newest : node.Links.VersionOf(member.Id)) >= ProtocolVersions.WithNotes);
+    /// <summary>The etcd API has an error of its own for a learner that cannot be promoted yet.</summary>
+    private static KvRefusal? RefusalOfPromotion(Raft raft, IReadOnlyList<MemberChange> changes) =>
+        changes is [{ Kind: MemberChangeKind.Promote, Id: var id }] && raft.SilenceOfLostLearner(id) is { } silence
+            ? new KvRefusal(KvReason.LearnerSilent, (ulong)id.Value, (ulong)silence.TotalMilliseconds)
+            : null;
 
     /// <summary>Checks the identity of new members, unless the change is refused for another reason anyway.</summary>
     private async Task<KvReply?> CheckNewMembersAsync(IReplica replica, IReadOnlyList<MemberChange> changes)
@@ -176,6 +182,7 @@ internal sealed class AdministrationService(
             Faults = node.Health.Faults,
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
+            Life = node.Life,
             Refused = node.RefusedServers.Latest,
             Followers =
             [
