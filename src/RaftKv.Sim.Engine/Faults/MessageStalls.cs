@@ -17,9 +17,6 @@ internal sealed class MessageStalls : RepeatingFaults
 
     private const int ShortLane = 8, LongLane = 10;
 
-    /// <summary>It does not follow from the duration of the faults, which <c>minimize</c> shortens.</summary>
-    private static readonly TimeSpan _latestBegin = TimeSpan.FromSeconds(20);
-
     private readonly IReadOnlyList<SimNode> _servers;
     private readonly FaultSettings _settings;
     private readonly List<(SimNode Receiver, int Sender)> _pairs = [];
@@ -41,78 +38,37 @@ internal sealed class MessageStalls : RepeatingFaults
     public static TimeSpan LongestSeries { get; } = TimeSpan.FromSeconds(MostLongStalls * 70);
 
     /// <summary>True during a long stall.</summary>
-    public bool IsUnderWay =>
-        World.Scheduler.NowTicks < _endTicks && (HitsFollowUps || _paused?.IsPaused != false);
+    public bool IsUnderWay => World.Scheduler.NowTicks < _endTicks && _paused?.IsPaused != false;
 
     public bool IsUsedUp => _longStalls == MostLongStalls;
-
-    private long BeginTicks { get; init; }
-
-    /// <summary>
-    /// True if only requests are hit that a host sends as soon as it has an answer. It acts on what it has just read,
-    /// perhaps under a lease. Most other messages are polls, and a stall of those shows nothing.
-    /// </summary>
-    private bool HitsFollowUps { get; init; }
-
-    private bool MayStall => !IsStopped && !IsUnderWay && !IsUsedUp;
 
     /// <summary>Returns stalls of about a second.</summary>
     public static MessageStalls Short(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
         new(world, servers, settings, ShortLane);
 
     /// <summary>Returns stalls that outlast the usual time-outs and leases, which have 30 or 60 seconds.</summary>
-    /// <remarks>Other faults hit little during such a stall, so the first one may begin at any time.</remarks>
-    public static MessageStalls Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
+    /// <returns>Null in half of the seeds with pauses, because other faults hit little during a stall.</returns>
+    public static MessageStalls? Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
     {
         // The stream of an incident does not change with the noise of a schedule.
-        var choose = world.Decisions.Stream(new Incident(Concern.Crash, LongLane, 0));
-        var delay = choose.Between("first long stall", TimeSpan.Zero, _latestBegin);
-        return new(world, servers, settings, LongLane)
-        {
-            BeginTicks = world.Scheduler.NowTicks + delay.Ticks,
-            HitsFollowUps = choose.Choose("follow-ups", 4) > 0,
-        };
+        var isChosen = world.Decisions.Stream(new Incident(Concern.Crash, LongLane, 0)).Choose("long stalls", 2) == 1;
+        return isChosen && settings.PauseEvery > TimeSpan.Zero ? new(world, servers, settings, LongLane) : null;
     }
 
     /// <summary>Returns whether a host is in a long pause.</summary>
-    public bool Holds(SimNode host) => IsUnderWay && host == _paused && host.IsPaused;
+    public bool Holds(SimNode host) => IsUnderWay && host == _paused;
 
     public override void Start()
     {
-        World.Network.Arriving += Remember;
+        if (_settings.PauseEvery > TimeSpan.Zero)
+            World.Network.Arriving += Remember;
         base.Start();
     }
 
     protected override void Strike()
     {
-        if (_pairs.Count == 0 || World.Scheduler.NowTicks < BeginTicks || !MayStall)
+        if (_pairs.Count == 0 || IsUnderWay || IsUsedUp)
             return;
-        if (HitsFollowUps)
-            AimAtFollowUp();
-        else
-            AimAtArrival();
-    }
-
-    private void AimAtFollowUp()
-    {
-        var skipped = Choose.Choose("skipped messages", MostSkipped);
-        SimConnection? hit = null;
-        var strike = InThisIncident(() => Stall(World.Nodes[hit!.Peer.RemoteHost], hit.Peer));
-        World.Network.FollowingUp += Count;
-
-        void Count(int host, SimConnection connection)
-        {
-            if (!HasServer(host, connection.RemoteHost) || skipped-- > 0)
-                return;
-            World.Network.FollowingUp -= Count;
-            hit = connection;
-            if (MayStall)
-                strike();
-        }
-    }
-
-    private void AimAtArrival()
-    {
         var (receiver, sender) = _pairs[Choose.Choose("pair", _pairs.Count)];
         var skipped = Choose.Choose("skipped messages", MostSkipped);
         SimConnection? hit = null;
@@ -125,29 +81,26 @@ internal sealed class MessageStalls : RepeatingFaults
                 return;
             World.Network.Arriving -= Count;
             hit = connection;
-            if (MayStall)
+            if (!IsStopped && !IsUnderWay && !IsUsedUp)
                 strike();
         }
     }
 
-    /// <param name="host">The host that may be paused: the sender of a follow-up, and otherwise the receiver.</param>
-    /// <param name="receiving">The end at which the message arrives.</param>
-    private void Stall(SimNode host, SimConnection receiving)
+    private void Stall(SimNode receiver, SimConnection connection)
     {
-        var isPause = Choose.Choose("pause", 2) == 1 && _servers.Contains(host);
+        var isPause = Choose.Choose("pause", 2) == 1 && _servers.Contains(receiver);
         var length = _areLong ? DrawLongLength() : Choose.Exponential("length", _settings.TimeScale * 2);
         if (_areLong)
         {
             _longStalls++;
             _endTicks = World.Scheduler.NowTicks + length.Ticks;
-            _paused = isPause ? host : null;
+            _paused = isPause ? receiver : null;
         }
 
         if (isPause)
-            Pause(host, length);
-        // A follow-up is on its way already. With the delay, it is as if the pause had begun just before it.
-        if (!isPause || HitsFollowUps)
-            Delay(receiving, length);
+            Pause(receiver, length);
+        else
+            Delay(receiver, connection, length);
     }
 
     private TimeSpan DrawLongLength()
@@ -156,20 +109,19 @@ internal sealed class MessageStalls : RepeatingFaults
         return outlasted + Choose.Between("excess", TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
     }
 
-    private void Pause(SimNode host, TimeSpan length)
+    private void Pause(SimNode receiver, TimeSpan length)
     {
-        var generation = host.Generation;
-        host.Pause();
+        var generation = receiver.Generation;
+        receiver.Pause();
         EvenLater(length, () =>
         {
-            if (host.Generation == generation)
-                host.Resume();
+            if (receiver.Generation == generation)
+                receiver.Resume();
         });
     }
 
-    private void Delay(SimConnection connection, TimeSpan length)
+    private void Delay(SimNode receiver, SimConnection connection, TimeSpan length)
     {
-        var receiver = World.Nodes[connection.Peer.RemoteHost];
         World.Scheduler.Record(null, TraceKind.Fault, receiver.Index, length.Ticks,
             $"a message from {World.Nodes[connection.RemoteHost]} to {receiver} is {Seconds.Duration(length)} late");
         connection.Tcp!.Delay(length);
@@ -178,9 +130,7 @@ internal sealed class MessageStalls : RepeatingFaults
     private void Remember(int host, SimConnection connection)
     {
         var sender = connection.RemoteHost;
-        if (_seen.Add((host, sender)) && HasServer(host, sender))
+        if (_seen.Add((host, sender)) && _servers.Any(server => server.Index == host || server.Index == sender))
             _pairs.Add((World.Nodes[host], sender));
     }
-
-    private bool HasServer(int one, int other) => _servers.Any(server => server.Index == one || server.Index == other);
 }

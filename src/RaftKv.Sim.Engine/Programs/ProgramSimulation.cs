@@ -164,7 +164,7 @@ internal sealed class ProgramSimulation
             _run.Inject(MessageFaults.Of(_world, _targets, _faults));
         if (_options.Apis.Count > 0)
             _run.Inject([MessageFaults.OfApis(_world, _hosts[^1].Node, _faults)]);
-        var hasStalls = _world.Network.Options.IsLikeLinux && _faults.PauseEvery > TimeSpan.Zero;
+        var hasStalls = _world.Network.Options.IsLikeLinux;
         if (hasStalls)
             _run.Inject([MessageStalls.Short(_world, _targets, _faults)]);
         var longStalls = hasStalls ? MessageStalls.Long(_world, _targets, _faults) : null;

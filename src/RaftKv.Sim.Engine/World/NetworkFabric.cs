@@ -62,9 +62,6 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>Called with the receiving host and its end of the connection, just before bytes arrive.</summary>
     internal Action<int, SimConnection>? Arriving { get; set; }
 
-    /// <summary>Called with a program's host and end, when it sends a request as soon as it has an answer.</summary>
-    internal Action<int, SimConnection>? FollowingUp { get; set; }
-
     /// <summary>The number of bytes that reached a node.</summary>
     public long ByteCount { get; private set; }
 

@@ -48,8 +48,6 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     /// <summary>The peer's host.</summary>
     public int RemoteHost => _outgoing.To;
 
-    public SimConnection Peer => _peer;
-
     public bool IsOpen => _state == State.Open;
 
     /// <summary>True if the other end is closed, and this one does not know it yet.</summary>

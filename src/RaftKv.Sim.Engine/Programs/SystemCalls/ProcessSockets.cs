@@ -15,9 +15,6 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     private string OwnName => process.Host.Node.Name;
 
-    /// <summary>The time at which the process has read an answer; -1 if it has sent a request since.</summary>
-    public long AnswerTicks { get; set; } = -1;
-
     public ProgramSocket? Find(nint descriptor) => _open.GetValueOrDefault(descriptor);
 
     public nint Add(ProgramSocket socket)

@@ -148,7 +148,11 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             process.Sleep(_retryWhenFull.Ticks);
         }
 
-        NoteSent(bytes[..taken]);
+        RunValues.Record(process, "sends", bytes[..taken]);
+        _missingCommands?.Answered(bytes);
+        DatabaseWatch?.Asked();
+        if (_connection.Tcp is { IsAccepted: true })
+            process.Start.Served();
         if (taken < bytes.Length)
             Fill();
         count = taken;
@@ -165,7 +169,8 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         {
             count = _received.Read(destination, isPeek);
             _connection!.Tcp?.UnreadBytes = _received.Count;
-            NoteRead(destination[..count]);
+            DatabaseWatch?.Answered();
+            _missingCommands?.Asked(destination[..count]);
             return SocketError.None;
         }
 
@@ -319,30 +324,6 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             if (result.Connection is not null || result.IsRefused || _isClosed || number == ConnectAttempts)
                 return result;
         }
-    }
-
-    private void NoteSent(ReadOnlySpan<byte> bytes)
-    {
-        RunValues.Record(process, "sends", bytes);
-        _missingCommands?.Answered(bytes);
-        DatabaseWatch?.Asked();
-        if (_connection!.Tcp is { IsAccepted: true })
-        {
-            process.Start.Served();
-            return;
-        }
-
-        if (process.Sockets.AnswerTicks == process.Scheduler.NowTicks)
-            process.Host.World.Network.FollowingUp?.Invoke(process.Host.Node.Index, _connection);
-        process.Sockets.AnswerTicks = -1;
-    }
-
-    private void NoteRead(ReadOnlySpan<byte> bytes)
-    {
-        DatabaseWatch?.Answered();
-        _missingCommands?.Asked(bytes);
-        if (_connection!.Tcp is { IsAccepted: false })
-            process.Sockets.AnswerTicks = process.Scheduler.NowTicks;
     }
 
     /// <returns>False if the socket does not block, or after the time-out.</returns>
