@@ -26,7 +26,7 @@ internal sealed class ApiServer(IReadOnlyList<HttpApi> apis, ProgramCode client,
         Listen(HttpsPort);
     }
 
-    private static async Task<Stream> SecureAsync(Stream plain)
+    private static async Task<SslStream> SecureAsync(Stream plain)
     {
         using var store = new X509Store(StoreName.My, StoreLocation.CurrentUser, OpenFlags.ReadOnly);
         var secure = new SslStream(plain);
@@ -48,7 +48,7 @@ internal sealed class ApiServer(IReadOnlyList<HttpApi> apis, ProgramCode client,
         try
         {
             await using var plain = new NetworkStream(socket, ownsSocket: true);
-            await using var stream = isSecure ? await SecureAsync(plain) : plain;
+            await using Stream stream = isSecure ? await SecureAsync(plain) : plain;
             var connection = new HttpConnection(stream, isSecure ? Uri.UriSchemeHttps : Uri.UriSchemeHttp);
             while (await connection.ReadAsync() is { } request)
             {
