@@ -46,6 +46,9 @@ internal sealed class DiskFaults
     /// <summary>Called when the disk has reported an error to the process.</summary>
     public Action? Reported { get; set; }
 
+    /// <summary>The error, while <see cref="Reported"/> runs for an operation on a file or on the directory.</summary>
+    public IOException? ReportedError { get; set; }
+
     /// <summary>
     /// True if the present process has read wrong bytes without an error. It must notice that, and report it by itself.
     /// </summary>

@@ -139,7 +139,9 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         catch (IOException thrown) when (operation.Completion is not null)
         {
             failure = thrown;
+            volume.Faults.ReportedError = thrown;
             volume.Faults.Reported?.Invoke();
+            volume.Faults.ReportedError = null;
         }
 
         operation.Completion?.Complete(failure);

@@ -65,7 +65,7 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         var founders = new Configuration(_machines!.Select(node => node.Member));
         foreach (var node in nodes)
         {
-            site.Upgrade(node);
+            Site.Upgrade(node);
             node.Directory = site.NewDirectory();
             if (backup is null)
             {
