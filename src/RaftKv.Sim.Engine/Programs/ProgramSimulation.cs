@@ -46,6 +46,7 @@ internal sealed class ProgramSimulation
             _checks = new PropertyChecks(options.Properties, client, Fail);
             var host = AddHost(options.ClientService, "client", 0, client);
             (host.Ended, host.Checks) = (ClientEnded, _checks);
+            host.ApiServer = new ApiServer(options.Apis, client, Fail);
         }
 
         run.CompleteResult = result => result with
@@ -73,19 +74,36 @@ internal sealed class ProgramSimulation
         {
             var database = new PostgresHost(_world, service, code.Databases[name]);
             _postgres.Add(database);
-            _databases.Add(database.Node);
-            if (_options.IsTarget(service, name))
-                _targets.Add(database.Node);
+            AddDatabase(service, database.Node);
+            return;
+        }
+
+        if (service.Kind == ServiceKind.RabbitMq)
+        {
+            AddDatabase(service, new RabbitMqHost(_world, service).Node);
             return;
         }
 
         var host = AddHost(service, name, copy, code.Of(service));
         if (service.Kind == ServiceKind.Redis)
+        {
             _databases.Add(host.Node);
+            host.IsRedis = true;
+            // Redis runs one command or script at a time.
+            host.SwitchesThreads &= !_options.HasThirdRules;
+        }
+
         host.Restarts = service.Restarts || _options.Restarts;
         ExpectSuccess(host, "programs succeed");
         if (service.Setup is { } setup)
             _setups.Add((host, service.Split(setup, copy)));
+    }
+
+    private void AddDatabase(ServiceOptions service, SimNode node)
+    {
+        _databases.Add(node);
+        if (_options.IsTarget(service, node.Name))
+            _targets.Add(node);
     }
 
     private ProgramHost AddHost(ServiceOptions service, string name, int copy, ProgramCode code)
@@ -93,6 +111,7 @@ internal sealed class ProgramSimulation
         var host = new ProgramHost(_world, name, code, service.Split(service.Arguments, copy))
         {
             Services = _options.Services,
+            Apis = _options.Apis,
             Environment = Variables.Of(_options, service, copy),
         };
         if (_options.IsTarget(service, name))
@@ -143,9 +162,20 @@ internal sealed class ProgramSimulation
         _run.Inject(_run.GeneralFaults(_targets));
         if (!_options.HasFirstRules)
             _run.Inject(MessageFaults.Of(_world, _targets, _faults));
+        if (_options.Apis.Count > 0)
+            _run.Inject([MessageFaults.OfApis(_world, _hosts[^1].Node, _faults)]);
+        var hasStalls = _world.Network.Options.IsLikeLinux;
+        if (hasStalls)
+            _run.Inject([MessageStalls.Short(_world, _targets, _faults)]);
+        var longStalls = hasStalls ? MessageStalls.Long(_world, _targets, _faults) : null;
+        longStalls?.Start();
+        ExcuseStartsUntil(long.MaxValue);
         _world.RunUntil(() => _isClientDone, _faults.Duration);
+        if (longStalls is not null)
+            Outlast(longStalls);
         _checks?.IsRepaired = true;
-        _run.Repair(_world.Nodes, staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+        Repair(_world.Nodes);
+        ExcuseStartsUntil(_world.Scheduler.NowTicks);
         if (_options.Client is null)
             _world.RunFor(_faults.Duration / 4);
         else if (!_world.RunUntil(() => _isClientDone, _patience))
@@ -159,6 +189,28 @@ internal sealed class ProgramSimulation
         {
             Fail("the client writes a history", malformed.Message);
         }
+    }
+
+    /// <summary>Ends the other faults. The long stalls go on for as long as the client works.</summary>
+    private void Outlast(MessageStalls stalls)
+    {
+        Repair(_world.Nodes.Where(node => !stalls.Holds(node)));
+        _checks?.IsSlow = true;
+        _world.RunUntil(
+            () => _isClientDone || stalls.IsUsedUp || _checks?.HasClientEnded != false, MessageStalls.LongestSeries);
+        stalls.Stop();
+        _world.RunUntil(() => _isClientDone || !stalls.IsUnderWay, MessageStalls.LongestSeries);
+        _checks?.IsSlow = false;
+    }
+
+    private void Repair(IEnumerable<SimNode> nodes) =>
+        _run.Repair([.. nodes], staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+
+    /// <summary>Nobody starts the client again, so it has no excuse.</summary>
+    private void ExcuseStartsUntil(long ticks)
+    {
+        foreach (var host in _hosts.Where(host => host.Checks is null && _options.HasThirdRules))
+            host.ExcusesStartsUntilTicks = ticks;
     }
 
     private void FailForLackOfProgress()

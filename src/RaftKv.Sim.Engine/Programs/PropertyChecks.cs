@@ -1,7 +1,3 @@
-using System.Data.Common;
-using System.Net;
-using System.Net.Sockets;
-
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
@@ -14,14 +10,21 @@ namespace RaftKv.Sim.Programs;
 internal sealed class PropertyChecks(
     IReadOnlyList<ProgramProperty> properties, ProgramCode client, Action<string, string> fail)
 {
+    private const string IsFalse = "the condition is false";
+
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<string, string> _unsettled = new(StringComparer.Ordinal);
-    private bool _hasClientEnded;
 
     /// <summary>True when the faults have ended.</summary>
     public bool IsRepaired { get; set; }
+
+    /// <summary>True while only a long stall is left of the faults. Little happens then, so checks are rarer.</summary>
+    public bool IsSlow { get; set; }
+
+    /// <summary>True when the client's own code has ended.</summary>
+    public bool HasClientEnded { get; private set; }
 
     /// <summary>The names of the properties whose condition was true at least once.</summary>
     public SortedSet<string> Reached { get; } = new(StringComparer.Ordinal);
@@ -38,7 +41,7 @@ internal sealed class PropertyChecks(
     {
         var checks = Task.WhenAll(properties.Select(CheckAsync));
         var code = await main();
-        _hasClientEnded = true;
+        HasClientEnded = true;
         if (code == 0)
             await checks;
         IsComplete = checks.IsCompleted;
@@ -49,8 +52,8 @@ internal sealed class PropertyChecks(
     {
         while (true)
         {
-            await Task.Delay(_interval);
-            var isAtEnd = IsRepaired && _hasClientEnded;
+            await Task.Delay(IsSlow ? _interval * 10 : _interval);
+            var isAtEnd = IsRepaired && HasClientEnded;
             if (property.Kind == PropertyKind.Eventually && !isAtEnd)
                 continue;
             var (holds, why) = await EvaluateAsync(property);
@@ -72,24 +75,22 @@ internal sealed class PropertyChecks(
     {
         try
         {
-            var condition = Task.Run(() => (Task<bool>)client.Invoke(property.Condition)!);
-            return (await condition.WaitAsync(_timeout), "the condition is false");
+            if (!property.TellsValues)
+                return (await StartAsync<bool>(property), IsFalse);
+            var (holds, values) = await StartAsync<(bool, string?)>(property);
+            return (holds, $"{IsFalse}: {OneLine.Of(values ?? "")}");
         }
         catch (Exception problem) when (problem is not ProcessEndedException)
         {
             var why = $"the condition throws {problem.GetType().Name}: {problem.Message}";
-            if (!IsUnavailable(problem))
+            if (!Outages.Explain(problem))
                 Fail(property, why);
             return (null, why);
         }
     }
 
-    private static bool IsUnavailable(Exception problem) =>
-        problem is SocketException or TimeoutException or OperationCanceledException
-            or DbException { IsTransient: true }
-            or (IOException and not (FileNotFoundException or DirectoryNotFoundException))
-            or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
-        || (problem.InnerException is { } cause && IsUnavailable(cause));
+    private Task<T> StartAsync<T>(ProgramProperty property) =>
+        Task.Run(() => (Task<T>)client.Invoke(property.Condition)!).WaitAsync(_timeout);
 
     private void Fail(ProgramProperty property, string why)
     {

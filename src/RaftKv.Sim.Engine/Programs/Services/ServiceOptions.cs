@@ -12,7 +12,7 @@ internal sealed record ServiceOptions
 
     public ServiceKind Kind { get; init; }
 
-    /// <summary>The main assembly; null for PostgreSQL.</summary>
+    /// <summary>The main assembly; null for PostgreSQL and RabbitMQ.</summary>
     public string? Program { get; init; }
 
     /// <summary>The number of hosts NAME1, NAME2, …; null: there is one host, without a number.</summary>
@@ -51,7 +51,7 @@ internal sealed record ServiceOptions
     /// <summary>The first problem of this service alone; null: there is none.</summary>
     [JsonIgnore]
     public string? Problem => !IsHostName(Name)
-            ? $"'{Name}' cannot name a service. Use up to 60 letters, digits and hyphens, with a letter first."
+            ? $"'{Name}' cannot name a service. Use up to 60 letters, digits, hyphens and dots, with a letter first."
         : Cause is { } cause ? $"The service '{Name}': {cause}"
         : null;
 
@@ -60,9 +60,11 @@ internal sealed record ServiceOptions
         : Port is < 1 or > ushort.MaxValue ? $"the port must be from 1 to {ushort.MaxValue}, but is {Port}."
         : Kind != ServiceKind.Program && Copies is not null ? "this database has one host, and no copies."
         : Kind == ServiceKind.Redis && !Garnet.IsBeside(Program) ? Garnet.HowToInstall
-        : Kind != ServiceKind.Postgres ? Program is null ? "it names no program." : Variables.ProblemOf(Environment)
+        : Kind is ServiceKind.Program or ServiceKind.Redis
+            ? Program is null ? "it names no program." : Variables.ProblemOf(Environment)
         : Program is not null || Arguments.Length > 0 || Setup is not null || Environment.Count > 0 || Restarts
-            ? "PostgreSQL takes only a name and a port."
+            ? $"{(Kind == ServiceKind.Postgres ? "PostgreSQL" : "RabbitMQ")} takes only a name and a port."
+        : Kind == ServiceKind.RabbitMq ? null
         : Name is "template0" or "template1" ? "PostgreSQL has a database of this name already."
         : PostgresServer.Programs is null ? PostgresServer.HowToInstall
         : null;
@@ -85,6 +87,14 @@ internal sealed record ServiceOptions
         ConnectionString = "{host}:{port},abortConnect=false",
     };
 
+    public static ServiceOptions RabbitMq(string name) => new()
+    {
+        Name = name,
+        Kind = ServiceKind.RabbitMq,
+        Port = 5672,
+        ConnectionString = "amqp://guest:guest@{host}:{port}",
+    };
+
     /// <summary>Replaces {i} and {n}.</summary>
     public string Fill(string text, int copy) => text.Replace("{i}", $"{copy}", StringComparison.Ordinal)
         .Replace("{n}", $"{Copies ?? 1}", StringComparison.Ordinal);
@@ -102,7 +112,8 @@ internal sealed record ServiceOptions
     private static string[] Words(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static bool IsHostName(string name) => name.Length is > 0 and <= 60 && char.IsAsciiLetter(name[0])
-        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-');
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.')
+        && Array.TrueForAll(name.Split('.'), label => label is [not '-', ..]);
 }
 
 /// <summary>What runs on the hosts of a service.</summary>
@@ -116,4 +127,7 @@ internal enum ServiceKind
 
     /// <summary>The server <see cref="Garnet"/> from the packages of a compiled program.</summary>
     Redis,
+
+    /// <summary>The stand-in <see cref="RabbitMqHost"/>.</summary>
+    RabbitMq,
 }
