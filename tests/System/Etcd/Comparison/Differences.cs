@@ -56,12 +56,13 @@ internal static class Differences
         },
         new("tokens of users", "end 5 minutes after the last use", "end after an hour, except in an open stream"),
         new("large ranges at the same time", "no limit",
-            "\"too many requests\" beyond `EtcdRangeMegabytes`; one alone may have any size"
+            "\"too many requests\" beyond `EtcdRangeMegabytes`; one alone may take the "
+            + "[free memory](operations.md#memory-and-disk)"
             + ". A call that has written says \"the request was applied\""),
         new("progress of idle watches", "every 10 minutes", "every 5 seconds"),
         new("renewing a lease", "in the leader's memory", "waits for a flush, which it shares with others"),
         new("backup", "`etcdctl snapshot save`",
-            "[the same](#move-in-and-out), but without passwords that were set here. "
+            "[the same](#move-in-and-out), but without passwords of more than 72 bytes. "
             + "[`raftkv snapshot save`](operations.md#back-up-and-restore) keeps them"),
         new("`member add`", "adds a voter or a learner",
             "the same with [`raftkv etcd`](#etcds-command-line), for any number of learners. With `serve`, it "
@@ -70,7 +71,8 @@ internal static class Differences
         new("ids of members", "differ between clusters",
             "repeat in clusters of the same `ClusterId`, which all of `raftkv etcd` have"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits the memory. A refused write changes nothing. "
+            "limits keys, values and history, as [the memory](operations.md#how-much-memory-a-store-needs) "
+            + "may do earlier. A refused write changes nothing. "
             + "`serve` raises NOSPACE only if `MaxHistoryMegabytes` is 0"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire"),
