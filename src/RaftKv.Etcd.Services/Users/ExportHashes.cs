@@ -42,14 +42,20 @@ internal sealed class ExportHashes(Store store, UserDirectory directory, IPasswo
             _adding.Add(stored.Hash, adding);
         }
 
-        try
-        {
-            await adding.WaitAsync(store.Limits.RequestTimeout / 4, store.Platform.Time, cancellationToken);
-        }
-        catch (TimeoutException)
-        {
-            // The addition goes on without this login.
-        }
+        // After the deadline, the addition goes on without this login.
+        var ended = new TaskCompletionSource();
+        using var cancellation = cancellationToken.Register(() => ended.TrySetCanceled(cancellationToken));
+        using var deadline = store.Platform.Time.CreateTimer(
+            _ => ended.TrySetResult(), null, store.Limits.RequestTimeout / 4, Timeout.InfiniteTimeSpan);
+        _ = ForwardAsync(adding, ended);
+        await ended.Task;
+    }
+
+    private static async Task ForwardAsync(Task adding, TaskCompletionSource ended)
+    {
+        await adding.ConfigureAwait(
+            ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        ended.TrySetFromTask(adding);
     }
 
     private static bool Fits(string password) => Encoding.UTF8.GetByteCount(password) <= LongestPasswordBytes;

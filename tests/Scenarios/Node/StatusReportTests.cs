@@ -164,7 +164,7 @@ public sealed class StatusReportTests
         Answer("a:1", Server(1, Role.Follower));
         Answer("b:1", Server(2, Role.PreCandidate));
         Assert.Equal("There is no leader.", _report.Problem());
-        Assert.Equal("2     b:1      candidate     7       0        0       -    -", _report.Lines().Last());
+        Assert.Equal("2     b:1      candidate     7       0        0       -    -    older", _report.Lines().Last());
     }
 
     [Fact]
@@ -190,7 +190,7 @@ public sealed class StatusReportTests
         Answer("b:1", Server(2, Role.Leader, applied: 100) with { Term = new Term(8) });
         Answer("c:1", Server(3, Role.Follower, applied: 90));
         Assert.Equal("n1 and n2 both claim to lead. Run the command again.", _report.Problem());
-        Assert.EndsWith("   10", _report.Lines().Last(), StringComparison.Ordinal);
+        Assert.EndsWith("   10    older", _report.Lines().Last(), StringComparison.Ordinal);
     }
 
     [Fact]

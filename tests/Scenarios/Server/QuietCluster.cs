@@ -9,6 +9,8 @@ using Xunit;
 namespace RaftKv.Scenarios.Replicas;
 
 /// <summary>Servers with default options and a client, in virtual time and without faults.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage(
+    "Design", "CA1001", Justification = "It holds only simulated things, which end with their world.")]
 internal sealed class QuietCluster
 {
     private readonly SimNode _client;

@@ -35,7 +35,7 @@ internal static class UserSetup
             await Task.Delay(TimeSpan.FromMilliseconds(50), platform.Time);
         users.EnforcedSince = world.Now;
 
-        static bool Lacks(KeyValue.KvStateMachine store) => store.Read(UserRules.Key) is null;
+        static bool Lacks(KeyValue.KvStateMachine store) => store.State.Store.Find(UserRules.Key) is null;
     }
 
     private static async Task<bool> TrySwapAsync(Clerk clerk, byte[] value)

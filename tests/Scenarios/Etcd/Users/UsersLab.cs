@@ -17,6 +17,8 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>A simulated node with both protocols, whose clients have certificates. Authentication is on.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage(
+    "Design", "CA1001", Justification = "It holds only simulated things, which end with their world.")]
 internal sealed class UsersLab
 {
     public const string RootPassword = "secret";
