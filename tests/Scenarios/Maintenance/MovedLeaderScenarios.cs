@@ -10,7 +10,7 @@ public sealed class MovedLeaderScenarios
     [Fact]
     public void A_follower_catches_up_although_another_node_has_the_former_address_of_its_leader() => Run(lab =>
     {
-        var nodes = lab.Found(3);
+        var nodes = lab.Found(5);
         var (former, absent) = (nodes[1], nodes[2]);
         lab.PutAll(nodes, "old");
         absent.Stop();
