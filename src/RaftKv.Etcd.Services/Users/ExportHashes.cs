@@ -53,9 +53,14 @@ internal sealed class ExportHashes(Store store, UserDirectory directory, IPasswo
 
     private static async Task ForwardAsync(Task adding, TaskCompletionSource ended)
     {
-        await adding.ConfigureAwait(
-            ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
-        ended.TrySetFromTask(adding);
+        try
+        {
+            await adding;
+        }
+        finally
+        {
+            ended.TrySetFromTask(adding);
+        }
     }
 
     private static bool Fits(string password) => Encoding.UTF8.GetByteCount(password) <= LongestPasswordBytes;
