@@ -8,7 +8,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>
-/// What has happened in one group of one cluster. Its replicas are held to Raft's properties after every turn, and each
+/// The history of one group of one cluster. Its replicas are held to Raft's properties after every turn, and each
 /// of their terms, leaders and entries must come from this group.
 /// </summary>
 internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId id, Situations situations)

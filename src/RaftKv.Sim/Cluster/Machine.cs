@@ -51,7 +51,7 @@ internal sealed class Machine
     /// <summary>The newest protocol version of the installed release.</summary>
     public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
 
-    /// <summary>What the node does with an empty directory. Once a founder has run, it must find its data.</summary>
+    /// <summary>How the node treats an empty directory. Once a founder has run, it must find its data.</summary>
     public FirstStart FirstStart { get; set; } = FirstStart.Refused;
 
     /// <summary>Gets the reason if the node refuses to start; null: a refusal fails the run.</summary>

@@ -1,7 +1,7 @@
 namespace RaftKv.Wire;
 
 /// <summary>
-/// What the sender of a Raft message knows about the life of its cluster. It takes the place of the frame's
+/// The life of a cluster, as the sender of a Raft message knows it. It takes the place of the frame's
 /// correlation number, which releases before 0.3.0 set to 0 and ignore.
 /// </summary>
 /// <param name="Bits">The id of the life, with two flags in its lowest bits.</param>

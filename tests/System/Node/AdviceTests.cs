@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Node;
 
-/// <summary>What the commands say after plausible mistakes. An operator who follows it must lose nothing.</summary>
+/// <summary>The commands' advice after plausible mistakes. An operator who follows it must lose nothing.</summary>
 [Collection(nameof(RealProcesses))]
 public sealed class AdviceTests : IDisposable
 {

@@ -1,6 +1,6 @@
 namespace RaftKv.Torture.Soak;
 
-/// <summary>What a member uses at one time.</summary>
+/// <summary>A member's usage at one time.</summary>
 /// <param name="HeapBytes">The objects that have survived its last full collection.</param>
 /// <param name="AccountedBytes">The sum of its own account of memory.</param>
 /// <param name="PeakResidentBytes">The largest resident size so far.</param>

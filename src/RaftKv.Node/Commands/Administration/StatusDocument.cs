@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftKv.Node.Commands;
 
-/// <summary>The output of <c>client status --json</c>. Scripts rely on its names. What is unknown is null.</summary>
+/// <summary>The output of <c>client status --json</c>. Scripts rely on its names. Unknown values are null.</summary>
 /// <param name="Problem">Why the command fails.</param>
 /// <param name="Leader">The id of the leader of the newest term.</param>
 /// <param name="Nodes">The rows of the table.</param>

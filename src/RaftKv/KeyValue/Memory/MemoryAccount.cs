@@ -1,7 +1,7 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// What a node holds in memory, and how much each use may take. All figures are estimates. They decide which work the
+/// Counts a node's memory and gives each use a limit. All figures are estimates. They decide which work the
 /// node accepts and where values are, but never a result. Any thread may use the account.
 /// </summary>
 /// <remarks>

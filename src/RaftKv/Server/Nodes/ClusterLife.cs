@@ -5,7 +5,7 @@ using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
-/// <summary>What a node does with a Raft message.</summary>
+/// <summary>How a node treats a Raft message.</summary>
 internal enum LifeVerdict
 {
     /// <summary>The replica gets the message.</summary>
