@@ -22,6 +22,7 @@ internal sealed class BackupActs
     private readonly Dictionary<string, (int Group, DateTime At)> _names = [];
 
     private Func<bool>? _running;
+    private Machine? _guest;
     private int _days;
 
     public BackupActs(Site site)
@@ -59,6 +60,20 @@ internal sealed class BackupActs
                 break;
         }
 
+        return true;
+    }
+
+    /// <summary>The cluster must refuse the backup itself, whether or not the user may read all keys.</summary>
+    public bool SaveWithoutRoot()
+    {
+        _guest ??= _site.NewMachine(_site.Pick(["owner", "viewer"]), 1);
+        var guest = _guest;
+        var what = $"a backup for the user {guest.Address}";
+        _site.Say($"asks for {what}");
+        _site.RequireRejection(what, clerk => StoreBackup.SaveAsync(clerk, guest.Open(guest.Directory), "own"), guest);
+        Promise.Refusal.Require(
+            _site.LastProblem.Contains("this needs the role root", StringComparison.Ordinal) && guest.Files.Names is [],
+            $"{what} fails with '{_site.LastProblem}', and leaves [{string.Join(", ", guest.Files.Names)}]");
         return true;
     }
 

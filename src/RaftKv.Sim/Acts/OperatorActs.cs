@@ -35,11 +35,14 @@ internal sealed class OperatorActs
         var loss = new DiskLossActs(_site, members, shards);
         var strangers = new StrangerActs(_site, _backups, damage);
         _flags = new EtcdFlagActs(_site, members);
+        var hasClerks = site.Clerks is not null;
+        var hasUsers = site.Clerks?.Store.Users is not null;
         _acts = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
             (4, _backups.Save),
-            (4, new RestoreActs(_site, _backups).Restore),
-            (4, new RecoveryActs(_site, _backups).Recover),
+            (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
+            (hasClerks ? 4 : 0, new RestoreActs(_site, _backups).Restore),
+            (hasClerks ? 4 : 0, new RecoveryActs(_site, _backups).Recover),
             (3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
@@ -48,7 +51,8 @@ internal sealed class OperatorActs
             (6, _restarts.Upgrade),
             (3, strangers.Meet),
             (2, new SecondLifeActs(_site, _backups).Repeat),
-            (2, new InternalKeyActs(_site).Write),
+            // This act replaces the users, which the other clients need.
+            (hasClerks && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
         ];
     }
@@ -111,6 +115,12 @@ internal sealed class OperatorActs
             _site.Create(node, "init", platform => RaftNode.FoundAsync(
                 SimCluster.ClusterId, node.Member.Id, founders, node.Options.Storage, platform.Disk, cluster.Shards));
         }
+
+        if (_site.Clerks?.Store.Users is not { } users)
+            return;
+        // From now on, each backup and each survivor has the users.
+        _world.Await("the creation of the users", () => users.EnforcedSince is not null);
+        _site.Settle();
     }
 
     private void Perform(Incident act)

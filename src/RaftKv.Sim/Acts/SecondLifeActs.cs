@@ -96,23 +96,13 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
     private void Write(Machine[] nodes, string value, int count)
     {
         string[] endpoints = [.. nodes.Select(node => node.Address)];
-        site.Insist($"the writes of the {value} life", () =>
+        site.Insist($"the writes of the {value} life", () => site.Ask(PutAllAsync, endpoints: endpoints) is null);
+
+        async Task PutAllAsync(Clerk clerk)
         {
-            try
-            {
-                return site.Desk.Run(async platform =>
-                {
-                    var clerk = site.NewClerk(platform, endpoints);
-                    for (var i = 0; i < count; i++)
-                        await clerk.PutAsync($"{Key}{i}", value);
-                });
-            }
-            catch (ClerkException failure)
-            {
-                site.LastProblem = failure.Message;
-                return false;
-            }
-        });
+            for (var i = 0; i < count; i++)
+                await clerk.PutAsync($"{Key}{i}", value);
+        }
     }
 
     private void AwaitCatchUp(Machine node, Machine[] others)

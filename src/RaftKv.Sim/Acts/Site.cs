@@ -22,7 +22,7 @@ internal sealed class Site
     private int _directories;
 
     public Site(
-        SimWorld world, SimCluster cluster, SeedConfiguration configuration, ClerkWorkload clients, SeedFaults faults)
+        SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, SeedFaults faults)
     {
         _cluster = cluster;
         _faults = faults;
@@ -41,7 +41,10 @@ internal sealed class Site
 
     public SeedConfiguration Configuration { get; }
 
-    public ClerkWorkload Clients { get; }
+    public IWorkload Clients { get; }
+
+    /// <summary>The clients, if they are Clerks. Only those can go on with a cluster that replaces theirs.</summary>
+    public ClerkWorkload? Clerks => Clients as ClerkWorkload;
 
     /// <inheritdoc cref="SimCluster.Machines"/>
     public IReadOnlyList<Machine> Machines => _cluster.Machines;
@@ -105,7 +108,7 @@ internal sealed class Site
     public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
     {
         _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
-        Clients.FollowNewCluster(keepsRevisions);
+        Clerks!.FollowNewCluster(keepsRevisions);
         return Cluster;
     }
 
@@ -113,7 +116,7 @@ internal sealed class Site
     public void Lend(Machine? machine)
     {
         _cluster.Lent = machine;
-        Clients.Reconnect();
+        Clerks?.Reconnect();
     }
 
     public bool Often(string site) => Swarm.Often(Choose, site);
@@ -192,12 +195,16 @@ internal sealed class Site
     public void Insist(string what, Func<Clerk, Task> command) => Insist(what, () => Ask(command) is null);
 
     /// <summary>Runs a command of the operator's client once.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="machine">Where it runs; null: on the <see cref="Desk"/>.</param>
+    /// <param name="endpoints">The servers; null: the <see cref="Endpoints"/>.</param>
     /// <returns>Its failure; null if it has succeeded.</returns>
-    public ClerkException? Ask(Func<Clerk, Task> command)
+    public ClerkException? Ask(
+        Func<Clerk, Task> command, Machine? machine = null, IReadOnlyList<string>? endpoints = null)
     {
         try
         {
-            Desk.Run(platform => command(NewClerk(platform, Endpoints)));
+            (machine ?? Desk).Run(platform => command(NewClerk(platform, endpoints ?? Endpoints)));
             return null;
         }
         catch (ClerkException failure)
@@ -208,8 +215,8 @@ internal sealed class Site
     }
 
     /// <summary>Repeats a command until the cluster answers, and requires that it rejects the command.</summary>
-    public void RequireRejection(string what, Func<Clerk, Task> command) => Insist(what, () =>
-        (Ask(command) ?? throw Promise.Refusal.Broken($"the cluster accepts {what}")) is KvRejectedException);
+    public void RequireRejection(string what, Func<Clerk, Task> command, Machine? machine = null) => Insist(what, () =>
+        (Ask(command, machine) ?? throw Promise.Refusal.Broken($"the cluster accepts {what}")) is KvRejectedException);
 
     public Clerk NewClerk(NodePlatform platform, IReadOnlyList<string> endpoints) => new(platform, new ClerkOptions
     {
@@ -219,7 +226,7 @@ internal sealed class Site
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,
         MaxBackoff = ElectionTimeout,
-        Observer = new ForeignCalls(() => Clients.Store),
+        Observer = new ForeignCalls(Clients.Excuse),
     });
 
     /// <summary>Lets the next node on a machine start with the usual options, as a part of a cluster.</summary>

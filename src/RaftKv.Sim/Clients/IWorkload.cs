@@ -1,3 +1,5 @@
+using RaftKv.KeyValue;
+
 namespace RaftKv.Sim.Workload;
 
 /// <summary>
@@ -26,6 +28,11 @@ internal interface IWorkload
     /// <param name="name">The name of its host.</param>
     /// <returns>Says whether that client has ended.</returns>
     Func<bool> Visit(string name);
+
+    /// <summary>Allows a request of the operator's own Clerk to take effect. No check sees its answer.</summary>
+    void Excuse(KvRequest request)
+    {
+    }
 
     /// <summary>Judges what the clients saw. The cluster has converged.</summary>
     void Judge();

@@ -207,6 +207,11 @@ internal sealed class SimCluster
         var position = _machines.Count;
         var machine = NewMachine($"n{position + 1}", position + 1);
         machine.Serving += (node, platform) => OnServing(position, node, platform);
+        machine.Host.DiskFaults.Reported += () =>
+        {
+            if (Leads(machine.Server))
+                Situations.Reach(Situation.DiskOfLeaderFails);
+        };
         _machines.Add(machine);
         _hosts.Add(machine.Host);
         return machine;

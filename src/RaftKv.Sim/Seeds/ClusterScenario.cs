@@ -25,8 +25,8 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
-        { Etcd: not null } => "etcd",
         { Operator: not null } => "operator",
+        { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",
         _ => "consensus",
     };

@@ -34,7 +34,7 @@ internal sealed class Simulation
             : new EtcdWorkload(run, _cluster, configuration);
         _faults = new SeedFaults(run, _cluster, configuration, _workload);
         if (configuration.Operator is not null)
-            _operator = new OperatorActs(new Site(_world, _cluster, configuration, (ClerkWorkload)_workload, _faults));
+            _operator = new OperatorActs(new Site(_world, _cluster, configuration, _workload, _faults));
         run.Servers = _cluster.Hosts;
         run.CompleteResult = Complete;
     }

@@ -105,6 +105,25 @@ internal sealed record EtcdSettings
         };
     }
 
+    /// <summary>Replaces the Clerks of an operator's seed. The members are left to the operator.</summary>
+    public static SeedConfiguration DrawForOperator(SeedConfiguration drawn, IDecisions choose)
+    {
+        var mix = EtcdMix.Draw(choose) with { Members = 0 };
+        return drawn with
+        {
+            Etcd = new EtcdSettings
+            {
+                Limits = DrawLimits(choose, drawn.ElectionTimeout, drawn.Workload.Keys),
+                // With etcd's flags, the operator calls the members without a login.
+                Mix = drawn.Operator!.UsesEtcdFlags ? mix with { Users = 0 } : mix,
+                Window = Pick(choose, "window", 1, 3, 1000),
+            },
+            Operations = null,
+            Workload = drawn.Workload with { ThinkTime = drawn.ElectionTimeout, ReadProbeEvery = default },
+            Storage = drawn.Storage with { MaxHistoryBytes = 1 << 26 },
+        };
+    }
+
     /// <summary>Ranges that take many turns, while other clients change and compact their keys.</summary>
     private static SeedConfiguration LongReads(SeedConfiguration drawn) => drawn with
     {

@@ -169,7 +169,7 @@ internal sealed record OperationSettings
     };
 
     /// <summary>The users are one value, which needs room. The model's pages do not count it.</summary>
-    private static SeedConfiguration WithUsers(SeedConfiguration old) => old with
+    public static SeedConfiguration WithUsers(SeedConfiguration old) => old with
     {
         Operations = old.Operations! with
         {

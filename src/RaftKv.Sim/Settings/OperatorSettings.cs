@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
@@ -87,6 +88,20 @@ internal sealed record OperatorSettings
                 Nodes = Pick(choose, "founders", 3, 3, 1),
             }
             : drawn;
+    }
+
+    /// <summary>Gives some operators etcd's clients or users. Both need the newest release, and no shards.</summary>
+    public static SeedConfiguration DrawClients(SeedConfiguration drawn, IDecisions choose)
+    {
+        if (drawn.Shards > 0 || drawn.Operator!.FirstProtocol < ProtocolVersions.Supported.Newest)
+            return drawn;
+        return choose.Choose("clients", 3) switch
+        {
+            0 => EtcdSettings.DrawForOperator(drawn, choose),
+            1 when !drawn.Operator.UsesEtcdFlags =>
+                OperationSettings.WithUsers(drawn with { Operations = DrawOperations(drawn.ElectionTimeout, choose) }),
+            _ => drawn,
+        };
     }
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>

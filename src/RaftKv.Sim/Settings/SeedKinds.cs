@@ -33,7 +33,7 @@ internal static class SeedKinds
             < 98 => WithLongTurns(Short(drawn), choose),
             _ => Short(drawn) with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } },
         };
-        return drawn with
+        drawn = drawn with
         {
             Sizes = SmallSizes.Draw(drawn.Sizes, choose),
             ClusterFaults = drawn.ClusterFaults with
@@ -41,6 +41,7 @@ internal static class SeedKinds
                 StrangerEvery = choose.Choose("strangers", 8) == 7 ? drawn.Faults.Duration / 20 : default,
             },
         };
+        return drawn.Operator is null ? drawn : OperatorSettings.DrawClients(drawn, choose);
     }
 
     private static SeedConfiguration WithLongTurns(SeedConfiguration drawn, IDecisions choose) =>

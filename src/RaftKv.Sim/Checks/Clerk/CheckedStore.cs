@@ -42,7 +42,7 @@ internal sealed class CheckedStore
     public void Answered(Call call)
     {
         var (request, result) = (call.Request, call.Result);
-        Users?.Answered(call, Oracle);
+        Users?.Answered(call, this);
         if (!Oracle.Limits.Any(limits => RequestRules.IsValid(request, limits)))
             Oracle.Fail("invalid requests are rejected", $"{call} is invalid, but gets an answer");
         else if (result.IsStale != call.IsStale)

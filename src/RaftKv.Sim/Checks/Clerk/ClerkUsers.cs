@@ -32,8 +32,8 @@ internal sealed class ClerkUsers
     /// <summary>The name in the certificate of a host.</summary>
     public static string UserOn(string host) => host switch
     {
-        "c2" => "owner",
-        "c3" => "viewer",
+        "c2" or "owner" => "owner",
+        "c3" or "viewer" => "viewer",
         _ => Accounts.Root,
     };
 
@@ -52,10 +52,11 @@ internal sealed class ClerkUsers
             oracle.Fail(EtcdProperties.Permissions, $"{call} is denied, but {UserOn(call.Host)} has the permission");
     }
 
-    public void Answered(Call call, StoreOracle oracle)
+    public void Answered(Call call, CheckedStore store)
     {
         var isEnforced = call.At >= EnforcedSince;
-        var since = call.IsStale ? 0 : call.PositionIn(call.Store, 0);
+        var since = call.IsStale ? 0 : call.PositionIn(store, 0);
+        var oracle = store.Oracle;
         if (isEnforced && !StatesOf(call, oracle, since).Any(state => IsPermitted(call, state)))
             oracle.Fail(EtcdProperties.Permissions, $"{call} is answered, but {UserOn(call.Host)} has no permission");
     }

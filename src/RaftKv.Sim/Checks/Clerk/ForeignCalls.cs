@@ -4,9 +4,9 @@ using RaftKv.KeyValue;
 namespace RaftKv.Sim.Workload;
 
 /// <summary>Tells the checks of the writes of a Clerk outside the workload, such as the operator's.</summary>
-internal sealed class ForeignCalls(Func<CheckedStore> store) : IClerkObserver
+internal sealed class ForeignCalls(Action<KvRequest> excuse) : IClerkObserver
 {
-    public void Invoked(ClerkOperation operation) => store().Excuse(operation.Request);
+    public void Invoked(ClerkOperation operation) => excuse(operation.Request);
 
     public void Completed(ClerkOperation operation, in KvResult result)
     {

@@ -26,8 +26,8 @@ internal sealed class Evidence
     {
         (_rules, _configuration) = (rules, configuration);
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
-            .SelectMany(call => call.Responses.Select(response => (call.Member, response)))
-            .ToLookup(each => each.Member, each => (each.response.Ticks, each.response.Message.Header.Revision));
+            .SelectMany(call => call.Responses.Select(response => (call.Server, response)))
+            .ToLookup(each => each.Server, each => (each.response.Ticks, each.response.Message.Header.Revision));
         _renewals = calls.Where(call => call.Request is LeaseKeepAliveRequest)
             .SelectMany(call => call.Requests.Zip(call.Responses)).ToLookup(
                 pair => ((LeaseKeepAliveRequest)pair.First.Message).ID, pair => (pair.First.Ticks, pair.Second.Ticks));
@@ -175,7 +175,7 @@ internal sealed class Evidence
             || (refusal == EtcdError.InvalidToken.Text && _configuration.Faults.ClockFaults)
             || _rules.IsMalformed(request.Message))
             return;
-        var known = _shown[call.Member].Where(shown => shown.Ticks <= request.Ticks)
+        var known = _shown[call.Server].Where(shown => shown.Ticks <= request.Ticks)
             .Select(shown => shown.Revision).DefaultIfEmpty().Max();
         Facts.Add(new PermissionFact(call, request, refusal, untilTicks, known));
     }

@@ -12,7 +12,10 @@ internal sealed class Exchange(string name, int member, string path)
 {
     public string Name => name;
 
-    public int Member => member;
+    public int Member { get; } = member;
+
+    /// <summary>The id of the server that has taken the call. An operator may give a host another one.</summary>
+    public int Server { get; set; } = member + 1;
 
     public string Path => path;
 
@@ -50,8 +53,17 @@ internal sealed class Exchange(string name, int member, string path)
     public bool IsUnknown => !HasEnded || Error?.Text.Contains("was applied", StringComparison.Ordinal) == true
         || (GrpcStatus?)Error?.Code is GrpcStatus.Unavailable or GrpcStatus.Cancelled or GrpcStatus.DeadlineExceeded;
 
+    /// <summary>A request of somebody who is no client. Its outcome is unknown.</summary>
+    public static Exchange Unobserved(string name, Timed request) => new(name, 0, MethodPaths.Of(request.Message))
+    {
+        Login = Login.Root,
+        Requests = { request },
+        EndedTicks = request.Ticks + 1,
+        Error = new EtcdError((int)GrpcStatus.Unavailable, "not observed"),
+    };
+
     public override string ToString() =>
-        $"{name} {CallText.Of(Request)} at n{member + 1}{(Login is null ? "" : $" as {Login.User}")}"
+        $"{name} {CallText.Of(Request)} at n{Member + 1}{(Login is null ? "" : $" as {Login.User}")}"
         + (RequiresLeader ? " with hasleader" : "");
 }
 

@@ -22,8 +22,8 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
         {
             var header = response.Header;
             var problem = Agree("the cluster's id", 0, header.ClusterId, call)
-                ?? Agree("its id", call.Member, header.MemberId, call)
-                ?? Agree("which server has that id", (long)header.MemberId, (ulong)call.Member + 1, call)
+                ?? Agree("its id", call.Server, header.MemberId, call)
+                ?? Agree("which server has that id", (long)header.MemberId, (ulong)call.Server, call)
                 ?? Problem(call, response, header);
             if (problem is not null)
                 yield return new(ticks, EtcdProperties.Members, $"{call} gets {CallText.Of(response)}, but {problem}");

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using RaftKv.Consensus;
-using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Etcd;
@@ -54,14 +52,12 @@ internal sealed class SpaceLog
     public List<Exchange> Compactions(long witnessed) => _compactions.ConvertAll(compaction =>
     {
         var request = new CompactionRequest { Revision = compaction.Revision };
-        var call = new Exchange("the leader's own", 0, MethodPaths.Of(request)) { Login = Login.Root };
-        call.Requests.Add(new Timed(compaction.Ticks - 1, request));
-        call.EndedTicks = compaction.Ticks;
+        var call = Exchange.Unobserved("the leader's own", new Timed(compaction.Ticks - 1, request));
+        if (compaction.Header > witnessed)
+            return call;
         var response = new CompactionResponse { Header = new() { Revision = compaction.Header } };
-        if (compaction.Header <= witnessed)
-            call.Responses.Add(new Timed(compaction.Ticks, response));
-        else
-            call.Error = new EtcdError((int)GrpcStatus.Unavailable, "not witnessed");
+        call.Responses.Add(new Timed(compaction.Ticks, response));
+        call.Error = null;
         return call;
     });
 

@@ -143,6 +143,8 @@ internal sealed class ClerkWorkload : IWorkload
         return () => open == 0;
     }
 
+    public void Excuse(KvRequest request) => Store.Excuse(request);
+
     public void Judge()
     {
         foreach (var mix in _mixes.Values)

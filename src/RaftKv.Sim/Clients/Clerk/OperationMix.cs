@@ -45,7 +45,8 @@ internal sealed class OperationMix
 
         var moves = store.IsSharded && configuration.Operator is null ? 3 : 0;
         // Only a member may send this, and a network without certificates takes a client for one.
-        var etcd = !store.IsSharded && configuration.Operator is { UsesEtcdFlags: false } ? 8 : 0;
+        var hasCertificates = store.Users is not null || configuration.Operator is { UsesEtcdFlags: true };
+        var etcd = !store.IsSharded && configuration.Operator is not null && !hasCertificates ? 8 : 0;
         var mix = configuration.Workload.Mix;
         _weightsWithoutHistory = Plain(mix with { Past = 0, Locks = 0 });
         _weightsWithoutRoot = WithoutRoot();

@@ -17,6 +17,7 @@ internal sealed class Closing(EtcdClient client, ScenarioRun run)
     public async Task RunAsync()
     {
         await client.WaitAsync(_notes.Configuration.Faults.Duration + TimeSpan.FromMilliseconds(1));
+        await client.UntilAsync(() => _notes.HaveFaultsEnded);
         while (AreCallsGoingOn)
         {
             await client.WaitAsync(client.ElectionTimeout / 4);

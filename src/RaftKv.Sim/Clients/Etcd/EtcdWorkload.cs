@@ -1,5 +1,7 @@
+using System.Text;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
@@ -56,9 +58,15 @@ internal sealed class EtcdWorkload : IWorkload
 
     public void Start() => _hosts.ForEach(host => host.Start());
 
-    public void Stop()
+    public void Stop() => _notes.End = _world.Now;
+
+    /// <summary>The search takes a put for a call whose outcome is unknown.</summary>
+    public void Excuse(KvRequest request)
     {
-        // The clients plan no call for a time after the faults.
+        if (request.Operation != KvOperation.Put)
+            return;
+        var put = KeyRequests.Put($"{request.Key}", Encoding.UTF8.GetString(request.Value.Span));
+        _notes.Calls.Add(Exchange.Unobserved("the operator's", new Timed(_world.Now.Ticks, put)));
     }
 
     public Func<bool> Visit(string name)
@@ -134,7 +142,7 @@ internal sealed class EtcdWorkload : IWorkload
             // Until the first election, every call would fail.
             var at = (number == 1 ? configuration.ElectionTimeout * 1.5 : _world.Now)
                 + think.Exponential("think", configuration.Workload.ThinkTime);
-            if (at >= configuration.Faults.Duration)
+            if (at >= _notes.End)
                 yield break;
             yield return new PlannedIncident(new(Concern.Workload, lane, number), at.Ticks);
         }

@@ -63,7 +63,6 @@ internal sealed class MoveCheck
         World.Sleep(_electionTimeout * 2);
         if (Alarms.Any())
             Fail(EtcdProperties.Alarms, $"raise {Alarms.First().Name}, although nothing is wrong");
-        new RefusedBackupCheck(mayRead: _call.EndedTicks % 2 == 0).Run(World, _machines);
         Damage(_machines[_call.CalledTicks % Members]);
     }
 

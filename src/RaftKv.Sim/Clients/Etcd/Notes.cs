@@ -41,7 +41,11 @@ internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space,
     /// <summary>The server that the clients add to the cluster.</summary>
     public Consensus.Member? Newcomer { get; set; }
 
-    public bool HaveFaultsEnded => world.Now > configuration.Faults.Duration;
+    /// <summary>When the faults end. Nobody knows beforehand how long an operator needs.</summary>
+    public TimeSpan End { get; set; } =
+        configuration.Operator is null ? configuration.Faults.Duration : TimeSpan.MaxValue;
+
+    public bool HaveFaultsEnded => world.Now > End;
 
     public int Running(Activity activity) => _running[(int)activity];
 

@@ -42,7 +42,7 @@ internal sealed class EtcdMembers
     /// <summary>Whether a leader has removed a server or has not added it. Such a server owes no answer.</summary>
     public bool IsOutside(int host) => _ports.Values.Any(port => !port.Loop.IsStopped
         && port.Server.Replica.Raft is { Role: Role.Leader } raft
-        && raft.Configuration.Find(new NodeId(host + 1)) is null);
+        && raft.Configuration.Find(_cluster.Machines[host].Member.Id) is null);
 
     /// <summary>Begins to serve a call.</summary>
     /// <returns>Null if no process listens.</returns>
@@ -51,6 +51,7 @@ internal sealed class EtcdMembers
         var exchange = client.Exchange;
         if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
             return null;
+        exchange.Server = port.Server.Replica.Raft.Id.Value;
         var before = port.Snapshots;
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {
@@ -87,6 +88,9 @@ internal sealed class EtcdMembers
 
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
     {
+        // The clients do not call a node of another cluster.
+        if (_cluster.ServerOn(host) is null)
+            return;
         var services = new EtcdServices(
             server, options, platform, _settings.Limits, new QuickHasher(platform, () => ++_salts),
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
