@@ -244,8 +244,7 @@ public sealed class ScenarioRun
         World.After(Faults.TimeScale * 2, () =>
         {
             server.DiskFaults.Repair();
-            if (!server.IsRunning)
-                server.Start();
+            server.StartIfDown();
         });
         return true;
     }

@@ -27,11 +27,7 @@ internal sealed class CrashFaults(SimWorld world, IReadOnlyList<SimNode> servers
             victim.Crash(isPowerLoss);
             // Some servers are back before the messages from before the crash arrive.
             var downtime = Choose.Choose("bounce", 4) == 3 ? settings.Latency : settings.TimeScale * 2;
-            Later(Choose.Exponential("downtime", downtime), () =>
-            {
-                if (!victim.IsRunning)
-                    victim.Start();
-            });
+            Later(Choose.Exponential("downtime", downtime), victim.StartIfDown);
         }
     }
 }

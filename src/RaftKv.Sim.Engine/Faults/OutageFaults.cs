@@ -26,11 +26,7 @@ internal sealed class OutageFaults(SimWorld world, IReadOnlyList<SimNode> hosts,
         foreach (var host in hosts.Where(host => host.IsRunning))
         {
             host.Crash(isPowerLoss: true);
-            Later(Choose.Exponential("downtime", settings.TimeScale), () =>
-            {
-                if (!host.IsRunning)
-                    host.Start();
-            });
+            Later(Choose.Exponential("downtime", settings.TimeScale), host.StartIfDown);
         }
     }
 }

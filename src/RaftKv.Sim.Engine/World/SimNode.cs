@@ -103,6 +103,13 @@ public sealed class SimNode
     /// <param name="isPowerLoss">True for a power loss, false for a crash of the process.</param>
     public void Crash(bool isPowerLoss) => End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
 
+    /// <summary>Starts the process, unless somebody else has started it again.</summary>
+    internal void StartIfDown()
+    {
+        if (!IsRunning)
+            Start();
+    }
+
     /// <summary>Ends a process that has asked for it.</summary>
     internal void Exit() => End(isPowerLoss: false, "the process has exited");
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using RaftKv.Diagnostics;
 using RaftKv.Platform;
 
 namespace RaftKv.Sim.World;
@@ -76,6 +77,10 @@ public sealed class SimWorld
 
     /// <summary>Runs an action after a delay, on no node's loop. Use this for faults.</summary>
     public void After(TimeSpan delay, Action action) => Scheduler.After(delay, null, new ActionEvent(action));
+
+    /// <summary>Fails the run with a violation that belongs to no single host.</summary>
+    internal void Fail(string property, string details) =>
+        Scheduler.Fail(null, new InvariantViolationException(property, details));
 
     /// <summary>Takes the links between two groups of hosts down. They lose messages silently.</summary>
     /// <param name="left">The hosts of one side.</param>

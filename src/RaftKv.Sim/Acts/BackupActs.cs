@@ -104,19 +104,15 @@ internal sealed class BackupActs
         if (_site.Cluster.LeaderOf(store) is not var (_, leader) || _site.Cluster.ReplicasOf(store)
             .Where(each => each.Raft.Id != leader.Id).OrderBy(each => each.Raft.Id).ToArray() is not [var first, ..])
             return;
-        _site.Say($"delays the messages from the other nodes to {first.Machine.Address}");
-        var links = _site.Cluster.Nodes.Where(node => node != first.Machine)
-            .Select(node => _site.World.Network.Link(node.Host.Index, first.Machine.Host.Index)).ToArray();
-        foreach (var link in links)
-            link.Hold();
-        _site.Ask(clerk => clerk.PutAsync(ShardActs.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
-        // With fewer copies of a shard, or other faults, the group may lack a majority.
-        if (_site.Cluster.Shards == 0 && !_site.HasFaults)
-            Insist(group);
-        else
-            Try(_site.Endpoints, group);
-        foreach (var link in links.Where(link => link.IsHeld))
-            link.Release();
+        _site.DelayMessagesTo(first.Machine, () =>
+        {
+            _site.Ask(clerk => clerk.PutAsync(ShardActs.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
+            // With fewer copies of a shard, or other faults, the group may lack a majority.
+            if (_site.Cluster.Shards == 0 && !_site.HasFaults)
+                Insist(group);
+            else
+                Try(_site.Endpoints, group);
+        });
     }
 
     private void Begin(int group, IReadOnlyList<string> endpoints, TimeSpan delay)

@@ -39,19 +39,12 @@ internal sealed class HealthDrills(Site site)
         return true;
     }
 
-    private void Isolate(Machine node)
+    private void Isolate(Machine node) => site.DelayMessagesTo(node, () =>
     {
-        site.Say($"delays the messages from the other nodes to {node.Address}");
-        var links = site.Cluster.Nodes.Where(other => other != node)
-            .Select(other => site.World.Network.Link(other.Host.Index, node.Host.Index)).ToArray();
-        foreach (var link in links)
-            link.Hold();
         site.World.Sleep(HealthCheck.Timeout);
         Health.RequireFailure(node, "linearizable_read", "it hears no other node");
         Promise.Health.Require(Health.Live(node).IsHealthy, $"{node.Address} is not alive without the others");
-        foreach (var link in links)
-            link.Release();
-    }
+    });
 
     private void HangOtherDisks(Machine leader)
     {

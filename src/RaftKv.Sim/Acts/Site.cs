@@ -137,6 +137,17 @@ internal sealed class Site
         World.Trace.Incident = null;
     }
 
+    /// <summary>Holds the messages from the other nodes to one node back, while an action runs.</summary>
+    public void DelayMessagesTo(Machine node, Action meanwhile)
+    {
+        Say($"delays the messages from the other nodes to {node.Address}");
+        var links = Cluster.Nodes.Where(other => other != node)
+            .Select(other => World.Network.Link(other.Host.Index, node.Host.Index)).ToList();
+        links.ForEach(link => link.Hold());
+        meanwhile();
+        links.ForEach(link => link.Release());
+    }
+
     /// <summary>Installs the newest release on a machine.</summary>
     public static void Upgrade(Machine machine) => machine.Protocol = ProtocolVersions.Supported.Newest;
 

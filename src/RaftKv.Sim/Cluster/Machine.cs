@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -276,9 +275,9 @@ internal sealed class Machine
                 return;
             }
 
-            _world.Scheduler.Fail(null, new InvariantViolationException(
+            _world.Fail(
                 "a server stops when its disk fails",
-                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported an error"));
+                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported an error");
         });
     }
 }

@@ -67,11 +67,7 @@ internal sealed class AimedFaults(SimWorld world, SimCluster cluster, FaultSetti
                 break;
             case var kind:
                 victim.Crash(isPowerLoss: kind > 3);
-                Later(length, () =>
-                {
-                    if (!victim.IsRunning)
-                        victim.Start();
-                });
+                Later(length, victim.StartIfDown);
                 break;
         }
     }

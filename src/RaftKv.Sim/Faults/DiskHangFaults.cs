@@ -1,4 +1,3 @@
-using RaftKv.Diagnostics;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
@@ -46,9 +45,8 @@ internal sealed class DiskHangFaults(
     private void DemandProgress(long before, long since) => Later(configuration.ElectionTimeout * Patience, () =>
     {
         if (Commit() == before && clients is ClerkWorkload clerks && clerks.WaitsForWrite(since))
-            World.Scheduler.Fail(null, new InvariantViolationException(
-                "progress while one disk hangs", $"no entry after index {before} was committed for "
-                + Seconds.Duration(configuration.ElectionTimeout * Patience)));
+            World.Fail("progress while one disk hangs", $"no entry after index {before} was committed for "
+                + Seconds.Duration(configuration.ElectionTimeout * Patience));
     });
 
     private IEnumerable<long> Commits => Enumerable.Range(0, cluster.Hosts.Count)

@@ -71,11 +71,7 @@ internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfi
         else if (leader.IsRunning)
         {
             leader.Crash(Choose.Choose("power loss", 100) >= 100 - configuration.Faults.PowerLossPercent);
-            Later(downtime, () =>
-            {
-                if (!leader.IsRunning)
-                    leader.Start();
-            });
+            Later(downtime, leader.StartIfDown);
         }
     }
 

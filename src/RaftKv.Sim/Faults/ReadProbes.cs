@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Workload;
@@ -50,8 +49,8 @@ internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfigu
             + $"index {applied} is applied, {committed} was committed at the beginning");
         World.Trace.Incident = null;
         if (reply.Status == KvStatus.Ok && applied < committed)
-            World.Scheduler.Fail(null, new InvariantViolationException("a read sees what was committed before it",
+            World.Fail("a read sees what was committed before it",
                 $"{server.Replica.Raft.Id} answers a read {HistoryText.Of(consistency)} from applied index {applied}, "
-                + $"but index {committed} was committed when the read began at {Seconds.Moment(beganTicks)}"));
+                + $"but index {committed} was committed when the read began at {Seconds.Moment(beganTicks)}");
     }
 }

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;
@@ -92,7 +91,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
         Later(_timeout * 2, () =>
         {
             if (cluster.Checks.LedTerms != terms)
-                Fail("a leader that a majority hears stays", $"another leader was elected after {fault}");
+                World.Fail("a leader that a majority hears stays", $"another leader was elected after {fault}");
         });
     }
 
@@ -106,7 +105,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
         Later((_timeout - raft.HeartbeatInterval) / 2, () =>
         {
             if (cluster.Checks.LedTerms > terms)
-                Fail("a lease is waited for", $"{leader} may hold a lease, but was replaced without a time-out");
+                World.Fail("a lease is waited for", $"{leader} may hold a lease, but was replaced without a time-out");
         });
     }
 
@@ -123,12 +122,9 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
             if (cluster.Checks.LedTerms > terms)
                 cluster.Checks.Situations.Reach(Checks.Situation.ElectedWithoutTimeout);
             else if (!Enumerable.Range(0, cluster.Hosts.Count).Any(IsCandidate))
-                Fail("a dead leader is replaced at once", $"{leader} died half an election time-out ago");
+                World.Fail("a dead leader is replaced at once", $"{leader} died half an election time-out ago");
         });
 
         bool IsCandidate(int host) => cluster.ServerOn(host)?.Replica.Raft.Role == Role.Candidate;
     }
-
-    private void Fail(string property, string details) =>
-        World.Scheduler.Fail(null, new InvariantViolationException(property, details));
 }

@@ -21,35 +21,23 @@ internal sealed class SlowLinkFaults(SimWorld world, SimCluster cluster, SeedCon
         Link[] into = [.. Others(victim).Select(other => World.Network.Link(other.Index, victim.Index))];
         Link[] outOf = [.. Others(victim).Select(other => World.Network.Link(victim.Index, other.Index))];
         Link[] slow = direction <= 1 ? into : direction == 2 ? outOf : [.. into, .. outOf];
-        SetConditions(slow, normal with { LatencyLeast = delay });
+        Array.ForEach(slow, link => link.Conditions = normal with { LatencyLeast = delay });
         Tell(victim, direction <= 1 ? "receives late" : direction == 2 ? "sends late" : "sends and receives late");
         if (Choose.Choose("dies", 2) == 1)
         {
-            Later(Choose.Exponential("mute", delay * 2), () => SetUp(outOf, isUp: false));
+            Later(Choose.Exponential("mute", delay * 2), () => Array.ForEach(outOf, link => link.IsUp = false));
             Tell(victim, "will soon lose what it sends");
         }
 
         Later(Choose.Exponential("slow", configuration.ElectionTimeout * 4), () =>
         {
-            SetConditions(slow, normal);
-            SetUp(outOf, isUp: true);
+            Array.ForEach(slow, link => link.Conditions = normal);
+            Array.ForEach(outOf, link => link.IsUp = true);
             Tell(victim, "has normal links again");
         });
     }
 
     private IEnumerable<SimNode> Others(SimNode victim) => cluster.Hosts.Where(host => host != victim);
-
-    private static void SetConditions(Link[] links, LinkConditions conditions)
-    {
-        foreach (var link in links)
-            link.Conditions = conditions;
-    }
-
-    private static void SetUp(Link[] links, bool isUp)
-    {
-        foreach (var link in links)
-            link.IsUp = isUp;
-    }
 
     private void Tell(SimNode victim, string what) =>
         World.Scheduler.Record(null, TraceKind.Fault, victim.Index, 0, $"{victim} {what}");

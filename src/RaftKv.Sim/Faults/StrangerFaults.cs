@@ -1,4 +1,3 @@
-using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
@@ -9,19 +8,12 @@ namespace RaftKv.Sim.Faults;
 /// <summary>
 /// Connects to the servers as port scanners and faulty programs do. The servers must go on, and grant them nothing.
 /// </summary>
-internal sealed class StrangerFaults : RepeatingFaults
+internal sealed class StrangerFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+    : RepeatingFaults(world, configuration.ClusterFaults.StrangerEvery, Concern.Workload, lane: -3)
 {
-    private const string Property = "a wrong message is refused";
-
-    private readonly SimCluster _cluster;
-    private readonly SimNode? _host;
-
-    public StrangerFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-        : base(world, configuration.ClusterFaults.StrangerEvery, Concern.Workload, lane: -3)
-    {
-        _cluster = cluster;
-        _host = configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode("scanner", _ => { }) : null;
-    }
+    private readonly SimCluster _cluster = cluster;
+    private readonly SimNode? _host =
+        configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode("scanner", _ => { }) : null;
 
     public override void Start()
     {
@@ -57,8 +49,7 @@ internal sealed class StrangerFaults : RepeatingFaults
     private void Require(bool isRefused, int server, WrongMessage message)
     {
         if (!isRefused)
-            World.Scheduler.Fail(
-                null, new InvariantViolationException(Property, $"{_cluster.Hosts[server]} takes {message.Name}"));
+            World.Fail("a wrong message is refused", $"{_cluster.Hosts[server]} takes {message.Name}");
     }
 
     private sealed class Listener(StrangerFaults faults, int server, WrongMessage message) : IConnectionHandler

@@ -40,11 +40,7 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
                 if (host.IsRunning && host.Generation == generation)
                     host.Crash(isPowerLoss: false);
                 // At the end of the faults, all stopped servers are started. This one may stop after that.
-                World.After(choose.Exponential("downtime", configuration.ElectionTimeout * 2), () =>
-                {
-                    if (!host.IsRunning)
-                        host.Start();
-                });
+                World.After(choose.Exponential("downtime", configuration.ElectionTimeout * 2), host.StartIfDown);
             });
         }
     }

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using RaftKv.Consensus;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
+using static RaftKv.Sim.Swarm;
 using Operation = RaftKv.Wire.Protocol.Request.Types.Operation;
 using Protocol = RaftKv.Wire.Protocol;
 
@@ -25,7 +26,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var vote = Addressed(new() { RequestVote = new() { IsTransfer = true } });
         return choose.Choose("kind", 6) switch
         {
-            0 => Any<WrongMessage>(
+            0 => Pick<WrongMessage>(
                 choose, "stream", new("nothing", []), new("half a greeting", hello[..^3]),
                 new("an HTTP request", "GET /health HTTP/1.1\r\nHost: raftkv\r\n\r\n"u8.ToArray()),
                 new("zeros", new byte[64]), new("a request without a greeting", command),
@@ -47,10 +48,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         }
     }
 
-    private static T Any<T>(IDecisions choose, string what, params T[] choices) =>
-        choices[choose.Choose(what, choices.Length)];
-
-    private static byte[] WrongGreeting(IDecisions choose) => Any(
+    private static byte[] WrongGreeting(IDecisions choose) => Pick(
         choose, "greeting",
         Greeting(hello => hello.OldestVersion = hello.NewestVersion + 1),
         Greeting(hello => (hello.OldestVersion, hello.NewestVersion) = (900, 901)),
@@ -64,10 +62,10 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
     private static Protocol.PeerMessage Impossible(IDecisions choose)
     {
         var members = ConfigurationCodec.Encode(new Configuration([new(new NodeId(1), "n1", MemberRole.Voter)]));
-        var damaged = Any<byte[]>(
+        var damaged = Pick<byte[]>(
             choose, "members", [], members[..^1], [.. members, 0], [.. members[..^1], 0xFF],
             [.. members[..5], 9, .. members[6..]], [.. members[..19], 9, .. members[20..]]);
-        return Any(
+        return Pick(
             choose, "message", new() { From = 50, RequestVote = new() { IsTransfer = true } }, new(),
             new() { RequestVote = new() { LastLogTerm = Term + 1 } },
             new() { PreVote = new() { LastLogTerm = Term + 1 } }, new() { AppendReply = new() { Index = -1 } },
@@ -105,7 +103,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             new() { Operation = Operation.Scan, Scan = new() { Limit = -1 } },
             new() { Operation = Operation.Scan, Scan = new() { Revision = -1 } },
         ];
-        return Any(
+        return Pick(
             choose, "command",
             [
                 .. requests.Select(request => Command(new() { Request = request, Consistency = how })),
@@ -124,7 +122,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var add = new Protocol.MemberChange { Kind = Protocol.MemberChange.Types.Kind.AddLearner, Id = 99 };
         var remove = new Protocol.MemberChange { Kind = Protocol.MemberChange.Types.Kind.Remove, Id = 99 };
         var far = new Protocol.MemberChange(add) { Address = "n99" };
-        return Framed(FrameKind.Request, ServiceId.Administration, Any(
+        return Framed(FrameKind.Request, ServiceId.Administration, Pick(
             choose, "administration", new(), new() { Transfer = new() { Successor = -1 } },
             new() { ReadSnapshot = new() { Offset = -1 } }, Changes([new() { Id = 1 }]),
             Changes([new(add) { Address = "n\n99" }]), Changes(Enumerable.Repeat(add, 300)), Changes([add]),

@@ -50,13 +50,13 @@ internal sealed class Elections(EtcdModel model, EtcdState state, Caller? caller
         Limit = 1,
     };
 
-    private static TxnRequest IfCreatedAt(ByteString key, long revision, params RequestOp[] success) => new()
+    public static TxnRequest IfCreatedAt(ByteString key, long revision, params RequestOp[] success) => new()
     {
         Compare = { new Compare { Key = key, Target = Compare.Types.CompareTarget.Create, CreateRevision = revision } },
         Success = { success },
     };
 
-    private static RequestOp Put(ByteString key, ByteString value, long lease) =>
+    public static RequestOp Put(ByteString key, ByteString value, long lease) =>
         new() { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease } };
 
     private Answer Lock(LockRequest take)

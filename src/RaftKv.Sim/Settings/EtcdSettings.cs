@@ -89,7 +89,7 @@ internal sealed record EtcdSettings
                     SessionTimeout = TimeSpan.FromSeconds(Pick(choose, "session time-out", 600, 600, 600, 3)),
                     // All users are one value.
                     MaxValueBytes = mix.Users == 0 && Often(choose, "short values") ? 100 : 1 << 20,
-                    MaxScanItems = Pick(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
+                    MaxScanItems = Pick<int>(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
                     MaxScanBytes = Pick(choose, "page bytes", 1 << 20, 1 << 20, keys > FewKeys ? 2000 : 20),
                 },
             },

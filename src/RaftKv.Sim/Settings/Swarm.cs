@@ -51,7 +51,7 @@ internal static class Swarm
 
     public static bool Often(IDecisions choose, string fault) => choose.Choose(fault, 2) == 1;
 
-    public static int Pick(IDecisions choose, string site, params ReadOnlySpan<int> values) =>
+    public static T Pick<T>(IDecisions choose, string site, params ReadOnlySpan<T> values) =>
         values[choose.Choose(site, values.Length)];
 
     /// <summary>Draws one of some choices, each in proportion to its weight.</summary>

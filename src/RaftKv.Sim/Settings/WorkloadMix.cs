@@ -1,4 +1,5 @@
 using RaftKv.Sim.World;
+using static RaftKv.Sim.Swarm;
 
 namespace RaftKv.Sim.Workload;
 
@@ -44,7 +45,4 @@ internal sealed record WorkloadMix
     public override string ToString() =>
         $"{Gets} % gets, {Appends} % appends, {Deletes} % deletes, {Swaps} % swaps, {Scans} % scans, "
         + $"{Transactions} % transactions, {Past} % watches and reads of the past, {Locks} % locks, the rest puts";
-
-    private static int Pick(IDecisions choose, string site, params ReadOnlySpan<int> values) =>
-        values[choose.Choose(site, values.Length)];
 }

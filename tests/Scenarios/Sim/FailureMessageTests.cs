@@ -23,16 +23,20 @@ public sealed class FailureMessageTests
     [Fact]
     public void The_message_names_a_waiting_operation_and_its_last_problem()
     {
-        var observer = Observer(new Scheduler(new Trace()), client: 2);
+        var world = new SimWorld(1);
+        var store = new CheckedStore(world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var calls = new CheckedCalls(world, () => store, () => "c2.7");
+        var observer = Observer(world.Scheduler, client: 2, calls);
         var put = new ClerkOperation(7, KvRequest.Put("k0", _paddedValue));
 
         observer.Invoked(put);
         observer.Retrying(put, "n1: it does not lead");
 
-        Assert.Equal(
-            ["c2.7 put k0 = \"1.1 \" (called at 0.0000000 s; last problem: n1: it does not lead)"], observer.Waiting);
+        Assert.Matches(
+            @"^c2\.7 put k0 '1\.1 .*' \(called at 0\.0000000 s; last problem: n1: it does not lead\)$",
+            Assert.Single(calls.Waiting));
         observer.Failed(put, "timed out");
-        Assert.Empty(observer.Waiting);
+        Assert.Empty(calls.Waiting);
     }
 
     [Theory]
@@ -90,8 +94,7 @@ public sealed class FailureMessageTests
     {
         var scheduler = new Scheduler(new Trace());
         var history = new HistoryRecorder<KvInput, KvOutput>();
-        var observer = new HistoryObserver(
-            history, new HistoryClock(scheduler), new RevisionOrder(), scheduler, new Situations(), 1);
+        var observer = new HistoryObserver(history, new HistoryClock(scheduler), new RevisionOrder(), scheduler, 1);
         var put = new ClerkOperation(1, KvRequest.Put("k0", _paddedValue));
         var get = new ClerkOperation(2, KvRequest.Get("k0"));
         observer.Invoked(put);
@@ -191,10 +194,11 @@ public sealed class FailureMessageTests
         Assert.DoesNotContain(lines, line => line.Contains("00:00", StringComparison.Ordinal));
     }
 
-    private static HistoryObserver Observer(Scheduler scheduler, int client) =>
-        new(
-            new HistoryRecorder<KvInput, KvOutput>(), new HistoryClock(scheduler), new RevisionOrder(), scheduler,
-            new Situations(), client);
+    private static HistoryObserver Observer(Scheduler scheduler, int client, CheckedCalls? model = null) =>
+        new(new HistoryRecorder<KvInput, KvOutput>(), new HistoryClock(scheduler), new(), scheduler, client)
+        {
+            Model = model,
+        };
 
     private static ReplicaState StateAfterPut(string value) =>
         ReplicaState.Of(new KvRig(new KvOptions(), 1, KvCommands.Put("k", value)).Machine);

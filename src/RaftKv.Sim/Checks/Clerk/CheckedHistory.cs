@@ -1,6 +1,5 @@
 using RaftKv.Diagnostics;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Workload;
 
@@ -8,7 +7,7 @@ namespace RaftKv.Sim.Workload;
 /// The history of a store's Clerks. Unlike the model, the checker sees no log: it searches for an order of the
 /// operations that explains their answers.
 /// </summary>
-internal sealed class CheckedHistory(ScenarioRun run, Situations situations)
+internal sealed class CheckedHistory(ScenarioRun run)
 {
     private static readonly KvModel _model = new();
 
@@ -21,7 +20,7 @@ internal sealed class CheckedHistory(ScenarioRun run, Situations situations)
 
     /// <summary>Returns an observer that records the operations of a client, and passes them to the model.</summary>
     public HistoryObserver ObserverOf(int client, CheckedCalls model) =>
-        new(_history, _clock, _revisions, run.World.Scheduler, situations, client) { Model = model };
+        new(_history, _clock, _revisions, run.World.Scheduler, client) { Model = model };
 
     /// <summary>Ends the trace at the first answer that no order of the operations explains.</summary>
     public void Judge()

@@ -2,7 +2,6 @@ using RaftKv.Client;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
@@ -10,10 +9,10 @@ namespace RaftKv.Sim.Workload;
 /// <summary>Records the operations of one Clerk in virtual time.</summary>
 internal sealed class HistoryObserver(
     HistoryRecorder<KvInput, KvOutput> history, HistoryClock clock, RevisionOrder revisions, Scheduler scheduler,
-    Situations situations, int client)
+    int client)
     : IClerkObserver
 {
-    private readonly SortedDictionary<long, OpenOperation> _open = [];
+    private readonly Dictionary<long, OpenOperation> _open = [];
 
     /// <summary>Compares the answers with the model; null: the history has all of them.</summary>
     public CheckedCalls? Model { get; init; }
@@ -21,28 +20,19 @@ internal sealed class HistoryObserver(
     /// <summary>The number of operations that ended without an answer.</summary>
     public int UnknownOutcomes { get; private set; }
 
-    /// <summary>Describes the operations that still wait for an answer, and the last problem of each.</summary>
-    public IEnumerable<string> Waiting => _open.Values.Select(open =>
-        $"{Words(open.Operation)} (called at {Seconds.Moment(open.CalledTicks)}; last problem: {open.Problem})");
-
     public void Invoked(ClerkOperation operation)
     {
         scheduler.Record(
             scheduler.Current, TraceKind.Client, client, (long)operation.Kind,
             $"calls {Words(operation)}{How(operation)}");
         Model?.Invoked(operation);
-        var open = new OpenOperation(operation, scheduler.NowTicks);
-        _open.Add(operation.Number, open);
-        open.Revision = revisions.Begin();
-        if (IsInHistory(operation))
-            open.Call = history.Call(client, HistoryNotation.Input(operation.Request), clock.Call());
+        var call = IsInHistory(operation)
+            ? history.Call(client, HistoryNotation.Input(operation.Request), clock.Call())
+            : 0;
+        _open.Add(operation.Number, new OpenOperation(call, scheduler.NowTicks, revisions.Begin()));
     }
 
-    public void Retrying(ClerkOperation operation, string problems)
-    {
-        if (_open.TryGetValue(operation.Number, out var open))
-            open.Problem = problems;
-    }
+    public void Retrying(ClerkOperation operation, string problems) => Model?.Retrying(operation, problems);
 
     public void Completed(ClerkOperation operation, in KvResult result)
     {
@@ -52,8 +42,6 @@ internal sealed class HistoryObserver(
             scheduler.Current, TraceKind.Client, client, result.Revision,
             $"done  {Words(operation, result)}{How(operation)}, called at {Seconds.Moment(open.CalledTicks)}");
         Model?.Completed(operation, result);
-        if (result.Page is { Next: not null } page && page.Items.Count != operation.Request.Range!.Limit)
-            situations.Reach(Situation.PageCutShort);
         if (IsStale(operation))
             return;
         if (IsInHistory(operation) && HasLeases(result))
@@ -74,8 +62,6 @@ internal sealed class HistoryObserver(
     {
         scheduler.Record(scheduler.Current, TraceKind.Client, client, -2, $"fails {Words(operation)}: {reason}");
         Model?.Failed(operation, reason);
-        if (!operation.Request.IsReadOnly)
-            situations.Reach(Situation.WriteGivenUpInTime);
         if (_open.Remove(operation.Number, out var open) && IsInHistory(operation))
             history.Discard(open.Call);
     }
@@ -111,18 +97,8 @@ internal sealed class HistoryObserver(
     private string Words(ClerkOperation operation, in KvResult result) =>
         $"c{client}.{operation.Number} {HistoryText.Of(operation.Request, result)}";
 
-    private sealed class OpenOperation(ClerkOperation operation, long calledTicks)
-    {
-        public ClerkOperation Operation { get; } = operation;
-
-        public long CalledTicks { get; } = calledTicks;
-
-        public string Problem { get; set; } = "none, the first attempt is under way";
-
-        /// <summary>Its number in the history.</summary>
-        public int Call { get; set; }
-
-        /// <summary>The highest revision that any client had seen when the operation began.</summary>
-        public long Revision { get; set; }
-    }
+    /// <param name="Call">Its number in the history.</param>
+    /// <param name="CalledTicks">When it began.</param>
+    /// <param name="Revision">The highest revision that any client had seen by then.</param>
+    private readonly record struct OpenOperation(int Call, long CalledTicks, long Revision);
 }

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Etcd;
 
@@ -47,16 +48,11 @@ internal sealed record Possibility(long FromTicks, IMessage Cause, Func<long, IM
                 ChoosesLease = known == 0,
             };
 
-        TxnRequest Put(long lease, Compare.Types.CompareResult created) => new()
+        TxnRequest Put(long lease, Compare.Types.CompareResult created)
         {
-            Compare =
-            {
-                new Compare { Key = line.KeyOf(lease), Target = Compare.Types.CompareTarget.Create, Result = created },
-            },
-            Success =
-            {
-                new RequestOp { RequestPut = new() { Key = line.KeyOf(lease), Value = line.Value, Lease = lease } },
-            },
-        };
+            var put = Elections.IfCreatedAt(line.KeyOf(lease), 0, Elections.Put(line.KeyOf(lease), line.Value, lease));
+            put.Compare[0].Result = created;
+            return put;
+        }
     }
 }

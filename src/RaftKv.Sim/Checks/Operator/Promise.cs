@@ -28,10 +28,6 @@ internal sealed record Promise(string Name, string Explanation)
         "a watch misses nothing in silence",
         "A restore or a recovery loses changes. So it compacts the history, and an open watch fails.");
 
-    public static readonly Promise Writes = new(
-        "an acknowledged write stays, once",
-        "Only a restore or a recovery may lose a write. Both keep the sessions, so a retry is not applied again.");
-
     public static readonly Promise Identity = new(
         "two clusters never exchange an entry",
         "Clusters of the same name have different fingerprints. A node handles no message before it has read its own.");
@@ -69,7 +65,7 @@ internal sealed record Promise(string Name, string Explanation)
 
     private static readonly Promise[] _all =
     [
-        Backup, Keep, Restore, Revisions, Watch, Writes, Identity, WholeOrNothing, Refusal, Repair, Health, Upgrade,
+        Backup, Keep, Restore, Revisions, Watch, Identity, WholeOrNothing, Refusal, Repair, Health, Upgrade,
         Placement, LostData, Progress,
     ];
 

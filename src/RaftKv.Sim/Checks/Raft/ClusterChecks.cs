@@ -42,7 +42,7 @@ internal sealed class ClusterChecks
     public Situations Situations { get; }
 
     /// <summary>Tells the checks that a node has lost its disk. Its earlier votes and entries still count.</summary>
-    public void DiskLost(NodeId id) => _nodes[id] = new NodeView(id) { BeforeDiskLoss = View(id) };
+    public void DiskLost(NodeId id) => _nodes[id] = new NodeView(id) { BeforeDiskLoss = _nodes[id] };
 
     /// <summary>
     /// Tells the checks that a node begins again with a snapshot, and has forgotten everything else. It may vote.
@@ -56,7 +56,7 @@ internal sealed class ClusterChecks
 
     /// <summary>Tells the checks that a node without a past starts with a snapshot of committed entries.</summary>
     public void BeginsWith(NodeId id, SnapshotId snapshot) =>
-        _logMatching.AddCommitted(View(id), new LogIndex(1), snapshot.Index, _committed);
+        _logMatching.AddCommitted(_nodes[id], new LogIndex(1), snapshot.Index, _committed);
 
     /// <summary>Tells the checks that the group begins with a snapshot, after a restore or a recovery.</summary>
     public void BeginAt(SnapshotId snapshot, Configuration members)
@@ -75,7 +75,7 @@ internal sealed class ClusterChecks
     /// <summary>Checks a node that has recovered from its disk.</summary>
     public void Started(Raft raft, in ReplicaState state)
     {
-        var node = View(raft.Id);
+        var node = _nodes[raft.Id];
         DurablePromises.Restarted(node, raft);
         // Observe checks the recovered entries again.
         node.TruncateTo(LogIndex.Max(raft.FirstIndex, new LogIndex(1)).Previous);
@@ -94,7 +94,7 @@ internal sealed class ClusterChecks
     /// <summary>Checks a node that has finished a turn.</summary>
     public void Observe(Raft raft)
     {
-        var node = View(raft.Id);
+        var node = _nodes[raft.Id];
         Monotonic(node, raft);
         if (_logMatching.Observe(node, raft, _committed))
             Situations.Reach(Situation.EntriesReplaced);
@@ -137,10 +137,10 @@ internal sealed class ClusterChecks
     /// <summary>Checks a message that a node is about to send.</summary>
     public void Sending(Raft raft, in Message message)
     {
-        DurablePromises.Sending(View(raft.Id), raft, message);
+        DurablePromises.Sending(_nodes[raft.Id], raft, message);
         if (message.Kind != MessageKind.VoteReply || !message.VoteReply.Granted)
             return;
-        if (View(message.From).BeforeDiskLoss is not null)
+        if (_nodes[message.From].BeforeDiskLoss is not null)
             throw new InvariantViolationException("a server that has lost its disk does not vote",
                 $"{message.From} votes for {message.To} in term {message.Term}, and may have voted for another before");
         _elections.Voted(message.Term, message.To, message.From);
@@ -148,12 +148,12 @@ internal sealed class ClusterChecks
 
     /// <summary>Checks a node that has applied an entry.</summary>
     public void Applied(Raft raft, in LogEntry entry, in ReplicaState state) =>
-        _stateMachines.Applied(View(raft.Id), entry, state);
+        _stateMachines.Applied(_nodes[raft.Id], entry, state);
 
     /// <summary>Checks a node that has installed a snapshot.</summary>
     public void Restored(Raft raft, LogIndex index, in ReplicaState state)
     {
-        _stateMachines.Restored(View(raft.Id), index, state);
+        _stateMachines.Restored(_nodes[raft.Id], index, state);
         Situations.Reach(Situation.SnapshotReceived);
     }
 
@@ -180,6 +180,4 @@ internal sealed class ClusterChecks
                 $"{node.Id}: snapshot {raft.Snapshot.Index}, applied {node.Applied}, commit {raft.CommitIndex}, "
                 + $"last {raft.LastIndex}, durable {raft.DurableIndex}");
     }
-
-    private NodeView View(NodeId id) => _nodes[id];
 }

@@ -7,15 +7,9 @@ namespace RaftKv.Sim.Checks;
 /// The committed entries of the whole cluster. The first node that reports an index committed fixes the term of the
 /// entry for ever. At that moment, a quorum of the configuration in force must have the entry on disk (paper §5.4.3).
 /// </summary>
-internal sealed class CommittedLog
+internal sealed class CommittedLog(NodeViews nodes)
 {
-    private readonly NodeViews _nodes;
-    private readonly Func<NodeId, bool> _holds;
     private readonly List<(Term Entry, Term Committer)> _entries = [default];
-    private LogIndex _index;
-    private Term _term;
-
-    public CommittedLog(NodeViews nodes) => (_nodes, _holds) = (nodes, Holds);
 
     /// <summary>The last index that any node has reported committed.</summary>
     public LogIndex LastIndex => new(_entries.Count - 1);
@@ -47,10 +41,10 @@ internal sealed class CommittedLog
             return;
         }
 
-        (_index, _term) = (index, term);
-        if (!ConfigurationSafety.IsAgreed(reporter, _holds))
+        bool IsHolder(NodeId id) => Holds(nodes[id], index, term);
+        if (!ConfigurationSafety.IsAgreed(reporter, IsHolder))
         {
-            var holders = string.Join(' ', _nodes.Select(node => node.Id).Where(_holds));
+            var holders = string.Join(' ', nodes.Select(node => node.Id).Where(IsHolder));
             throw new InvariantViolationException("committed entries are on the disks of a quorum",
                 $"{reporter.Id} commits entry {index} of term {term}, which is on "
                 + (holders.Length == 0 ? "no disk" : $"the disks of {holders} only") + "; the voters are "
@@ -60,13 +54,11 @@ internal sealed class CommittedLog
         _entries.Add((term, reporter.Term));
     }
 
-    private bool Holds(NodeId id) => Holds(_nodes[id]);
-
     /// <summary>
     /// A server that has lost its disk counts with the entries that it had acknowledged before. It cannot vote any
     /// more.
     /// </summary>
-    private bool Holds(NodeView? node) =>
+    private static bool Holds(NodeView? node, LogIndex index, Term term) =>
         node is not null
-        && ((node.Durable >= _index && node.TermAt(_index) == _term) || Holds(node.BeforeDiskLoss));
+        && ((node.Durable >= index && node.TermAt(index) == term) || Holds(node.BeforeDiskLoss, index, term));
 }

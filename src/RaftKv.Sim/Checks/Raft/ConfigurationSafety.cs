@@ -53,18 +53,8 @@ internal static class ConfigurationSafety
     }
 
     /// <summary>True if a quorum of any configuration in force during the last turn agrees.</summary>
-    public static bool IsAgreed(NodeView node, Func<NodeId, bool> agrees)
-    {
-        for (var i = node.Electorates.Count - 1; i >= 0; i--)
-        {
-            if (node.Electorates[i].Electorate.IsQuorum(agrees))
-                return true;
-            if (node.Electorates[i].Index <= node.FormerElectorate)
-                return false;
-        }
-
-        return false;
-    }
+    public static bool IsAgreed(NodeView node, Func<NodeId, bool> agrees) =>
+        InForce(node).Any(electorate => electorate.IsQuorum(agrees));
 
     /// <summary>
     /// The configurations that were in force during the last turn: the one at its beginning, and those appended since.

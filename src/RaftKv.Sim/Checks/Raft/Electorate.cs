@@ -45,23 +45,9 @@ internal sealed class Electorate
         _ => false,
     };
 
-    private static bool IsMajority(NodeId[] voters, Func<NodeId, bool> agrees)
-    {
-        var count = 0;
-        foreach (var voter in voters)
-            count += agrees(voter) ? 1 : 0;
-        return count * 2 > voters.Length;
-    }
+    private static bool IsMajority(NodeId[] voters, Func<NodeId, bool> agrees) =>
+        voters.Count(agrees) * 2 > voters.Length;
 
-    private static NodeId[] Ids(Configuration configuration, params ReadOnlySpan<MemberRole> roles)
-    {
-        var ids = new List<NodeId>();
-        foreach (var member in configuration.Members)
-        {
-            if (roles.Contains(member.Role))
-                ids.Add(member.Id);
-        }
-
-        return [.. ids];
-    }
+    private static NodeId[] Ids(Configuration configuration, params MemberRole[] roles) =>
+        [.. configuration.Members.Where(member => roles.Contains(member.Role)).Select(member => member.Id)];
 }

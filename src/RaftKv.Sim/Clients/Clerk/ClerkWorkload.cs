@@ -204,7 +204,7 @@ internal sealed class ClerkWorkload : IWorkload
     {
         var store = new CheckedStore(_world, _configuration, shards: groups.Count - 1)
         {
-            History = hasHistory ? new CheckedHistory(_run, _cluster.Situations) : null,
+            History = hasHistory ? new CheckedHistory(_run) : null,
             Users = _users,
         };
         if (store.History is not null)

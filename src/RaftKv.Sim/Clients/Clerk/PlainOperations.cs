@@ -1,7 +1,6 @@
 using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Workload;
 
@@ -15,7 +14,9 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
     private const int LongValueBytes = 1200;
 
     private readonly WorkloadSettings _settings = configuration.Workload;
-    private readonly StaleReads _staleReads = new();
+
+    /// <summary>The highest revision that a stale read has got from each incarnation of a server.</summary>
+    private readonly Dictionary<(string Server, int Generation), long> _shown = [];
 
     public Task PutAsync(Job job)
     {
@@ -89,10 +90,15 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
     {
         var address = job.Draw.Any([.. job.Client.Servers]);
         var host = cluster.Hosts.First(each => each.Name == address);
-        var generation = host.Generation;
-        var floor = _staleReads.Floor(host.Index, generation);
+        var incarnation = (address, host.Generation);
+        var floor = _shown.GetValueOrDefault(incarnation);
         job.Cancellation.CancelAfter(configuration.ElectionTimeout * 10);
         var answer = await ReadAsync(job, new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [address] });
-        _staleReads.Check(answer.Revision, host.Index, generation == host.Generation ? generation : 0, floor);
+        if (host.Generation != incarnation.Generation)
+            return;
+        job.Require(
+            answer.Revision >= floor, "stale reads of one server do not go back",
+            $"{address} answers from revision {answer.Revision} after revision {floor}");
+        _shown[incarnation] = Math.Max(_shown.GetValueOrDefault(incarnation), answer.Revision);
     }
 }

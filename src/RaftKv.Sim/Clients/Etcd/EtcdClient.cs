@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Etcd;
@@ -51,8 +50,8 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
                 return call;
             if (recoveries == MostRecoveries)
             {
-                notes.World.Scheduler.Fail(null, new InvariantViolationException(
-                    EtcdProperties.Quota, $"{call} fails with \"{call.Error!.Text}\" after {recoveries} recoveries"));
+                notes.World.Fail(
+                    EtcdProperties.Quota, $"{call} fails with \"{call.Error!.Text}\" after {recoveries} recoveries");
                 return call;
             }
 

@@ -28,11 +28,7 @@ internal sealed class Operation(EtcdClient client, Incident incident)
 
     public T Pick<T>(params ReadOnlySpan<T> values) => values[Choose(values.Length)];
 
-    public T Weighted<T>(params (int Weight, T Value)[] choices)
-    {
-        var drawn = Choose(choices.Sum(choice => choice.Weight));
-        return choices.First(choice => (drawn -= choice.Weight) < 0).Value;
-    }
+    public T Weighted<T>(params (int Weight, T Value)[] choices) => Swarm.Weighted(_choose, "etcd", choices);
 
     /// <summary>One of the last items of a list; the default if there is none.</summary>
     public T? Recent<T>(List<T> items, int count) =>

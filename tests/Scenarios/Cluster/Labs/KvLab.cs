@@ -257,8 +257,7 @@ internal sealed class KvLab : Lab
 
     private HistoryObserver Observe()
     {
-        var observer = new HistoryObserver(
-            _history, _clock, _revisions, World.Scheduler, new Situations(), ++_clients);
+        var observer = new HistoryObserver(_history, _clock, _revisions, World.Scheduler, ++_clients);
         _observers.Add(observer);
         return observer;
     }

@@ -19,7 +19,7 @@ internal sealed class ShardHistory(Scheduler scheduler, int shards)
     public IReadOnlyList<Operation<KvInput, KvOutput>> Operations => _history.ToHistory();
 
     public IClerkObserver ObserverOf(int client) => new Observer(
-        [.. _revisions.Select(each => new HistoryObserver(_history, _clock, each, scheduler, new(), client))]);
+        [.. _revisions.Select(each => new HistoryObserver(_history, _clock, each, scheduler, client))]);
 
     private sealed class Observer(HistoryObserver[] shards) : IClerkObserver
     {

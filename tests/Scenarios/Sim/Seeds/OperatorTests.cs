@@ -1,0 +1,40 @@
+using RaftKv.Sim;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Seeds;
+
+/// <summary>The default sweep lets an operator work beside each kind of client.</summary>
+public sealed class OperatorTests
+{
+    [Theory]
+    [InlineData(false, "the operator begins the backup")]
+    [InlineData(false, "the operator adds node")]
+    [InlineData(true, "the operator finds the directory")]
+    public void The_clients_of_etcd_get_answers_after_an_act(bool usesEtcdFlags, string act) => RequireAnswerAfter(
+        act, "Range(", drawn => drawn.Etcd is not null && drawn.Operator?.UsesEtcdFlags == usesEtcdFlags);
+
+    [Theory]
+    [InlineData("the operator stops the cluster, and restores")]
+    [InlineData("the operator loses all nodes")]
+    [InlineData("the operator asks for a backup for the user")]
+    public void Users_get_answers_after_an_act(string act) => RequireAnswerAfter(
+        act, "", drawn => drawn is { Operator: not null, Operations.HasUsers: true });
+
+    /// <summary>Searches for a seed in which the client c2 completes a call after an act has begun.</summary>
+    private static void RequireAnswerAfter(string act, string call, Func<SeedConfiguration, bool> isWanted)
+    {
+        var schedules = Enumerable.Sequence(1UL, 4000UL, 1UL).Select(seed => Schedule.Of(seed))
+            .Where(schedule => isWanted(schedule.Configuration));
+
+        Assert.Contains(schedules, schedule =>
+        {
+            var result = schedule.Run(TextWriter.Null);
+            Assert.Null(result.Violation);
+            return result.Trace.SkipWhile(line => !line.Text.StartsWith(act, StringComparison.Ordinal)).Any(IsAnswer);
+        });
+
+        bool IsAnswer(TraceLine line) => line.Text.StartsWith("done  c2.", StringComparison.Ordinal)
+            && line.Text.Contains(call, StringComparison.Ordinal);
+    }
+}
