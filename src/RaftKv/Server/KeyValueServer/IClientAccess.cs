@@ -41,6 +41,7 @@ public interface IClientAccess
     {
         true => null,
         false => new KvReply(KvStatus.Rejected, WhyDenied(client, administers)),
-        null => new KvReply(KvStatus.Busy, "this server does not know the users yet"),
+        // Without a majority, the server never learns them. A client would stay with a server that is Busy.
+        null => new KvReply(KvStatus.NotLeader, "this server does not know the users yet"),
     };
 }
