@@ -42,16 +42,42 @@ public sealed class SecondLifeScenarios
         lab.Sleep(1);
         Stop(nodes);
 
-        foreach (var node in nodes[..2])
-        {
-            node.Directory = "again";
-            node.Run(platform =>
-                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
-            node.Serve();
-        }
+        RestoreAgain(lab, nodes);
 
-        lab.PutAll(nodes[..2], "second");
         StaysAlone(lab, nodes);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_member_that_runs_during_a_second_restore_does_not_undo_it(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "saved");
+        lab.Save(nodes);
+        lab.Restore(nodes);
+        lab.PutAll(nodes, "first");
+        lab.Sleep(1);
+        Stop(nodes[..2]);
+        lab.Sleep(3);
+
+        RestoreAgain(lab, nodes);
+
+        Assert.NotEqual(nodes[2].Server!.Node.Life, nodes[0].Server!.Node.Life);
+        StaysAlone(lab, nodes);
+    });
+
+    [Fact]
+    public void A_client_stays_in_the_life_of_its_endpoints() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.PutAll(nodes, "first");
+        FoundAgain(lab, nodes);
+        nodes[2].Serve();
+
+        Assert.ThrowsAny<ClerkException>(() => lab.Ask(nodes[2..], async clerk => await clerk.PutAsync("key", "x")));
+        Assert.ThrowsAny<ClerkException>(() => lab.Save(nodes[2..]));
+        Assert.Null(nodes[0].Server!.StateMachine.Read("key"));
     });
 
     [Fact]
@@ -230,6 +256,20 @@ public sealed class SecondLifeScenarios
         {
             node.Directory = "again";
             Init(node, MembersOf(nodes), shards);
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "second");
+    }
+
+    /// <summary>Restores the backup again on the first two nodes.</summary>
+    private static void RestoreAgain(OperatorLab lab, Machine[] nodes)
+    {
+        foreach (var node in nodes[..2])
+        {
+            node.Directory = "again";
+            node.Run(platform =>
+                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
             node.Serve();
         }
 

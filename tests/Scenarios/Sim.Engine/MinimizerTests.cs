@@ -53,8 +53,9 @@ public sealed class MinimizerTests
         Assert.All(smallest.Plan, incident => Assert.False(
             IsWanted(Simulation.Run(smallest with { Plan = [.. smallest.Plan.Where(other => other != incident)] }))));
 
-        // Three leaders and an operation with an unknown outcome. This needs faults and a client.
-        static bool IsWanted(SeedResult result) => result.Elections >= 3 && result.UnknownOperations > 0;
+        // Late messages alone cause elections and unknown outcomes. A crash of the leader needs an incident.
+        static bool IsWanted(SeedResult result) =>
+            result.HasReached(Situation.ElectedWithoutTimeout) && result.HasReached(Situation.WriteRepeated);
     }
 
     [Fact]
