@@ -18,7 +18,7 @@ internal sealed record Call(string Name, ClerkOperation Operation, TimeSpan At, 
     public string Host => Name[..Name.IndexOf('.', StringComparison.Ordinal)];
 
     /// <summary>The request as text.</summary>
-    public string Text { get; } = CallText.Of(Operation.Request);
+    public string Text => field ??= CallText.Of(Request);
 
     /// <summary>The answer, when there is one.</summary>
     public KvResult Result { get; set; }

@@ -65,7 +65,7 @@ internal sealed record Job(
         var pending = method();
         if (Connection.Calls.Last is not { } call)
             return await pending;
-        if (call.Text != CallText.Of(request))
+        if (!ReferenceEquals(call.Request, request) && call.Text != CallText.Of(request))
             Require(false, Property, $"{call} is sent for {CallText.Short(CallText.Of(request))}");
         try
         {
