@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
 
-/// <summary>A member that starts without a majority cannot learn the users. Its clients must go to the others.</summary>
+/// <summary>A member that starts without a majority cannot learn the users. Its clients must leave it.</summary>
 public sealed class UnknownUsersTests
 {
     [Fact]
