@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
@@ -32,26 +33,14 @@ internal static class SweepCommand
             Description = "Run part I of N only, with I from 0 to N-1. 'merge' adds up the results of all parts.",
             HelpName = "I/N",
         };
-        var jobs = new Option<int>("--jobs")
-        {
-            Description = "The number of seeds that run at once. Default: the number of processors.",
-            HelpName = "N",
-            DefaultValueFactory = _ => Environment.ProcessorCount,
-            CustomParser = NumberOption.Parser("--jobs", 1, 256),
-        };
+        var jobs = JobsOption();
         var timeLimit = new Option<double>("--time-limit")
         {
             Description = "Start no further seeds after this time.",
             HelpName = "SECONDS",
             CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
         };
-        var stopAfter = new Option<int>("--stop-after")
-        {
-            Description = "Start no further seeds after this many failures.",
-            HelpName = "N",
-            DefaultValueFactory = _ => int.MaxValue,
-            CustomParser = NumberOption.Parser("--stop-after", 1, int.MaxValue),
-        };
+        var stopAfter = StopAfterOption();
         var reports = new Option<int>("--reports")
         {
             Description = "Explain the first N failures in failures/seed-SEED.html. Default: 1.",
@@ -66,12 +55,7 @@ internal static class SweepCommand
         };
         var focus = FocusOption(scenario);
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        seeds.Validators.Add(result =>
-        {
-            if (result.GetValueOrDefault<string?>() is { } text && !SeedRange.TryParse(text, out _))
-                result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
-        });
-
+        seeds.Validators.Add(RequireRange);
         shard.Validators.Add(result =>
         {
             if (result.GetValueOrDefault<string?>() is { } text && !Shard.TryParse(text, out _))
@@ -125,6 +109,20 @@ internal static class SweepCommand
                 sweep, swept.ScheduleOf, parsed.GetValue(reports), parsed.GetValue(json), output, swept != scenario);
         });
         return command;
+    }
+
+    public static Option<int> JobsOption() => NumberOption.Count(
+        "--jobs", "The number of seeds that run at once. Default: the number of processors.", 1, 256,
+        usual: Environment.ProcessorCount);
+
+    public static Option<int> StopAfterOption() => NumberOption.Count(
+        "--stop-after", "Start no further seeds after this many failures.", 1, int.MaxValue, usual: int.MaxValue);
+
+    /// <summary>Validates <c>--seeds</c>.</summary>
+    public static void RequireRange(OptionResult result)
+    {
+        if (result.GetValueOrDefault<string?>() is { } text && !SeedRange.TryParse(text, out _))
+            result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
     }
 
     /// <summary>The option that selects seeds by <see cref="Scenario.Focuses"/>.</summary>

@@ -14,20 +14,9 @@ internal static class BenchCommand
 
     public static Command Create()
     {
-        var count = new Option<int>("--count")
-        {
-            Description = "The number of schedules in each round.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 100,
-            CustomParser = NumberOption.Parser("--count", 1, 1_000_000),
-        };
-        var rounds = new Option<int>("--rounds")
-        {
-            Description = "The number of rounds. The result is the median without the first.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 6,
-            CustomParser = NumberOption.Parser("--rounds", 2, 1_000_000),
-        };
+        var count = NumberOption.Count("--count", "The number of schedules in each round.", 1, 1_000_000, usual: 100);
+        var rounds = NumberOption.Count(
+            "--rounds", "The number of rounds. The result is the median without the first.", 2, 1_000_000, usual: 6);
         var harsh = new Option<bool>("--harsh")
         {
             Description = "Add slow links, hanging disks, transfers, changes of members and more operations.",

@@ -6,14 +6,16 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>coverage</c>: runs a sweep, and says which code it does not reach.</summary>
 internal static class CoverageCommand
 {
+    public static Option<string> SeedsOption() => new("--seeds")
+    {
+        Description = "The first and the last seed.",
+        HelpName = "A..B",
+        DefaultValueFactory = _ => "1..1000",
+    };
+
     public static Command Create()
     {
-        var seeds = new Option<string>("--seeds")
-        {
-            Description = "The first and the last seed.",
-            HelpName = "A..B",
-            DefaultValueFactory = _ => "1..1000",
-        };
+        var seeds = SeedsOption();
         var focus = SweepCommand.FocusOption(ClusterScenario.Instance);
         var unreached = new Option<string?>("--unreached")
         {

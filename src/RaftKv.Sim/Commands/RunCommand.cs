@@ -116,27 +116,11 @@ internal static class RunCommand
             HelpName = "N",
             CustomParser = NumberOption.Parser("--reports", 0, 1000),
         };
-        var stopAfter = new Option<int>("--stop-after")
-        {
-            Description = "Start no further seeds after this many failures.",
-            HelpName = "N",
-            DefaultValueFactory = _ => int.MaxValue,
-            CustomParser = NumberOption.Parser("--stop-after", 1, int.MaxValue),
-        };
-        var jobs = new Option<int>("--jobs")
-        {
-            Description = "The number of seeds that run at once. Default: the number of processors.",
-            HelpName = "N",
-            DefaultValueFactory = _ => Environment.ProcessorCount,
-            CustomParser = NumberOption.Parser("--jobs", 1, 256),
-        };
+        var stopAfter = SweepCommand.StopAfterOption();
+        var jobs = SweepCommand.JobsOption();
         var trace = new Option<bool>("--trace") { Description = "Run the first seed only, and print its trace." };
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        seeds.Validators.Add(result =>
-        {
-            if (result.GetValueOrDefault<string>() is { } text && !SeedRange.TryParse(text, out _))
-                result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
-        });
+        seeds.Validators.Add(SweepCommand.RequireRange);
         environment.Validators.Add(result =>
         {
             if (result.Tokens.FirstOrDefault(each => each.Value.IndexOf('=', StringComparison.Ordinal) < 1) is { } bad)

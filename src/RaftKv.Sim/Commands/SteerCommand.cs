@@ -14,19 +14,9 @@ internal static class SteerCommand
 
     public static Command Create()
     {
-        var seeds = new Option<string>("--seeds")
-        {
-            Description = "The first and the last seed.",
-            HelpName = "A..B",
-            DefaultValueFactory = _ => "1..1000",
-        };
-        var variants = new Option<int>("--variants")
-        {
-            Description = "The number of variants that run after the seeds.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 1000,
-            CustomParser = NumberOption.Parser("--variants", 0, MostVariants),
-        };
+        var seeds = CoverageCommand.SeedsOption();
+        var variants = NumberOption.Count(
+            "--variants", "The number of variants that run after the seeds.", 0, MostVariants, usual: 1000);
         var unreached = new Option<string?>("--unreached")
         {
             Description = "Write the places in the store that no run has reached to this file.",
