@@ -6,6 +6,9 @@ public sealed partial class Raft
     private NodeId _lastLeader;
     private long _lastContact;
 
+    // A pre-election has no term of its own, so only its number tells it from one before a restart.
+    private long _lastPreElection;
+
     /// <summary>Finds out whether this server could win an election. Changes nothing but its role.</summary>
     private void StartPreElection()
     {
@@ -15,7 +18,7 @@ public sealed partial class Raft
         DrawElectionTimeout();
         RestartElectionTimer();
         _ballot.Clear();
-        _electionNumber = ++_lastNumber;
+        _electionNumber = ++_lastPreElection;
         AskForVotes();
         CountVote(Id, granted: true);
     }

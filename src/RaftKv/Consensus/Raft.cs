@@ -43,6 +43,7 @@ public sealed partial class Raft
         _lastContact = now;
         // Start with new numbers, because responses to requests from before the restart may still arrive.
         _lastAsked = (long)random(1 << 30) << 32;
+        _lastPreElection = _lastAsked;
 
         Log = Recover(recovered);
         Snapshot = recovered.Snapshot;

@@ -44,6 +44,20 @@ public sealed class PreVoteScenarios
     }
 
     [Fact]
+    public void A_pre_vote_from_before_a_restart_does_not_count()
+    {
+        var before = new TestServer(1, 3, Recovered(4), random: _ => 1, configure: Both);
+        before.Elapse();
+        var late = Answer(before.Take()[0], granted: true);
+        var restarted = new TestServer(1, 3, Recovered(4), random: _ => 2, configure: Both);
+        restarted.Elapse();
+
+        restarted.Receive(late);
+
+        Assert.Equal((Role.PreCandidate, new Term(4)), (restarted.Raft.Role, restarted.Raft.Term));
+    }
+
+    [Fact]
     public void A_pre_candidate_keeps_its_term_until_a_majority_would_vote_for_it()
     {
         var server = new TestServer(1, 5, Recovered(4), configure: Both);
