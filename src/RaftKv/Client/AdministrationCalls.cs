@@ -65,7 +65,8 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
             using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, store.Closing);
             var budget = store.Attempts.NewBudget(options.OperationTimeout, either.Token);
             var (reply, inDoubt) = await store.Attempts.SettleAsync(
-                (channel, timeout) => channel.CallAsync(request, timeout, budget.Stop), budget);
+                (channel, timeout) => channel.CallAsync(request, TimeoutOf(request, timeout, budget), budget.Stop),
+                budget);
             return reply?.Status switch
             {
                 KvStatus.Ok => reply,
@@ -77,6 +78,18 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
                 _ => throw ClerkFailures.Rejected(request, reply.Result),
             };
         });
+
+    /// <summary>
+    /// An attempt on a new connection gets little time. That is too risky for a request that must not be repeated,
+    /// because a time-out leaves its outcome unknown.
+    /// </summary>
+    private TimeSpan TimeoutOf(AdministrationRequest request, TimeSpan usual, OperationBudget budget)
+    {
+        if (request.IsRepeatable)
+            return usual;
+        var left = budget.TimeLeft;
+        return left < options.AttemptTimeout ? left : options.AttemptTimeout;
+    }
 
     private Task<InstallSnapshot> ReadPieceAsync(string server, SnapshotRequest request, CancellationToken callers) =>
         loop.RunAsync(async () =>

@@ -25,6 +25,17 @@ public sealed class AdministrationTests : IDisposable
     }
 
     [Fact]
+    public void A_change_on_a_new_connection_gets_a_whole_attempt_time_out()
+    {
+        _world.Silent.Add("a");
+        _world.AnswerAdministrator = _ => Reply(KvStatus.Rejected, detail: "n4 is already a member");
+
+        Assert.Throws<KvRejectedException>(() => _world.Within(0, Change(_world.Clerk())));
+
+        Assert.Equal(_world.Options.AttemptTimeout, _world.AdministratorsTimeout);
+    }
+
+    [Fact]
     public void A_rejection_after_an_unanswered_attempt_leaves_the_outcome_unknown()
     {
         _world.AnswerAdministrator = _ => _world.Administered.Count == 1

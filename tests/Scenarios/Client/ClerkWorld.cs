@@ -41,6 +41,9 @@ internal sealed class ClerkWorld : IDisposable
     /// <summary>The requests of administrators, with the addresses of the servers.</summary>
     public List<(string Address, AdministrationRequest Request)> Administered { get; } = [];
 
+    /// <summary>The time-out of the last of those requests.</summary>
+    public TimeSpan AdministratorsTimeout { get; private set; }
+
     /// <summary>Answers a request of an administrator.</summary>
     public Func<string, RpcResult> AnswerAdministrator { get; set; } = _ => Failed(RpcOutcome.NotSent);
 
@@ -172,6 +175,7 @@ internal sealed class ClerkWorld : IDisposable
             AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken)
         {
             _world.Administered.Add((_address, request));
+            _world.AdministratorsTimeout = timeout;
             return Task.FromResult(_world.AnswerAdministrator(_address));
         }
 
