@@ -11,13 +11,16 @@ internal sealed class RangeMemory(long maxBytes, MemoryAccount account)
     private long _reservedBytes;
 
     /// <summary>Changes the memory of one range. A range that is alone may take all that the node can spare.</summary>
+    /// <param name="from">Its memory so far.</param>
+    /// <param name="to">Its memory from now on.</param>
+    /// <param name="isOnePage">Whether it fits in a page. Then only the node's account limits it.</param>
     /// <exception cref="EtcdException">The member does not have the memory.</exception>
-    public void Change(long from, long to)
+    public void Change(long from, long to, bool isOnePage = false)
     {
         var others = _reservedBytes - from;
         if (to <= from)
             account.Add(MemoryUse.Answers, to - from);
-        else if (others > 0 && to > maxBytes - others)
+        else if (!isOnePage && others > 0 && to > maxBytes - others)
             throw EtcdException.TooManyRequests();
         else if (!account.TryAdd(MemoryUse.Answers, to - from, isSmall: false))
             throw others > 0 ? EtcdException.TooManyRequests() : TooLarge(to);

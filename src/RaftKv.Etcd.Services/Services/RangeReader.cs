@@ -172,7 +172,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         {
             selection.Add(page.Items);
             if (selection.Bytes > MemoryAccount.SmallBytes && !_hasWritten)
-                Reserve(0, selection.Bytes);
+                Reserve(0, selection.Bytes, isOnePage: true);
             return selection.Finish();
         }
 
@@ -191,11 +191,11 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         return selection.Finish();
     }
 
-    private void Reserve(long from, long to)
+    private void Reserve(long from, long to, bool isOnePage = false)
     {
         try
         {
-            store.Memory.Change(from, to);
+            store.Memory.Change(from, to, isOnePage);
             _reservedBytes += to - from;
         }
         catch (EtcdException) when (_hasWritten)
