@@ -63,7 +63,7 @@ internal class ClusterStatus
             .ToArray();
         if (EndpointCluster.Conflict(_answers) is { } clusters)
             return $"These nodes belong to different clusters of the same name: {clusters}. "
-                + "Correct the addresses, or stop the nodes of the other cluster.";
+                + EndpointCluster.Remedy(_answers);
         if (Unhealthy() is [_, ..] unhealthy)
             return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
         if (members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) < 1)

@@ -1,20 +1,33 @@
+using RaftKv.Wire;
+
 namespace RaftKv.Rpc;
 
 /// <summary>
-/// Keeps a client in the cluster of its endpoints. Servers name further addresses, which another cluster of the same
-/// name may have taken over. The endpoints are believed anew on each connection, so the client follows a restore.
+/// Keeps a client in the cluster of its endpoints, and in their life of it. Servers name further addresses, which
+/// another cluster of the same name may have taken over. The endpoints are believed anew on each connection, so the
+/// client follows a restore.
 /// </summary>
 internal sealed class EndpointTrust(IReadOnlyList<string> endpoints)
 {
-    private ulong _founding;
+    private Welcome _trusted;
 
-    /// <summary>The fingerprint that the server at an address must have; 0: any.</summary>
-    public ulong ExpectedAt(string address) => endpoints.Contains(address) ? 0 : _founding;
-
-    /// <summary>Takes the fingerprint of a welcome; 0: the server has named none.</summary>
-    public void Learn(string address, ulong founding)
+    /// <summary>The identity with which a client greets the server at an address.</summary>
+    public RpcIdentity IdentityAt(string address, RpcIdentity self)
     {
-        if (founding != 0 && endpoints.Contains(address))
-            _founding = founding;
+        if (endpoints.Contains(address))
+            return self;
+        var trusted = _trusted;
+        return self with
+        {
+            Founding = self.Founding != 0 ? self.Founding : trusted.Founding,
+            Life = self.Life ?? (() => trusted.Life),
+        };
+    }
+
+    /// <summary>Believes the welcome of an endpoint, if it names a cluster.</summary>
+    public void Learn(string address, Welcome welcome)
+    {
+        if (welcome.Founding != 0 && endpoints.Contains(address))
+            _trusted = welcome;
     }
 }

@@ -106,7 +106,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
             if (!IsReady)
                 HandleHelloReply(frame);
             else if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out var again, out _, out _))
-                _self.Trust?.Learn(_address, again.Founding);
+                _self.Trust?.Learn(_address, again);
             else
                 _owner.Received(frame);
             if (_connection != connection)
@@ -140,9 +140,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _reader = new FrameReader(Hello.MaxBodyBytes);
         _welcomeTimer.FireIn(_welcomeTimeout.Current);
         connection.Start(this);
-        var self = _self is { Founding: 0, Trust: { } trust }
-            ? _self with { Founding = trust.ExpectedAt(_address) }
-            : _self;
+        var self = _self.Trust?.IdentityAt(_address, _self) ?? _self;
         if (_connection == connection)
             connection.Send(self.Introduce(_expected).Write(new FrameWriter()));
     }
@@ -165,7 +163,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         else if (_self.Versions.CommonWith(new(welcome.Version, welcome.Version)) is null)
             Fail($"the server chose protocol version {welcome.Version}, but this side supports {_self.Versions}");
         else
-            Welcomed(welcome.Version, welcome.Founding);
+            Welcomed(welcome);
     }
 
     private void Refused(string reason)
@@ -177,10 +175,11 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         Fail(reason, RpcOutcome.Refused);
     }
 
-    private void Welcomed(int version, ulong founding)
+    private void Welcomed(Welcome welcome)
     {
-        _self.Trust?.Learn(_address, founding);
-        (IsReady, Version) = (true, version);
+        _self.Trust?.Learn(_address, welcome);
+        IsReady = true;
+        Version = welcome.Version;
         _backoff.Reset();
         _reader.MaxBodyBytes = _owner.MaxBodyBytes;
         _welcomeTimer.Stop();

@@ -231,15 +231,16 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     }
 
     /// <summary>
-    /// Tells a client the cluster's fingerprint. A starting server does not know it yet, so it repeats the welcome
-    /// before its first answer that may name other members.
+    /// Tells a client the cluster's fingerprint and life. A starting server does not know them yet, so it repeats the
+    /// welcome before its first answer that may name other members.
     /// </summary>
     private void Welcome(FrameWriter frames, Hello hello)
     {
         var asks = hello is { From.Value: 0, Founding: 0 };
         var founding = asks ? _server.Founding() : 0;
         _lacksFounding = asks && founding == 0;
-        Send(Hello.WriteWelcome(frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value, founding));
+        var life = founding == 0 ? 0 : _server.Self.Life?.Invoke() ?? 0;
+        Send(Hello.WriteWelcome(frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value, founding, life));
     }
 
     private void Refuse(ReadOnlySpan<byte> frame, string logged)

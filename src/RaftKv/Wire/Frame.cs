@@ -50,6 +50,8 @@ internal readonly ref struct Frame(FrameKind kind, Route route, ulong correlatio
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
         var kind = BinaryPrimitives.ReadUInt16LittleEndian(header[4..]);
         bodyBytes = (int)length;
+        if (length > (uint)maxBodyBytes && header.StartsWith("HTTP"u8))
+            return "the address answers in HTTP; give the address of a node, not that of its etcd API or its metrics";
         if (length > (uint)maxBodyBytes)
             return $"a frame has {length} bytes, but the limit is {maxBodyBytes}";
         return kind is < (ushort)FrameKind.Hello or > (ushort)FrameKind.PeerMessage

@@ -83,8 +83,11 @@ internal sealed record Hello(
     }
 
     /// <summary>Creates the frame that welcomes a dialler and selects the protocol version.</summary>
-    public static ReadOnlySpan<byte> WriteWelcome(FrameWriter frames, int version, ulong founding = 0) => Body.Write(
-        frames, FrameKind.HelloReply, 0, new Protocol.HelloReply { Version = (uint)version, Founding = founding });
+    public static ReadOnlySpan<byte> WriteWelcome(FrameWriter frames, int version, ulong founding = 0, ulong life = 0)
+    {
+        var reply = new Protocol.HelloReply { Version = (uint)version, Founding = founding, Life = life };
+        return Body.Write(frames, FrameKind.HelloReply, 0, reply);
+    }
 
     /// <summary>Creates the frame that refuses a dialler.</summary>
     public static ReadOnlySpan<byte> WriteRefusal(FrameWriter frames, string refusal) =>
@@ -94,14 +97,13 @@ internal sealed record Hello(
     /// Decodes the response to a hello. For a welcome, <paramref name="refusal"/> is <see langword="null"/>.
     /// </summary>
     public static bool TryReadReply(
-        ReadOnlySpan<byte> body, out (int Version, ulong Founding) welcome, out string? refusal,
-        [NotNullWhen(false)] out string? error)
+        ReadOnlySpan<byte> body, out Welcome welcome, out string? refusal, [NotNullWhen(false)] out string? error)
     {
         (welcome, refusal) = (default, null);
         if (!Body.TryParse(_reply, body, out var parsed, out error))
             return false;
         refusal = parsed.HasRefusal ? parsed.Refusal : null;
-        welcome = ((int)parsed.Version, parsed.Founding);
+        welcome = new Welcome((int)parsed.Version, parsed.Founding, parsed.Life);
         return true;
     }
 }

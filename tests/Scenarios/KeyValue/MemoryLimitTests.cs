@@ -44,6 +44,19 @@ public sealed class MemoryLimitTests
         });
 
     [Fact]
+    public void The_status_says_that_a_larger_quota_does_not_help_when_the_memory_is_full() =>
+        Run([WithMemory(Limit, historyCounts: false)], async store =>
+        {
+            var blank = ServerStatus.Blank(new NodeId(1)) with { Role = Role.Leader };
+            Assert.Empty(store.Leader.Replica.CompleteStatus(blank).Warnings);
+
+            await FillAsync(store);
+
+            var warning = Assert.Single(store.Leader.Replica.CompleteStatus(blank).Warnings);
+            Assert.Matches(@"fill (8\d|9\d|100) % .* that node 1 has .* more memory", warning);
+        });
+
+    [Fact]
     public void Writes_that_arrive_together_do_not_exceed_the_memory() => Run([WithMemory(Limit)], async store =>
     {
         var writes = Enumerable.Range(0, 100)

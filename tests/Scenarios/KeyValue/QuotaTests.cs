@@ -24,7 +24,8 @@ public sealed class QuotaTests
         Assert.Equal(KvStatus.Rejected, result.Status);
         Assert.Equal(
             $"the store is full: keys, values and sessions would take {before + 1_164} bytes of memory; the quota "
-            + $"is {Quota}; delete keys, or raise MaxStoreMegabytes on every node",
+            + $"is {Quota}; delete keys, or ask `raftkv client status` whether to raise MaxStoreMegabytes or to add "
+            + "memory",
             result.Detail);
         Assert.Null(_rig.Value("more"));
         Assert.InRange(keys, 10, Quota / _large.Length);

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim;
@@ -42,16 +43,42 @@ public sealed class SecondLifeScenarios
         lab.Sleep(1);
         Stop(nodes);
 
-        foreach (var node in nodes[..2])
-        {
-            node.Directory = "again";
-            node.Run(platform =>
-                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
-            node.Serve();
-        }
+        RestoreAgain(lab, nodes);
 
-        lab.PutAll(nodes[..2], "second");
         StaysAlone(lab, nodes);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_member_that_runs_during_a_second_restore_does_not_undo_it(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        lab.PutAll(nodes, "saved");
+        lab.Save(nodes);
+        lab.Restore(nodes);
+        lab.PutAll(nodes, "first");
+        lab.Sleep(1);
+        Stop(nodes[..2]);
+        lab.Sleep(3);
+
+        RestoreAgain(lab, nodes);
+
+        Assert.NotEqual(nodes[2].Server!.Node.Life, nodes[0].Server!.Node.Life);
+        StaysAlone(lab, nodes);
+    });
+
+    [Fact]
+    public void A_client_stays_in_the_life_of_its_endpoints() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.PutAll(nodes, "first");
+        FoundAgain(lab, nodes);
+        nodes[2].Serve();
+
+        Assert.ThrowsAny<ClerkException>(() => lab.Ask(nodes[2..], async clerk => await clerk.PutAsync("key", "x")));
+        Assert.ThrowsAny<ClerkException>(() => lab.Save(nodes[2..]));
+        Assert.Null(nodes[0].Server!.StateMachine.Read("key"));
     });
 
     [Fact]
@@ -134,6 +161,33 @@ public sealed class SecondLifeScenarios
         node.Serve();
         Assert.NotEqual(0UL, life);
         Assert.Equal(life, node.Server.Node.Life);
+    });
+
+    [Fact]
+    public void A_first_leader_whose_disk_hangs_before_the_life_is_durable_hands_over() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.Await("a leader", () => nodes.Any(node => node.Server!.Replica.Raft.Role == Role.Leader));
+        var first = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
+        var raft = first.Server!.Replica.Raft;
+        lab.Await("its entries on its disk", () => raft.DurableIndex == raft.LastIndex && raft.LastIndex.Value > 1);
+        first.Host.DiskFaults.HangsUntilTicks = long.MaxValue / 2;
+        Assert.DoesNotContain(LifeFile.Name, first.Files.Names);
+
+        lab.Sleep(10);
+
+        Assert.NotEqual(Role.Leader, raft.Role);
+    });
+
+    [Fact]
+    public void A_node_without_data_answers_no_stale_read() => Run(lab =>
+    {
+        var node = lab.NewMachine(1);
+        node.Serve(joins: true);
+        var stale = new ReadOptions { Consistency = ReadConsistency.Stale };
+
+        Assert.ThrowsAny<ClerkException>(() =>
+            lab.Ask([node], async clerk => await clerk.ReadAsync(KvRequest.Get("key"), stale)));
     });
 
     [Fact]
@@ -230,6 +284,20 @@ public sealed class SecondLifeScenarios
         {
             node.Directory = "again";
             Init(node, MembersOf(nodes), shards);
+            node.Serve();
+        }
+
+        lab.PutAll(nodes[..2], "second");
+    }
+
+    /// <summary>Restores the backup again on the first two nodes.</summary>
+    private static void RestoreAgain(OperatorLab lab, Machine[] nodes)
+    {
+        foreach (var node in nodes[..2])
+        {
+            node.Directory = "again";
+            node.Run(platform =>
+                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
             node.Serve();
         }
 

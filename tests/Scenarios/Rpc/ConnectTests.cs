@@ -97,7 +97,7 @@ public sealed class ConnectTests : IDisposable
         world.Network.Deliver();
 
         Assert.Equal("first", call.Now().Reply?.Result.Detail);
-        Assert.Equal(7UL, trust.ExpectedAt("two"));
+        Assert.Equal(7UL, trust.IdentityAt("two", new RpcIdentity("test", NodeId.None)).Founding);
     }
 
     [Theory]

@@ -29,7 +29,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             "the store is full: keys and history have reached the quota; delete keys and compact",
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")
-            + "; delete keys, or raise MaxStoreMegabytes on every node",
+            + "; delete keys, or ask `raftkv client status` whether to raise MaxStoreMegabytes or to add memory",
         KvReason.Compacted => Text($"revision {Actual} has been compacted; the oldest is {Limit}"),
         KvReason.FutureRevision => Text($"revision {Actual} is in the future; the store is at {Limit}"),
         KvReason.LeaseNotFound => Text($"lease {Actual:x} does not exist, or has ended"),
@@ -39,8 +39,8 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.NoHistory => "the store keeps no history yet; upgrade all nodes",
         KvReason.Sharded => "the store has shards; this client is too old for it",
         KvReason.PermissionDenied => Text($"permission denied: lease {Actual:x} has keys of other users"),
-        KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota; "
-            + "delete keys and compact, then run `etcdctl alarm disarm`",
+        KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota or "
+            + "filled a member's memory; delete keys and compact, then run `etcdctl alarm disarm`",
         KvReason.Corrupt => "the alarm CORRUPT is raised; replace the damaged member, then run `etcdctl alarm disarm`",
         KvReason.TooManyAlarms => Text($"there would be {Actual} alarms; the limit is {Limit}"),
         // Older followers recognise the following reasons by their wording, see OlderRefusals.

@@ -304,6 +304,9 @@ public sealed class KvServer : IDisposable
     private async ValueTask<KvReply> ReadAsync(KvCommand command, RpcReply? client)
     {
         var isStale = command.Consistency == ReadConsistency.Stale;
+        // A cluster that began with a restore was never empty.
+        if (isStale && Replica.Raft.IsBlank)
+            return _referral.To(Replica.Raft.Leader);
         var outcome = isStale
             ? await Replica.ReadStaleAsync()
             : await Replica.ReadAsync(byLease: command.Consistency == ReadConsistency.Lease);
@@ -366,6 +369,9 @@ public sealed class KvServer : IDisposable
 
     private ServerStatus Describe(ServerStatus status) => status with
     {
+        Warnings = status.Role == Role.Leader && Memory.Warning() is { } warning
+            ? [.. status.Warnings, warning]
+            : status.Warnings,
         StoreBytes = UsedBytes,
         MaxStoreBytes = _options.Limits.MaxStoreBytes,
         Sessions = StateMachine.SessionCount,

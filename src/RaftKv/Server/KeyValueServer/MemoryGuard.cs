@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -17,6 +18,8 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 
     /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
     private const int WriteBytes = KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes;
+
+    private const int WarningPercent = 80;
 
     private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(1);
 
@@ -53,6 +56,20 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
     public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
+
+    /// <summary>A warning for the status while the memory is nearly full; otherwise <see langword="null"/>.</summary>
+    public string? Warning()
+    {
+        var (member, bytes) = Smallest();
+        var share = MemoryAccount.StoreShareOf(bytes);
+        var room = RoomBytes;
+        if (bytes == 0 || room > share / 100 * (100 - WarningPercent))
+            return null;
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"keys and short values fill {100 * (share - room) / share} % of the {share >> 20} MiB that {member.Name} "
+            + $"has for them; delete keys, or give that node more memory. A larger quota does not help");
+    }
 
     /// <summary>Logs that the memory is full, unless it has done so recently.</summary>
     /// <returns>The member whose memory it is.</returns>

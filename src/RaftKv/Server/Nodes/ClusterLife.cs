@@ -30,7 +30,7 @@ internal sealed class ClusterLife
     private static readonly LogIndex _usualOrigin = new(1);
 
     private readonly NodeIdentity _identity;
-    private readonly IDisk _disk;
+    private readonly NodePlatform _platform;
     private readonly Raft _raft;
     private readonly IReplicaLoop _replica;
     private readonly LifeProposals _proposals;
@@ -40,23 +40,22 @@ internal sealed class ClusterLife
     private Term _followersTerm;
     private LifeFile _stored;
     private bool _isSaving;
+    private long _waitingSince;
 
     /// <param name="stored">The content of the node's file.</param>
     /// <param name="identity">The node's fingerprint.</param>
     /// <param name="raft">The core of the first group. It has had no turn yet.</param>
     /// <param name="replica">The replica of that group.</param>
-    /// <param name="disk">The node's directory.</param>
-    /// <param name="entropy">Creates the id that this node proposes.</param>
-    public ClusterLife(
-        LifeFile stored, NodeIdentity identity, Raft raft, IReplicaLoop replica, IDisk disk, IEntropy entropy)
+    /// <param name="platform">The node's directory, clock and random numbers.</param>
+    public ClusterLife(LifeFile stored, NodeIdentity identity, Raft raft, IReplicaLoop replica, NodePlatform platform)
     {
         _stored = stored;
         _identity = identity;
         _raft = raft;
         _replica = replica;
-        _disk = disk;
+        _platform = platform;
         _proposals = new LifeProposals(raft);
-        _ownProposal = LifeProposals.Encode(LifeStamp.LifeFrom(entropy.NextUInt64()));
+        _ownProposal = LifeProposals.Encode(LifeStamp.LifeFrom(platform.Entropy.NextUInt64()));
         _origin = stored.Founding != 0 && stored.Founding == identity.Stored ? stored.Origin : _usualOrigin;
         raft.OpenWith(_origin, _ownProposal);
     }
@@ -68,6 +67,12 @@ internal sealed class ClusterLife
     public LifeStamp Stamp => Id != 0 ? LifeStamp.Bound(Id) : LifeStamp.Proposed(_proposals.Find().Life);
 
     /// <summary>
+    /// Whether the node has nothing but a restored backup. It then elects no node that has a life already, because
+    /// that node may have missed this restore, and would undo it.
+    /// </summary>
+    private bool IsJustRestored => _raft.Snapshot.Index == _origin && _raft.LastIndex == _origin;
+
+    /// <summary>
     /// Binds the node to the life that a committed entry proposes. The replica waits at that entry until the file is
     /// durable, so no node answers from a life that it could forget.
     /// </summary>
@@ -77,7 +82,10 @@ internal sealed class ClusterLife
         var life = LifeProposals.LifeIn(committed);
         if (life != 0 && Id == 0)
             Bind(life);
-        return life == 0 || !_isSaving;
+        if (life == 0 || !_isSaving)
+            return true;
+        RevealHangingDisk();
+        return false;
     }
 
     /// <summary>Decides about a message, before the replica sees it.</summary>
@@ -92,6 +100,16 @@ internal sealed class ClusterLife
 
     private static bool IsReply(in Message message) => message.Kind
         is MessageKind.AppendReply or MessageKind.SnapshotReply or MessageKind.VoteReply or MessageKind.PreVoteReply;
+
+    /// <summary>Raft notices a hanging disk only by a write to the log, so a leader that waits makes one.</summary>
+    private void RevealHangingDisk()
+    {
+        var waited = _platform.Time.GetElapsedTime(_waitingSince);
+        if (_raft.Role != Role.Leader || _raft.DurableIndex < _raft.LastIndex || waited < _raft.Options.ElectionTimeout)
+            return;
+        _waitingSince = _platform.Time.GetTimestamp();
+        _replica.Enqueue(Input.Mark(default));
+    }
 
     private LifeVerdict JudgeByLife(GroupId group, in Message message, LifeStamp sender)
     {
@@ -111,6 +129,8 @@ internal sealed class ClusterLife
     /// </summary>
     private LifeVerdict JudgeByProposal(GroupId group, in Message message, LifeStamp sender)
     {
+        if (sender.IsBound && IsJustRestored && message.Kind is MessageKind.PreVote or MessageKind.RequestVote)
+            return LifeVerdict.Drop;
         var (proposed, index) = _proposals.Find();
         if (proposed == 0 || proposed == sender.Life)
             return LifeVerdict.Pass;
@@ -169,9 +189,10 @@ internal sealed class ClusterLife
     {
         _stored = new LifeFile(_identity.Required, life, _origin);
         _isSaving = true;
+        _waitingSince = _platform.Time.GetTimestamp();
         try
         {
-            await _stored.WriteAsync(_disk);
+            await _stored.WriteAsync(_platform.Disk);
         }
         catch (Exception failure) when (failure is IOException || _replica.IsStopped)
         {

@@ -217,7 +217,7 @@ public sealed class RaftNode : IDisposable
         _identity.Started(replica);
         if (beginsLife)
         {
-            _life = new ClusterLife(life, _identity, replica.Raft, replica, _openDisk, _platform.Entropy);
+            _life = new ClusterLife(life, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
             replica.Life = _life;
         }
 
