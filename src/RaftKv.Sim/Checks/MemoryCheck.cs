@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
@@ -18,6 +19,31 @@ internal static class MemoryCheck
         {
             if (index.Value % EntriesBetweenCounts == 0)
                 Check(server);
+        };
+        if (server.Node.Memory.LimitBytes > 0)
+            WatchLimit(server);
+    }
+
+    /// <summary>A leader that knows the whole state admits no write that takes the keys beyond their share.</summary>
+    private static void WatchLimit(KvServer server)
+    {
+        var raft = server.Replica.Raft;
+        var share = MemoryAccount.StoreShareOf(server.Node.Memory.LimitBytes);
+        var settled = (Term: Term.Zero, Index: LogIndex.Zero);
+        var mostBytes = share;
+        server.StateMachine.Applied += (index, _, _) =>
+        {
+            if (raft.Role != Role.Leader || raft.Log.TermAt(index) != raft.Term)
+                return;
+            // The leader has admitted the entries up to here before it had applied those of earlier leaders.
+            if (settled.Term != raft.Term)
+                settled = (raft.Term, raft.LastIndex);
+            var bytes = server.StateMachine.State.Memory.EntriesBytes;
+            if (index <= settled.Index)
+                mostBytes = Math.Max(share, bytes);
+            if (bytes > mostBytes)
+                throw new InvariantViolationException(
+                    "a server knows its memory", $"{raft.Id} lets its keys grow to {bytes} of {mostBytes} bytes");
         };
     }
 

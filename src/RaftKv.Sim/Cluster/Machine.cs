@@ -261,9 +261,13 @@ internal sealed class Machine
     private void RequireExit()
     {
         // The file of the health check holds no data, so the node only reports its error.
-        var isOfProbe = Host.DiskFaults.ReportedError?.Message.Contains("probe.tmp", StringComparison.Ordinal) == true;
-        if (_service is null || isOfProbe)
-            return;
+        var error = Host.DiskFaults.ReportedError?.Message ?? "an error";
+        if (_service is not null && !error.Contains("probe.tmp", StringComparison.Ordinal))
+            RequireExit(error);
+    }
+
+    private void RequireExit(string error)
+    {
         var loop = Host.Platform!.Loop;
         var deadline = Options.Replica.Raft.ElectionTimeout;
         _world.After(deadline, () =>
@@ -272,13 +276,13 @@ internal sealed class Machine
                 return;
             if (Host.IsPaused)
             {
-                RequireExit();
+                RequireExit(error);
                 return;
             }
 
             _world.Scheduler.Fail(null, new InvariantViolationException(
                 "a server stops when its disk fails",
-                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported an error"));
+                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported: {error}"));
         });
     }
 }

@@ -34,7 +34,15 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
 
         async Task LeaveAsync()
         {
-            await node.StopAsync();
+            try
+            {
+                await node.StopAsync();
+            }
+            catch (IOException failure) when (InjectedFaultException.HasCaused(failure))
+            {
+                // The process ends all the same, with an error.
+            }
+
             World.After(TimeSpan.Zero, () =>
             {
                 if (host.IsRunning && host.Generation == generation)

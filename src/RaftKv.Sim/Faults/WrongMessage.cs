@@ -28,6 +28,8 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             0 => Any<WrongMessage>(
                 choose, "stream", new("nothing", []), new("half a greeting", hello[..^3]),
                 new("an HTTP request", "GET /health HTTP/1.1\r\nHost: raftkv\r\n\r\n"u8.ToArray()),
+                new("an HTTP response", "HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray()),
+                new("a cut-off administration", [.. hello, .. CutOff(ServiceId.Administration)], true),
                 new("zeros", new byte[64]), new("a request without a greeting", command),
                 new("a greeting with a wrong checksum", [.. hello[..^1], (byte)~hello[^1]]),
                 new("a vote as a client", [.. hello, .. vote], true),
@@ -58,7 +60,10 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         Greeting(hello => hello.ExpectedNodeId = 99),
         Greeting(hello => hello.ClusterId += "\n"),
         Greeting(hello => (hello.NodeId, hello.Address) = (99, "n\n99")),
+        Greeting(hello => (hello.NodeId, hello.Address) = (99, new string('n', Member.MaxAddressBytes + 1))),
         Framed(FrameKind.Hello, default, [0xFF]));
+
+    private static byte[] CutOff(ServiceId service) => Framed(FrameKind.Request, service, [0xFF]);
 
     /// <summary>A message that is wrong in every state of its receiver, because it may arrive late.</summary>
     private static Protocol.PeerMessage Impossible(IDecisions choose)
@@ -69,6 +74,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             [.. members[..5], 9, .. members[6..]], [.. members[..19], 9, .. members[20..]]);
         return Any(
             choose, "message", new() { From = 50, RequestVote = new() { IsTransfer = true } }, new(),
+            new() { From = -50, RequestVote = new() },
             new() { RequestVote = new() { LastLogTerm = Term + 1 } },
             new() { PreVote = new() { LastLogTerm = Term + 1 } }, new() { AppendReply = new() { Index = -1 } },
             Append(new() { Term = Term, Kind = Protocol.Entry.Types.Kind.NoOp }, previousTerm: Term + 1),
@@ -110,6 +116,8 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             [
                 .. requests.Select(request => Command(new() { Request = request, Consistency = how })),
                 Command(new()),
+                // The request is a field of the command, and its only byte begins a number.
+                Framed(FrameKind.Request, ServiceId.KeyValue, [0x0A, 0x01, 0xFF]),
                 Command(new() { Request = get, FirstUnacknowledged = 1 }),
                 Command(new() { Request = get, Consistency = (Protocol.Command.Types.Consistency)9 }),
                 Framed(FrameKind.Request, new ServiceId(999), get),

@@ -1,5 +1,6 @@
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Swarm;
 
@@ -32,6 +33,9 @@ internal sealed record EtcdSettings
     /// <summary>The quota, automatic compaction and alarms; null: none of them.</summary>
     public SpaceSettings? Space { get; init; }
 
+    /// <summary>The memory that other watchers leave for the events of these clients; 0: there is no limit.</summary>
+    public int EventMemoryBytes { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. Runs are short, and full of calls.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
@@ -62,6 +66,7 @@ internal sealed record EtcdSettings
                 TurnTime = TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000)),
                 AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
                 ChangesMembers = changesMembers,
+                EventMemoryBytes = Pick(choose, "event memory", 0, 0, 0, 1, 1_000),
             },
             Faults = cluster.Faults with { Duration = duration },
             // All clocks would skip the time of every lease and token.
@@ -150,6 +155,17 @@ internal sealed record EtcdSettings
 
         TimeSpan AtLeast(TimeSpan every, int timeouts) =>
             every == default ? default : new(Math.Max(every.Ticks, cluster.ElectionTimeout.Ticks * timeouts));
+    }
+
+    /// <summary>Applies <see cref="Space"/> and <see cref="EventMemoryBytes"/>.</summary>
+    public KvServerOptions Configure(KvServerOptions server)
+    {
+        server = Space?.Configure(server) ?? server;
+        if (EventMemoryBytes == 0)
+            return server;
+        var account = new MemoryAccount(limitBytes: 1 << 30);
+        account.Add(MemoryUse.Events, account.ShareOf(MemoryUse.Events) - EventMemoryBytes);
+        return server with { KeyValue = server.KeyValue with { Memory = account } };
     }
 
     private static EtcdLimits DrawLimits(IDecisions choose, TimeSpan electionTimeout, int keys) => new()

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Swarm;
@@ -39,6 +40,9 @@ internal sealed record OperationSettings
 
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
+
+    /// <summary>The memory of the servers with an odd id; the others have half as much again. 0: no limit.</summary>
+    public int MemoryBytes { get; init; }
 
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
     public bool HasUsers { get; init; }
@@ -92,11 +96,28 @@ internal sealed record OperationSettings
             drawn = WithoutBottlenecks(drawn);
         if (hasManyKeys)
             return WithManyKeys(drawn);
-        return others > 5 && Often(choose, "users") ? WithUsers(drawn) : drawn;
+        if (others > 5 && Often(choose, "users"))
+            return WithUsers(drawn);
+        return others > 4 && drawn.Storage.Limits.MaxStoreBytes > 0 ? WithLittleMemory(drawn, choose) : drawn;
     }
 
-    /// <summary>Applies <see cref="HasTightServers"/>.</summary>
-    public KvServerOptions Configure(KvServerOptions old) => !HasTightServers ? old : old with
+    /// <summary>Applies <see cref="HasTightServers"/> and <see cref="MemoryBytes"/>.</summary>
+    public KvServerOptions Configure(KvServerOptions old)
+    {
+        var options = HasTightServers ? Tighten(old) : old;
+        if (MemoryBytes == 0)
+            return options;
+        var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
+        return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
+    }
+
+    /// <summary>Memory is full before the quota is. It has no room for the events of a large revision.</summary>
+    private static SeedConfiguration WithLittleMemory(SeedConfiguration drawn, IDecisions choose) => drawn with
+    {
+        Operations = drawn.Operations! with { MemoryBytes = Pick(choose, "memory", 0, 8_000, 16_000), Watches = 0 },
+    };
+
+    private static KvServerOptions Tighten(KvServerOptions old) => old with
     {
         Replica = old.Replica with
         {

@@ -53,6 +53,8 @@ internal sealed class StoreOracle
         : _configuration.Raft.LeaseReads ? 100 + _configuration.Raft.ClockDriftPercent
         : 200;
 
+    private bool HasLittleMemory => _configuration.Operations?.MemoryBytes > 0;
+
     /// <summary>The index of the last command that any server has applied.</summary>
     public LogIndex Index { get; private set; }
 
@@ -208,7 +210,7 @@ internal sealed class StoreOracle
     {
         var most = AllChanges(new KvScan(), revision - 1)
             .Sum(change => 60L + change.Event.Key.Length + (change.Event.Previous?.Value.Length ?? 0));
-        if (most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
+        if (!HasLittleMemory && most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
             Fail("the history is as long as its budget", $"the leader compacts to revision {revision}, which leaves "
                 + $"at most {most} of {_configuration.Storage.MaxHistoryBytes} bytes");
     }
@@ -249,8 +251,9 @@ internal sealed class StoreOracle
             || request.Operation is KvOperation.CompareAndSwap or KvOperation.Transaction;
         if (returnsValues && session.FoundBytes >= Sizes.FoundBytes)
             return result.Refusal?.Reason == KvReason.SessionHoldsTooMuch;
-        // The shards of a node share its quota.
-        var quota = _isShard && Limits[0].MaxStoreBytes > 0 ? command.Limits.MaxStoreBytes : Limits[0].MaxStoreBytes;
+        // The shards of a node share its quota, and a leader lowers it when the memory is full.
+        var isLowered = _isShard || HasLittleMemory;
+        var quota = isLowered && Limits[0].MaxStoreBytes > 0 ? command.Limits.MaxStoreBytes : Limits[0].MaxStoreBytes;
         if (quota == 0)
             return model.Allows(result);
         var (old, needed) = (before.Bytes, model.State.Bytes);

@@ -22,8 +22,7 @@ internal sealed class EtcdWorkload : IWorkload
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
         (_run, _world, _cluster) = (run, run.World, cluster);
-        if (configuration.Etcd!.Space is { } space)
-            cluster.Configure = space.Configure;
+        cluster.Configure = configuration.Etcd!.Configure;
         var spaceLog = new SpaceLog(run, configuration);
         _notes = new Notes(_world, new EtcdMembers(run, cluster, configuration), spaceLog, configuration);
         cluster.ServerStarted += (_, server, _, _) => spaceLog.Observe(server.StateMachine);
