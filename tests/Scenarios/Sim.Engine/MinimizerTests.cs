@@ -40,11 +40,10 @@ public sealed class MinimizerTests
     [Fact]
     public void Nothing_can_be_left_out_of_a_minimal_schedule()
     {
-        var minimizer = Enumerable.Range(1, 100)
-            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed), IsWanted)).First(found => found is not null)!;
-        var before = minimizer.Smallest.Plan!.Count;
-
-        minimizer.Run();
+        // Some seeds need no incident, because late messages alone cause elections and unknown outcomes.
+        var (minimizer, before) = Enumerable.Range(1, 100)
+            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed), IsWanted)).OfType<Minimizer>()
+            .Select(Reduce).First(reduced => reduced.Minimizer.Smallest.Plan!.Count > 0);
 
         var smallest = minimizer.Smallest;
         Assert.False(minimizer.WasStopped);
@@ -53,8 +52,14 @@ public sealed class MinimizerTests
         Assert.All(smallest.Plan, incident => Assert.False(
             IsWanted(Simulation.Run(smallest with { Plan = [.. smallest.Plan.Where(other => other != incident)] }))));
 
-        // Three leaders and an operation with an unknown outcome. This needs faults and a client.
         static bool IsWanted(SeedResult result) => result.Elections >= 3 && result.UnknownOperations > 0;
+
+        static (Minimizer Minimizer, int Before) Reduce(Minimizer minimizer)
+        {
+            var before = minimizer.Smallest.Plan!.Count;
+            minimizer.Run();
+            return (minimizer, before);
+        }
     }
 
     [Fact]

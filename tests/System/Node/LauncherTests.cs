@@ -315,7 +315,8 @@ public sealed class LauncherTests : IDisposable
         Assert.Equal(2, lines.Count(line => line.Contains("  follower  ", StringComparison.Ordinal)));
         Assert.Single(lines.Select(line => line.Length).Distinct());
         Assert.All(Enumerable.Range(1, 3), id => Assert.Matches(
-            $@"^{id}     127\.0\.0\.1:{_port + id - 1}  +[a-z]+  +\d+  +\d+  +\d+  +[123]  +\d+$", lines[id]));
+            $@"^{id}     127\.0\.0\.1:{_port + id - 1}  +[a-z]+  +\d+  +\d+  +\d+  +[123]  +\d+  +[\d.]+$",
+            lines[id]));
 
         (exitCode, output, error) = await ClientAsync("--cluster-id", "other", "status");
         Assert.Equal(2, exitCode);

@@ -59,12 +59,14 @@ public sealed class MoveTests : IAsyncLifetime, IDisposable
 
         await MoveAsync(store, ToEtcdAsync, "--user", "root:root");
         Assert.NotNull(await store.LogInAsync("admin", "admin"));
-        foreach (var user in (string[])["new", "machine"])
-            Assert.Null(await store.LogInAsync(user, user) ?? await store.LogInAsync(user, ""));
+        Assert.NotNull(await store.LogInAsync("new", "new"));
+        Assert.Null(await store.LogInAsync("new", ""));
+        Assert.Null(await store.LogInAsync("machine", "machine") ?? await store.LogInAsync("machine", ""));
         await store.WriteAsync(50, compacts: false);
 
         await MoveAsync(store, ToRaftKvAsync, "--user", "root:root");
-        Assert.Null(await store.LogInAsync("new", "new") ?? await store.LogInAsync("new", ""));
+        Assert.NotNull(await store.LogInAsync("new", "new"));
+        Assert.Null(await store.LogInAsync("new", ""));
     }
 
     [EtcdFact]
