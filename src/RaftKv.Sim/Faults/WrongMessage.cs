@@ -23,13 +23,12 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var (hello, command) = (Greeting(_ => { }), Command(new() { Request = get }));
         var from = server == 1 ? 2 : 1;
         var vote = Addressed(new() { RequestVote = new() { IsTransfer = true } });
-        return choose.Choose("kind", 6) switch
+        return choose.Choose("kind", 7) switch
         {
             0 => Any<WrongMessage>(
                 choose, "stream", new("nothing", []), new("half a greeting", hello[..^3]),
                 new("an HTTP request", "GET /health HTTP/1.1\r\nHost: raftkv\r\n\r\n"u8.ToArray()),
                 new("an HTTP response", "HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray()),
-                new("a cut-off administration", [.. hello, .. CutOff(ServiceId.Administration)], true),
                 new("zeros", new byte[64]), new("a request without a greeting", command),
                 new("a greeting with a wrong checksum", [.. hello[..^1], (byte)~hello[^1]]),
                 new("a vote as a client", [.. hello, .. vote], true),
@@ -37,6 +36,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             1 => new("a wrong greeting", [.. WrongGreeting(choose), .. command]),
             2 => new("a wrong command", [.. hello, .. WrongCommand(choose, get)], true),
             3 => new("a wrong administration", [.. hello, .. WrongAdministration(choose)], true),
+            4 => new("a malformed request", [.. hello, .. Malformed(choose)], true),
             _ => new(
                 "an impossible message of a member",
                 [.. Greeting(member => member.NodeId = from), .. Addressed(Impossible(choose))], true),
@@ -63,7 +63,18 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         Greeting(hello => (hello.NodeId, hello.Address) = (99, new string('n', Member.MaxAddressBytes + 1))),
         Framed(FrameKind.Hello, default, [0xFF]));
 
-    private static byte[] CutOff(ServiceId service) => Framed(FrameKind.Request, service, [0xFF]);
+    /// <summary>A request with a field that is unknown or cut off. Each field begins with its tag and length.</summary>
+    private static byte[] Malformed(IDecisions choose)
+    {
+        byte[][] administration = [[0x79, .. new byte[8]], [0x1A, 5], [0x1A, 1, 0xFF], [0x12, 3, 0x0A, 1, 0xFF]];
+        byte[][] commands = [[0x0A, 1, 0xFF], [0x0A, 2, 0x12, 5], [0x0A, 2, 0x08, 0xFF]];
+        return Any(
+            choose, "malformed request",
+            [
+                .. administration.Select(body => Framed(FrameKind.Request, ServiceId.Administration, body)),
+                .. commands.Select(body => Framed(FrameKind.Request, ServiceId.KeyValue, body)),
+            ]);
+    }
 
     /// <summary>A message that is wrong in every state of its receiver, because it may arrive late.</summary>
     private static Protocol.PeerMessage Impossible(IDecisions choose)
@@ -78,6 +89,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             new() { RequestVote = new() { LastLogTerm = Term + 1 } },
             new() { PreVote = new() { LastLogTerm = Term + 1 } }, new() { AppendReply = new() { Index = -1 } },
             Append(new() { Term = Term, Kind = Protocol.Entry.Types.Kind.NoOp }, previousTerm: Term + 1),
+            Append(new()), Append(new() { Term = Term, Kind = (Protocol.Entry.Types.Kind)300 }),
             Append(new() { Term = Term }), Append(new() { Term = Term }, previous: long.MaxValue),
             Append(Members(damaged)), Append(Members(damaged)), Install(1, damaged), Install(1L << 60, members));
 
@@ -104,10 +116,13 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var (nested, how) = (get, (Protocol.Command.Types.Consistency)choose.Choose("consistency", 4));
         for (var depth = 0; depth < 20; depth++)
             nested = Transaction(nested);
+        var wrongCompare = new Protocol.Compare { Range = new() { Limit = -1 } };
         Protocol.Request[] requests =
         [
             new(get) { Operation = (Operation)99 }, new(get) { Scan = new() }, new(get) { Options = -1 }, nested,
             Transaction(new() { Operation = Operation.OpenSession }),
+            new(get) { Forbidden = { new Protocol.Scan { Limit = -1 } } },
+            new() { Operation = Operation.Transaction, Transaction = new() { Compares = { wrongCompare } } },
             new() { Operation = Operation.Scan, Scan = new() { Limit = -1 } },
             new() { Operation = Operation.Scan, Scan = new() { Revision = -1 } },
         ];
@@ -116,8 +131,6 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
             [
                 .. requests.Select(request => Command(new() { Request = request, Consistency = how })),
                 Command(new()),
-                // The request is a field of the command, and its only byte begins a number.
-                Framed(FrameKind.Request, ServiceId.KeyValue, [0x0A, 0x01, 0xFF]),
                 Command(new() { Request = get, FirstUnacknowledged = 1 }),
                 Command(new() { Request = get, Consistency = (Protocol.Command.Types.Consistency)9 }),
                 Framed(FrameKind.Request, new ServiceId(999), get),
