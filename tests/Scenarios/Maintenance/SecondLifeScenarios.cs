@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim;
@@ -160,6 +161,33 @@ public sealed class SecondLifeScenarios
         node.Serve();
         Assert.NotEqual(0UL, life);
         Assert.Equal(life, node.Server.Node.Life);
+    });
+
+    [Fact]
+    public void A_first_leader_whose_disk_hangs_before_the_life_is_durable_hands_over() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.Await("a leader", () => nodes.Any(node => node.Server!.Replica.Raft.Role == Role.Leader));
+        var first = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
+        var raft = first.Server!.Replica.Raft;
+        lab.Await("its entries on its disk", () => raft.DurableIndex == raft.LastIndex && raft.LastIndex.Value > 1);
+        first.Host.DiskFaults.HangsUntilTicks = long.MaxValue / 2;
+        Assert.DoesNotContain(LifeFile.Name, first.Files.Names);
+
+        lab.Sleep(10);
+
+        Assert.NotEqual(Role.Leader, raft.Role);
+    });
+
+    [Fact]
+    public void A_node_without_data_answers_no_stale_read() => Run(lab =>
+    {
+        var node = lab.NewMachine(1);
+        node.Serve(joins: true);
+        var stale = new ReadOptions { Consistency = ReadConsistency.Stale };
+
+        Assert.ThrowsAny<ClerkException>(() =>
+            lab.Ask([node], async clerk => await clerk.ReadAsync(KvRequest.Get("key"), stale)));
     });
 
     [Fact]
