@@ -6,6 +6,18 @@ namespace RaftKv.Etcd;
 /// </summary>
 internal sealed record EtcdLimits
 {
+    /// <summary>The default limits.</summary>
+    public static EtcdLimits Default { get; } = new();
+
+    /// <summary>
+    /// Whether the member was started with etcd's flags. Then it refuses all that a member of etcd refuses. With
+    /// <c>serve</c>, a learner serves every call, and the status and the list of members need no login.
+    /// </summary>
+    public bool HasEtcdFlags { get; init; }
+
+    /// <summary>How long a token outlives its login and its last use.</summary>
+    public TimeSpan TokenTtl { get; init; } = TimeSpan.FromHours(1);
+
     /// <summary>The longest request, and the size of a fragment of a watch.</summary>
     public int MaxRequestBytes { get; init; } = 3 * 512 * 1024;
 

@@ -17,6 +17,7 @@ internal sealed class EtcdServices : IDisposable
     private readonly Store _store;
     private readonly OtherMembers _others;
     private readonly UserRules _rules;
+    private readonly MemberRules _memberRules;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
 
@@ -37,24 +38,36 @@ internal sealed class EtcdServices : IDisposable
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
         var users = new UserDirectory(_rules, _store, _others);
+        _memberRules = new MemberRules(_store, node, _rules);
+        _member.AskWhetherRemoved = _memberRules.IsRemovedAsync;
         var access = new CallAccess(_store);
         var leases = new LeaseService(_store, access);
         var line = new WaitingLine(_store, leases, access);
-        var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls());
+        var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls(), _memberRules);
         Methods =
         [
-            .. new KeyService(_store, access).Methods,
-            .. new WatchService(_store).Methods,
+            .. new KeyService(_store, access, _memberRules).Methods,
+            .. new WatchService(_store, Watches).Methods,
             .. leases.Methods,
             .. new LockService(_store, line).Methods,
             .. new ElectionService(_store, line, access).Methods,
             .. cluster.Methods,
-            .. new MaintenanceService(_store, cluster).Methods,
+            .. new MaintenanceService(_store, cluster, _memberRules).Methods,
             new SnapshotService(_store, log).Method,
             .. new AuthService(_store, users, hasher).Methods,
         ];
         (_byPath, _logIn) = (Methods.ToDictionary(method => method.Path), users.Find);
     }
+
+    /// <inheritdoc cref="MemberState.Removed"/>
+    public event Action? Removed
+    {
+        add => _member.Removed += value;
+        remove => _member.Removed -= value;
+    }
+
+    /// <summary>The numbers of the open watches. Any thread may read them.</summary>
+    public WatchCounts Watches { get; } = new();
 
     /// <summary>All methods. Any thread may read them.</summary>
     public IReadOnlyList<Method> Methods { get; }
@@ -94,6 +107,8 @@ internal sealed class EtcdServices : IDisposable
         EtcdException? failure = null;
         try
         {
+            if (!method.ServesOnLearner)
+                _memberRules.RequireVoter();
             await method.RunAsync(call);
         }
         catch (EtcdException expected)

@@ -40,13 +40,14 @@ public sealed record EtcdOptions
     public int MaxConnections { get; init; } = ConnectionsInMemory;
 
     /// <summary>
-    /// The longest request, at most 7 MiB. Default 1.5 MiB. The store's <see cref="KvLimits"/> for keys, values and
+    /// The longest request, at most 10 MiB. Default 1.5 MiB. The store's <see cref="KvLimits"/> for keys, values and
     /// transactions apply to this API only where they differ from their defaults.
     /// </summary>
     public int MaxRequestBytes { get; init; } = 3 * 512 * 1024;
 
     /// <summary>
-    /// The most compares of a transaction, and the most operations in each of its branches; at most 3,000. Default 128.
+    /// The most compares of a transaction, and the most operations in each of its branches; at most 10,000. Default
+    /// 128.
     /// </summary>
     public int MaxTransactionOperations { get; init; } = 128;
 
@@ -61,11 +62,26 @@ public sealed record EtcdOptions
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / Calls.ConnectionLimit.BytesPerConnection, 1024, 1_000_000);
 
     /// <summary>All end points, each with or without <see cref="Tls"/>. Default: <see cref="EndPoint"/>.</summary>
-    internal IReadOnlyList<(IPEndPoint EndPoint, bool UsesTls)> Listeners
+    internal IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> Listeners
     {
         get => field ?? [(EndPoint, Tls is not null)];
         init;
     }
+
+    /// <summary>Further end points, which serve only the pages.</summary>
+    internal IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> MetricsListeners { get; init; } = [];
+
+    /// <summary>See <see cref="EtcdLimits.HasEtcdFlags"/>.</summary>
+    internal bool HasEtcdFlags { get; init; }
+
+    /// <summary>See <see cref="EtcdLimits.TokenTtl"/>; zero: its default.</summary>
+    internal TimeSpan TokenTtl { get; init; }
+
+    /// <summary>See <see cref="EtcdLimits.ProgressInterval"/>; zero: its default.</summary>
+    internal TimeSpan ProgressInterval { get; init; }
+
+    /// <summary>Called on the loop when the cluster has removed this member.</summary>
+    internal Action? Removed { get; init; }
 
     /// <summary>The form of the members' URLs.</summary>
     internal Services.PeerUrls? Peers { get; init; }
@@ -89,6 +105,9 @@ public sealed record EtcdOptions
         MaxTransactionOperations = MaxTransactionOperations,
         MaxRangeMemoryBytes = MaxRangeMemoryBytes,
         CertificatesLogIn = CertificatesLogIn,
+        HasEtcdFlags = HasEtcdFlags,
+        TokenTtl = TokenTtl > TimeSpan.Zero ? TokenTtl : EtcdLimits.Default.TokenTtl,
+        ProgressInterval = ProgressInterval > TimeSpan.Zero ? ProgressInterval : EtcdLimits.Default.ProgressInterval,
     };
 
     internal void Validate()
@@ -96,7 +115,7 @@ public sealed record EtcdOptions
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxRequestBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRequestBytes, KvLimits.HighestEtcdBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxTransactionOperations);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxTransactionOperations, 3000);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxTransactionOperations, KvLimits.HighestTransactionOperations);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxRangeMemoryBytes);
     }
 }

@@ -50,14 +50,18 @@ public sealed class EtcdServer : IDisposable
         var limits = options.Limits.AllowingFor(node.Replica.Raft.ElectionTimeout);
         var services = new EtcdServices(
             server, node, platform, limits, new PasswordHasher(), options.Url, options.Peers);
-        var health = new HealthService(
-            new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health }, server.Replica.Raft);
+        services.Removed += options.Removed;
+        var probe = new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health };
+        var health = new HealthService(probe);
+        var pages = Pages(new HealthPages(probe, () => server.Replica.Raft, options.HasEtcdFlags), options.Metrics);
         var limit = new ConnectionLimit(options, services.Memory, log);
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         // A meter cannot have an instrument twice, so only the first API of a server is measured.
         (var meter, server.Meter) = (server.Meter, null);
+        if (meter is not null)
+            _ = new StoreMetrics(meter, server, services);
         var application = new EtcdApplication(
-            services, platform.Loop, health.Check, Pages(health, options.Metrics), options.MaxRequestBytes, log)
+            services, platform.Loop, health.Check, pages, options.MaxRequestBytes, log)
         {
             Connections = limit,
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
@@ -71,12 +75,14 @@ public sealed class EtcdServer : IDisposable
         {
             await etcd.Http.StartAsync(application, CancellationToken.None);
         }
-        catch (Exception failure) when (failure is IOException or System.Net.Sockets.SocketException)
+        catch (Exception failure) when (
+            failure is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
             etcd.Dispose();
+            var endPoints = options.Listeners.Concat(options.MetricsListeners).Select(each => each.EndPoint);
             throw new IOException(
-                $"Cannot listen at {string.Join(" and ", options.Listeners.Select(each => each.EndPoint))} for etcd's "
-                    + $"clients: {failure.GetBaseException().Message}.",
+                $"Cannot listen at {string.Join(" and ", endPoints)} for etcd's clients: "
+                    + $"{failure.GetBaseException().Message}.",
                 failure);
         }
 
@@ -103,9 +109,9 @@ public sealed class EtcdServer : IDisposable
         _loop.Post(_ => _services.Dispose(), null);
     }
 
-    private static Dictionary<string, Func<string, Task<Page>>> Pages(HealthService health, Func<string>? metrics)
+    private static Dictionary<string, Func<string, Task<Page>>> Pages(HealthPages health, Func<string>? metrics)
     {
-        var pages = health.Pages;
+        var pages = health.All;
         pages.Add("/version", _ => Task.FromResult(new Page(Page.Json, new JsonObject
         {
             ["etcdserver"] = MaintenanceService.Version,
@@ -136,6 +142,14 @@ public sealed class EtcdServer : IDisposable
             limits.MinResponseDataRate = null;
             foreach (var (endPoint, usesTls) in options.Listeners)
                 kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null));
+            foreach (var (endPoint, usesTls) in options.MetricsListeners)
+            {
+                kestrel.Listen(endPoint, listen =>
+                {
+                    MetricsListener.Mark(listen);
+                    Configure(listen, usesTls ? options.Tls : null);
+                });
+            }
         });
         builder.Services.RemoveAll<IConnectionListenerFactory>();
         builder.Services.AddSingleton<IConnectionListenerFactory>(new AdmittingTransport(limit.Admit));

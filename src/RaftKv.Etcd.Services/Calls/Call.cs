@@ -21,8 +21,8 @@ internal abstract class Call
     /// <summary>Finds out what the caller may do. <see cref="EtcdServices"/> sets it.</summary>
     public Func<Call, Access?>? LogIn { private get; set; }
 
-    /// <summary>When the token was first checked. It does not expire while a stream is open.</summary>
-    public DateTimeOffset? LoggedInAt { get; set; }
+    /// <summary>Whether the token was valid at its first check. It does not expire while a stream is open.</summary>
+    public bool HasShownToken { get; set; }
 
     /// <summary>The permissions of the caller; <see langword="null"/>: all.</summary>
     /// <exception cref="EtcdException">The caller must log in.</exception>

@@ -7,7 +7,7 @@ namespace RaftKv.Etcd.Calls;
 internal static partial class EtcdLog
 {
     [LoggerMessage(1, LogLevel.Information, "etcd API at {Address}")]
-    public static partial void Serving(ILogger logger, IPEndPoint address);
+    public static partial void Serving(ILogger logger, EndPoint address);
 
     [LoggerMessage(2, LogLevel.Error, "the etcd call {Path} failed")]
     public static partial void CallFailed(ILogger logger, string path, Exception failure);

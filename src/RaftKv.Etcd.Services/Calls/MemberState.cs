@@ -17,6 +17,7 @@ internal sealed class MemberState : IDisposable
     private CancellationTokenSource _leaderLost = new();
     private int _timeouts;
     private bool _isArmed;
+    private bool _isAsking;
 
     public MemberState(KvServer server, TimeSpan electionTimeout)
     {
@@ -38,6 +39,12 @@ internal sealed class MemberState : IDisposable
     /// <summary>Ends when the removal of this member is committed, or when it stops.</summary>
     public CancellationToken Ended => _ended.Token;
 
+    /// <summary>Asks the other members whether they have removed this one.</summary>
+    public Func<Task<bool>>? AskWhetherRemoved { get; set; }
+
+    /// <summary>Raised once, when this member learns that its removal is committed.</summary>
+    public event Action? Removed;
+
     /// <summary>Ends the calls that wait. The tokens stay usable, because calls may still be ending.</summary>
     public void Dispose()
     {
@@ -56,17 +63,37 @@ internal sealed class MemberState : IDisposable
         _timer.FireIn(_electionTimeout);
     }
 
+    private void Leave()
+    {
+        if (_ended.IsCancellationRequested)
+            return;
+        _ended.Cancel();
+        Removed?.Invoke();
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void AskOthers()
+    {
+        if (_isAsking || _ended.IsCancellationRequested || AskWhetherRemoved is null)
+            return;
+        _isAsking = true;
+        if (await AskWhetherRemoved())
+            Leave();
+        _isAsking = false;
+    }
+
     private void Check()
     {
         _isArmed = false;
         var raft = _server.Replica.Raft;
         if (raft.IsRemoved && raft.ConfigurationIndex <= raft.CommitIndex)
-            _ended.Cancel();
+            Leave();
         _timeouts = HasLeader ? 0 : _timeouts + 1;
         if (_timeouts >= TimeoutsWithoutLeader)
         {
             (var lost, _leaderLost) = (_leaderLost, new CancellationTokenSource());
             lost.Cancel();
+            AskOthers();
         }
 
         ArmIfInDoubt();

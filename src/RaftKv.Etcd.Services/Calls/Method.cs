@@ -15,6 +15,9 @@ internal sealed record Method(
     /// <summary>Whether a call may wait for changes without a time limit.</summary>
     public bool Waits { get; init; } = IsStream;
 
+    /// <summary>Whether a learner of etcd serves the method, at least for some requests.</summary>
+    public bool ServesOnLearner { get; init; }
+
     /// <summary>The first <see cref="Call.Action"/>. The service adds details when it has read the request.</summary>
     public string? Action { get; init; }
 
@@ -74,7 +77,8 @@ internal sealed record Method(
     /// <summary>Permits a request to administrators only.</summary>
     public static void ForAdministrators<T>(Access access, T request) => access.RequireRoot();
 
-    private static EtcdException NoRequest() => new(GrpcStatus.Internal, "the call has no request");
+    /// <summary>The failure of a call that has ended before its request.</summary>
+    public static EtcdException NoRequest() => new(GrpcStatus.Internal, "the call has no request");
 
     private static string[] Split(string paths) => paths.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

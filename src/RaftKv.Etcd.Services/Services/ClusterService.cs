@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
@@ -8,16 +9,13 @@ using RaftKv.Maintenance;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Cluster</c>: the members and their changes.</summary>
-internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls peers)
+internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls peers, MemberRules rules)
 {
     public IEnumerable<Method> Methods =>
     [
-        // Clients need the addresses before they log in.
         Method.SelfChecking(
             "/etcdserverpb.Cluster/MemberList", "cluster/member/list", MemberListRequest.Parser,
-            async (request, call) => await AnswerAsync<MemberListResponse>(
-                request.Linearizable ? await CurrentAsync(call) : Configuration,
-                (response, header) => response.Header = header, response => response.Members)),
+            ListAsync),
         Change(
             "Add", MemberAddRequest.Parser, ToAddition,
             (MemberAddResponse response, ResponseHeader header) => response.Header = header,
@@ -52,17 +50,23 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         throw Failures.MemberNotFound();
     }
 
-    /// <summary>A member that was added as a voter passes through the role of a learner unseen.</summary>
-    private static bool IsLearner(Consensus.Member member) =>
-        member.Role == MemberRole.Learner && MemberProfile.Of(member) is not { AwaitsVote: true };
-
     /// <summary>Refuses the changes for which etcd has a text. The leader checks everything again.</summary>
     private static void Check(MemberChange change, Configuration members)
     {
         if (members.Members.Any(member => member.Id != change.Id && member.Address == change.Address))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
-        if (change.Kind == MemberChangeKind.Promote && members.Find(change.Id) is { } found && !IsLearner(found))
+        if (change.Kind == MemberChangeKind.Promote && !MemberRules.IsLearner(members.Find(change.Id)!.Value))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
+        if (change.Kind == MemberChangeKind.Remove && members.Voters.All(voter => voter == change.Id))
+            throw Failures.NotEnoughMembers();
+    }
+
+    private async ValueTask<MemberListResponse> ListAsync(MemberListRequest request, Call call)
+    {
+        rules.RequireLogin(call);
+        var shown = request.Linearizable ? await CurrentAsync(call) : Configuration;
+        return await AnswerAsync<MemberListResponse>(
+            shown, (response, header) => response.Header = header, response => response.Members);
     }
 
     /// <summary>A member begins as a learner. A client promotes it later, or its profile tells it to ask.</summary>
@@ -94,12 +98,12 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
             $"/etcdserverpb.Cluster/Member{name}", $"cluster/member/{name.ToLowerInvariant()}", parser,
             Method.ForAdministrators, async (request, call) =>
             {
-                var before = await CurrentAsync(call);
+                await CurrentAsync(call);
                 var change = toChange(request);
                 call.Action = $"{new MembershipRequest([change], WhenSettled: false)}"
                     + (change.Kind == MemberChangeKind.AddLearner ? $" at {change.Address}" : "");
-                Check(change, before);
-                var after = await store.AskAsync(ProposeAsync(change, call.Cancellation), call.Cancellation);
+                await CheckAsync(change);
+                var after = await store.AskAsync(ProposeAsync(change, call), call.Cancellation);
                 var response = await AnswerAsync(after, setHeader, members);
                 complete?.Invoke(response, store.Identity.Of(change.Id));
                 return response;
@@ -107,11 +111,31 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         return method with { Action = "Changing the members" };
     }
 
-    private ValueTask<Configuration> ProposeAsync(MemberChange change, CancellationToken cancellationToken)
+    private async Task CheckAsync(MemberChange change)
+    {
+        Check(change, Configuration);
+        if (change.Kind == MemberChangeKind.Promote)
+            await rules.RequireInSyncAsync(Configuration.Find(change.Id)!.Value);
+    }
+
+    private async ValueTask<Configuration> ProposeAsync(MemberChange change, Call call)
     {
         // etcd's clients add a member before they start it. No majority needs a learner.
         var force = change.Kind == MemberChangeKind.AddLearner;
-        return store.Clerk.ChangeMembersAsync([change], force, cancellationToken);
+        try
+        {
+            return await store.Clerk.ChangeMembersAsync([change], force, call.Cancellation);
+        }
+        catch (KvRejectedException refused) when (refused.Refusal is null && !force)
+        {
+            // Either another change was faster, or too few voters answer the leader.
+            if ((await CurrentAsync(call)).Find(change.Id) is null)
+                throw Failures.MemberNotFound();
+            Check(change, Configuration);
+            throw change.Kind == MemberChangeKind.Promote
+                ? Failures.NotEnoughMembers()
+                : EtcdException.Of(GrpcStatus.Unavailable, "unhealthy cluster");
+        }
     }
 
     /// <summary>Waits until this member knows every change that was complete when the call began.</summary>
@@ -143,7 +167,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         {
             ID = store.Identity.Of(member.Id),
             Name = MemberProfile.Of(member)?.Name ?? $"node{member.Id.Value}",
-            IsLearner = IsLearner(member),
+            IsLearner = MemberRules.IsLearner(member),
         };
         described.PeerURLs.Add(peers.Of(member));
         described.ClientURLs.Add(urls.Split(',', StringSplitOptions.RemoveEmptyEntries));

@@ -25,6 +25,13 @@ internal static class Failures
 
     public static EtcdException MemberNotFound() => EtcdException.Of(GrpcStatus.NotFound, "member not found");
 
+    /// <summary>Clients retry a promotion after this text, and give up after others.</summary>
+    public static EtcdException LearnerNotInSync() => EtcdException.Of(
+        GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader");
+
+    public static EtcdException NotEnoughMembers() => EtcdException.Of(
+        GrpcStatus.FailedPrecondition, "re-configuration failed due to not enough started members");
+
     /// <summary>The failure of a call whose request to the store has failed.</summary>
     /// <remarks>After "no leader", clients end their watches. So it must not stand for overload.</remarks>
     public static EtcdException Of(ClerkException failure, bool hasLeader) => failure switch
@@ -50,9 +57,7 @@ internal static class Failures
             or KvReason.RangeStartTooLong or KvReason.RangeEndTooLong or KvReason.TransactionTooLarge
             or KvReason.CommandTooLarge or KvReason.GivenValueTooLong => EtcdException.TooLarge(),
         KvReason.TooManyOperations or KvReason.NestedTooDeep => TooManyOperations(),
-        // Clients try again after this text, and give up after others.
-        KvReason.LearnerSilent => EtcdException.Of(
-            GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader"),
+        KvReason.LearnerSilent => LearnerNotInSync(),
         null => EtcdException.Of(GrpcStatus.InvalidArgument, refused.Message),
         _ => EtcdException.Of(GrpcStatus.ResourceExhausted, refused.Message),
     };

@@ -2,16 +2,21 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using static RaftKv.Etcd.Protocol.RangeRequest.Types;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>KV</c>: reads, writes, transactions and compaction.</summary>
 /// <remarks>As in etcd, a malformed request is refused before the caller's permissions are checked.</remarks>
-internal sealed class KeyService(Store store, CallAccess access)
+internal sealed class KeyService(Store store, CallAccess access, MemberRules rules)
 {
     public IEnumerable<Method> Methods =>
     [
-        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, RangeAsync),
+        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, RangeAsync) with
+        {
+            ServesOnLearner = true,
+        },
+        Method.Stream("/etcdserverpb.KV/RangeStream", "", RangeRequest.Parser, StreamRangeAsync),
         Method.SelfChecking("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
         Method.Chunked("/etcdserverpb.KV/DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
         Method.Chunked("/etcdserverpb.KV/Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
@@ -25,11 +30,28 @@ internal sealed class KeyService(Store store, CallAccess access)
 
     private async Task RangeAsync(RangeRequest request, Call call)
     {
+        if (!request.Serializable)
+            rules.RequireVoter();
         RangeConversion.Check(request);
         var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(scan, request.Serializable);
         await reader.SendAsync(request, result);
+    }
+
+    private async Task StreamRangeAsync(Call call)
+    {
+        var request = await call.ReadAsync(RangeRequest.Parser) ?? throw Method.NoRequest();
+        RangeConversion.Check(request);
+        var isByKey = request is { SortOrder: SortOrder.Ascend, SortTarget: SortTarget.Key };
+        if (request.SortOrder != SortOrder.None && !isByKey)
+            throw EtcdException.Unimplemented("RangeStream does not support custom sort orders");
+        if (RangeSelection.HasFilter(request))
+            throw EtcdException.Unimplemented("RangeStream does not support revision filters");
+        var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
+        using var reader = new RangeReader(store, call);
+        var result = await reader.ExecuteAsync(scan, request.Serializable);
+        await reader.StreamAsync(request, result);
     }
 
     private async ValueTask<PutResponse> PutAsync(PutRequest request, Call call)

@@ -39,8 +39,6 @@ internal sealed class LeaseService(Store store, CallAccess access)
     {
         if (seconds > MaxTtl)
             throw EtcdException.Of(GrpcStatus.OutOfRange, "too large lease TTL");
-        if (id < 0)
-            throw EtcdException.Of(GrpcStatus.InvalidArgument, "lease ids below 0 are not supported");
         var time = TimeSpan.FromSeconds(Math.Max(seconds, MinTtl));
         var result = await store.ExecuteAsync(KvRequest.GrantLease(time, id), cancellationToken);
         return (result.Leases![0], result.Revision);
@@ -48,7 +46,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
 
     private static long Seconds(TimeSpan time) => (long)time.TotalSeconds;
 
-    /// <summary>The result for an id that no lease can have.</summary>
+    /// <summary>The result for the id 0, which no lease can have.</summary>
     private KvResult None() => new(KvStatus.Ok) { Revision = store.Revision };
 
     private async ValueTask<LeaseGrantResponse> GrantAsync(LeaseGrantRequest request, Call call)
@@ -59,7 +57,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
 
     private async ValueTask<LeaseRevokeResponse> RevokeAsync(LeaseRevokeRequest request, Call call)
     {
-        if (request.ID < 1)
+        if (request.ID == 0)
             throw Failures.LeaseNotFound();
         var revoke = await access.PermitAsync(KvRequest.RevokeLease(request.ID), call);
         var result = await store.ExecuteAsync(revoke, call.Cancellation);
@@ -101,7 +99,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private async Task<LeaseKeepAliveResponse> RenewAsync(long id, Call call)
     {
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
-        var result = id > 0 ? await store.ExecuteAsync(renew, call.Cancellation) : None();
+        var result = id != 0 ? await store.ExecuteAsync(renew, call.Cancellation) : None();
         return new LeaseKeepAliveResponse
         {
             Header = store.Header(result.Revision),
@@ -113,7 +111,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private async ValueTask<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Call call)
     {
         var read = KvRequest.ReadLeases(request.ID);
-        var result = request.ID > 0 ? await store.ExecuteAsync(read, call.Cancellation) : None();
+        var result = request.ID != 0 ? await store.ExecuteAsync(read, call.Cancellation) : None();
         var response = new LeaseTimeToLiveResponse
         {
             Header = store.Header(result.Revision),
@@ -135,7 +133,9 @@ internal sealed class LeaseService(Store store, CallAccess access)
         var result = await store.ExecuteAsync(list, call.Cancellation);
         await access.RequireLeasesAsync(list, result.Leases!.Select(lease => lease.Id), call);
         var response = new LeaseLeasesResponse { Header = store.Header(result.Revision) };
-        response.Leases.AddRange(result.Leases!.Select(lease => new LeaseStatus { ID = lease.Id }));
+        // As in etcd, the lease that expires next comes first.
+        var leases = result.Leases!.OrderBy(lease => lease.Remaining);
+        response.Leases.AddRange(leases.Select(lease => new LeaseStatus { ID = lease.Id }));
         return response;
     }
 }

@@ -9,7 +9,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Maintenance</c>: status, comparison of members, change of leader.</summary>
-internal sealed class MaintenanceService(Store store, ClusterService cluster)
+internal sealed class MaintenanceService(Store store, ClusterService cluster, MemberRules rules)
 {
     /// <summary>
     /// The version of etcd whose behaviour clients may expect. kubeadm 1.34 refuses older ones, and Kubernetes asks for
@@ -17,11 +17,14 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
     /// </summary>
     public const string Version = "3.5.24";
 
+    /// <summary>Tools divide by the size, so an empty store counts as one page.</summary>
+    private const int LeastSize = 4096;
+
     public IEnumerable<Method> Methods =>
     [
         Method.SelfChecking(
             "/etcdserverpb.Maintenance/Status", "maintenance/status", Protocol.StatusRequest.Parser,
-            (_, _) => new ValueTask<StatusResponse>(Describe(store.Server))),
+            (_, call) => DescribeAsync(call)) with { ServesOnLearner = true },
         Method.Unary("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", HashKVRequest.Parser,
             Method.ForAdministrators, HashAsync),
         Method.Unary(
@@ -35,22 +38,30 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
         Method.Immediate(
             "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", DefragmentRequest.Parser,
             Method.ForAdministrators,
-            _ => new DefragmentResponse { Header = store.Header() }),
+            _ => new DefragmentResponse { Header = HeaderThatEtcdLacks() }),
         Method.Unary(
             "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", MoveLeaderRequest.Parser,
             Method.ForAdministrators, MoveLeaderAsync) with { Action = $"{new TransferRequest(NodeId.None)}" },
     ];
 
-    private StatusResponse Describe(Server.KvServer server)
+    /// <summary>Scripts compare etcd's empty responses with <c>{}</c>.</summary>
+    private ResponseHeader? HeaderThatEtcdLacks() => store.Limits.HasEtcdFlags ? null : store.Header();
+
+    private async ValueTask<StatusResponse> DescribeAsync(Call call)
     {
+        rules.RequireLogin(call);
+        await store.CatchUpAsync();
+        var server = store.Server;
         var raft = server.Replica.Raft;
-        var size = server.StateMachine.MemoryBytes + server.StateMachine.CompactableBytes;
+        var size = Math.Max(LeastSize, server.StateMachine.MemoryBytes + server.StateMachine.CompactableBytes);
         return new StatusResponse
         {
-            Header = store.Header(server.StateMachine.Revision),
+            // A member that is cut off cannot apply the last write that it has answered.
+            Header = store.Header(Math.Max(store.Revision, store.Answered)),
             Version = Version,
             DbSize = size,
             DbSizeInUse = size,
+            DbSizeQuota = server.Limits.MaxStoreBytes,
             Leader = store.Identity.Of(raft.Leader),
             RaftIndex = (ulong)raft.CommitIndex.Value,
             RaftTerm = (ulong)raft.Term.Value,
@@ -80,7 +91,9 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
         {
             Header = store.Header(result.Revision),
             Hash = (uint)hash.GetCurrentHashAsUInt64(),
-            CompactRevision = store.Server.StateMachine.OldestRevision,
+            // etcd says -1 until its first compaction.
+            CompactRevision = store.Server.StateMachine.OldestRevision is > 1 and var oldest ? oldest : -1,
+            HashRevision = Math.Max(request.Revision > 0 ? request.Revision : result.Revision, 1),
         };
     }
 
@@ -100,8 +113,9 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster)
 
     private async ValueTask<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, Call call)
     {
+        rules.RequireLeader();
         return await store.AskAsync(TransferAsync(), call.Cancellation)
-            ? new MoveLeaderResponse { Header = store.Header() }
+            ? new MoveLeaderResponse { Header = HeaderThatEtcdLacks() }
             : throw EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
 
         async ValueTask<bool> TransferAsync()

@@ -44,9 +44,13 @@ internal sealed class OtherMembers : IDisposable
     {
         var request = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(request, revision);
-        var members = _store.Server.Replica.Raft.Configuration.Members;
-        foreach (var asked in members.Select(member => AskAsync(member, request)).ToArray())
-            await asked;
+        var raft = _store.Server.Replica.Raft;
+        // The peer URL of a lone member may lead nowhere, so no member dials itself.
+        var others = raft.Configuration.Members.Where(member => member.Id != raft.Id);
+        var answers = others.Select(member => AskAsync(member, request)).ToArray();
+        await AnswerAsync(request);
+        foreach (var answer in answers)
+            await answer;
     }
 
     public void Dispose()

@@ -22,18 +22,24 @@ internal sealed record PeerUrls(bool UseTls = false, Action<string>? RequireAddr
     /// <exception cref="EtcdException">They are not one valid URL.</exception>
     public (bool UsesTls, string Address) Parse(IReadOnlyList<string> urls)
     {
-        const string Rule = "a member needs one peer URL, http://HOST:PORT or https://HOST:PORT";
+        // etcd accepts these, so the error must say more than etcd's.
+        if (urls.Count > 1 || urls.Any(each => each.StartsWith("unix", StringComparison.Ordinal)))
+            throw EtcdException.Of(
+                GrpcStatus.InvalidArgument, "a member needs one peer URL, http://HOST:PORT or https://HOST:PORT");
         if (urls is not [var url] || url.Split("://") is not [var scheme and ("http" or "https"), var address]
             || address.AsSpan().ContainsAny("/?#"))
-            throw EtcdException.Of(GrpcStatus.InvalidArgument, Rule);
+            throw Invalid();
         try
         {
             RequireAddress?.Invoke(address);
             return (scheme == "https", address);
         }
-        catch (FormatException problem)
+        catch (FormatException)
         {
-            throw EtcdException.Of(GrpcStatus.InvalidArgument, $"{Rule}. {problem.Message}");
+            throw Invalid();
         }
     }
+
+    private static EtcdException Invalid() =>
+        EtcdException.Of(GrpcStatus.InvalidArgument, "given member URLs are invalid");
 }

@@ -8,18 +8,19 @@ namespace RaftKv.Etcd.Services;
 /// <summary>Converts ranges and keys.</summary>
 internal static class RangeConversion
 {
-    private static readonly KvKey _first = new([1]);
-    private static readonly KvScan _empty = new() { From = _first, To = _first };
-
     /// <summary>Converts a range. Its end is empty for one key, and a zero byte for "no end".</summary>
-    /// <remarks>Keys that begin with a zero byte are the cluster's own. No range contains them.</remarks>
-    public static KvScan ToScan(ByteString key, ByteString end) =>
-        end.IsEmpty ? IsReserved(key) ? _empty : KvScan.Of(ToKey(key))
-        : new KvScan
+    /// <remarks>No range contains the cluster's own keys.</remarks>
+    public static KvScan ToScan(ByteString key, ByteString end)
+    {
+        var first = new KvKey(key.Span);
+        var range = end.Span switch
         {
-            From = IsReserved(key) ? _first : ToKey(key),
-            To = end.Length == 1 && end[0] == 0 ? null : new KvKey(end.Span),
+            [] => KvScan.Of(first),
+            [0] => new KvScan { From = first },
+            var last => new KvScan { From = first, To = new KvKey(last) },
         };
+        return range.WithoutInternalKeys();
+    }
 
     public static KvScan ToScan(RangeRequest request) => ToScan(request.Key, request.RangeEnd) with
     {
@@ -43,8 +44,8 @@ internal static class RangeConversion
     }
 
     /// <exception cref="EtcdException">The key is reserved.</exception>
-    public static KvKey ToKey(ByteString bytes) => IsReserved(bytes)
-        ? throw EtcdException.Of(GrpcStatus.InvalidArgument, "keys that begin with a zero byte are reserved")
+    public static KvKey ToKey(ByteString bytes) => bytes.Span.StartsWith(KvKey.InternalPrefix)
+        ? throw EtcdException.Of(GrpcStatus.InvalidArgument, @"keys that begin with '\0raftkv/' are reserved")
         : new KvKey(bytes.Span);
 
     public static Protocol.KeyValue ToKeyValue(in KvItem item) => new()
@@ -65,6 +66,4 @@ internal static class RangeConversion
         var (keys, more) = selection.Finish();
         return new RangeResponse { Header = header, Count = page.Count, More = more, Kvs = { keys } };
     }
-
-    private static bool IsReserved(ByteString key) => !key.IsEmpty && key[0] == 0;
 }

@@ -91,7 +91,7 @@ internal sealed class RangeSelection(RangeRequest request)
         _ => request.SortOrder,
     };
 
-    private static bool HasFilter(RangeRequest request) =>
+    public static bool HasFilter(RangeRequest request) =>
         (request.MinModRevision | request.MaxModRevision | request.MinCreateRevision | request.MaxCreateRevision) != 0;
 
     private static bool IsWithin(long revision, long min, long max) => revision >= min && (max == 0 || revision <= max);

@@ -18,8 +18,8 @@ internal sealed class Store
     private readonly List<Signal> _waitingForState = [];
     private readonly TimeSpan _heartbeatInterval;
 
-    // The latest revision in a header. The leader answers a follower's write before the follower has applied it.
-    private long _answered;
+    // The revision for which a wait has timed out.
+    private long _givenUp;
 
     public Store(KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member)
     {
@@ -80,13 +80,18 @@ internal sealed class Store
     /// <summary>The revision up to which this member has applied the log.</summary>
     public long Revision => Server.StateMachine.Revision;
 
+    /// <summary>
+    /// The latest revision in a header. The leader answers a follower's write before the follower has applied it.
+    /// </summary>
+    public long Answered { get; private set; }
+
     /// <summary>Creates the header of a response at this member's revision.</summary>
     public ResponseHeader Header() => Header(Revision);
 
     /// <summary>Creates the header of a response.</summary>
     public ResponseHeader Header(long revision)
     {
-        _answered = Math.Max(_answered, revision);
+        Answered = Math.Max(Answered, revision);
         return new()
         {
             ClusterId = Identity.Cluster,
@@ -103,16 +108,16 @@ internal sealed class Store
     /// </summary>
     public async ValueTask CatchUpAsync()
     {
-        if (Revision >= _answered)
+        if (Revision >= Answered || _givenUp == Answered)
             return;
         using var patience = new CancellationTokenSource(_heartbeatInterval, Platform.Time);
         try
         {
-            await ReachAsync(_answered, patience.Token);
+            await ReachAsync(Answered, patience.Token);
         }
         catch (OperationCanceledException)
         {
-            _answered = 0;
+            _givenUp = Answered;
         }
     }
 

@@ -81,17 +81,21 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         }
     }
 
-    private static KvScan RangeOf(ByteString name) =>
-        new() { Prefix = new KvKey([.. RangeConversion.ToKey(name).Span, (byte)'/']) };
+    private static KvKey PrefixOf(ByteString name) =>
+        RangeConversion.ToKey(ByteString.CopyFrom([.. name.Span, (byte)'/']));
 
-    private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(RangeConversion.ToKey(name), lease);
+    private static KvKey NameOf(ByteString name) => new(PrefixOf(name).Span[..^1]);
+
+    private static KvScan RangeOf(ByteString name) => new() { Prefix = PrefixOf(name) };
+
+    private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(NameOf(name), lease);
 
     /// <param name="name">The name of the lock.</param>
     /// <param name="call">The call.</param>
     /// <param name="isPatient">Whether the call goes on without a leader, unless its client requires one.</param>
     private LockLine LineOf(ByteString name, Call call, bool isPatient = false)
     {
-        return new LockLine(RangeConversion.ToKey(name), ReadAsync) { CountsEveryKey = true };
+        return new LockLine(NameOf(name), ReadAsync) { CountsEveryKey = true };
 
         async ValueTask<KvResult> ReadAsync(KvRequest request)
         {

@@ -6,7 +6,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store)
+internal sealed class WatchService(Store store, WatchCounts counts)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
@@ -16,8 +16,16 @@ internal sealed class WatchService(Store store)
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            using var watches = new WatchSet(store, _events);
-            await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches));
+            using var watches = new WatchSet(store, _events, counts);
+            counts.Streams++;
+            try
+            {
+                await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches));
+            }
+            finally
+            {
+                counts.Streams--;
+            }
         }),
     ];
 

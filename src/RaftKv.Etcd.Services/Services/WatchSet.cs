@@ -10,7 +10,7 @@ namespace RaftKv.Etcd.Services;
 /// of an event nor behind one.
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
-internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposable
+internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts) : IDisposable
 {
     private readonly MemoryHold _memory = new(store.Server.Node.Memory, MemoryUse.Watches);
 
@@ -24,6 +24,10 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
     private long _nextId;
     private bool _isProgressAsked;
     private bool _isProgressDue;
+
+    // Progress waits for the writes that this member had answered when it was asked for.
+    private long _leastProgress;
+    private WaitingWatches.Waiting? _progressWait;
 
     /// <summary>The approximate memory of the events that <see cref="Take"/> has returned last.</summary>
     public long TakenBytes { get; private set; }
@@ -48,6 +52,8 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
     public void Dispose()
     {
         _timer?.Dispose();
+        if (_progressWait is { } waiting)
+            Server.Watches.Cancel(waiting);
         foreach (var watch in _watches.Values.ToArray())
             End(watch);
     }
@@ -71,7 +77,10 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
                 Create(create, asked.Denial);
             else if (asked.Request.CancelRequest is { } cancel && _watches.TryGetValue(cancel.WatchId, out var watch))
                 Cancel(watch);
-            _isProgressAsked |= asked.Request.ProgressRequest is not null;
+            if (asked.Request.ProgressRequest is null)
+                continue;
+            _isProgressAsked = true;
+            _leastProgress = store.Answered;
         }
 
         var (revisions, bytes) = (0L, 0L);
@@ -110,6 +119,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
         var id = request.WatchId != 0 ? request.WatchId : FreeId();
         var watch = new Watch(id, request, request.StartRevision > 0 ? request.StartRevision : Revision + 1);
         _watches.Add(id, watch);
+        counts.Watches++;
         Send(id, new WatchResponse { Created = true });
         Continue(watch);
         if (watch.WantsProgress && _timer is null)
@@ -207,6 +217,13 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
 
     private void ReportProgress()
     {
+        if (Revision < _leastProgress)
+        {
+            if (_progressWait is not { List: not null })
+                _progressWait = Server.Watches.Subscribe(new KvScan(), Revision + 1, _ => Signal());
+            return;
+        }
+
         if (_isProgressDue)
         {
             _isProgressDue = false;
@@ -233,6 +250,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
     private void OnTimer()
     {
         _isProgressDue = true;
+        _leastProgress = store.Answered;
         _timer!.Change(store.Limits.ProgressInterval, Timeout.InfiniteTimeSpan);
         Signal();
     }
@@ -247,6 +265,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory) : IDisposab
     {
         watch.HasEnded = true;
         _watches.Remove(watch.Id);
+        counts.Watches--;
         DropUnsent(watch);
         _memory.Resize(_memory.Bytes - watch.MemoryBytes);
         if (watch.Waiting is { } waiting)

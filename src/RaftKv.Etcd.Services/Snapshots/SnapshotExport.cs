@@ -38,9 +38,6 @@ internal sealed class SnapshotExport : IDisposable
     /// <summary>Whether the file is complete, but for its <see cref="Hash"/>.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>Whether the file lacks keys of Clerks, because the etcd API cannot name them.</summary>
-    public bool LacksKeys { get; private set; }
-
     /// <summary>The end of the file.</summary>
     public byte[] Hash => _hash.GetCurrentHash();
 
@@ -113,7 +110,7 @@ internal sealed class SnapshotExport : IDisposable
         Schema.Users => UserRows.Of(_users.Users).Select(row => (row.Name.Memory, row.ToByteArray())),
         Schema.Keys => KeyRows(),
         // No remaining time: without checkpoints, etcd would take it for the time of each later renewal, too.
-        Schema.Leases => _store.Leases.Select(lease => (
+        Schema.Leases => _store.Leases.OrderBy(lease => (ulong)lease.Id).Select(lease => (
             (ReadOnlyMemory<byte>)Schema.Encode(lease.Id),
             new LeaseRow { Id = lease.Id, Ttl = (lease.TtlMs + 999) / 1000 }.ToByteArray())),
         Schema.Meta when _store.OldestRevision > 1 =>
@@ -129,9 +126,8 @@ internal sealed class SnapshotExport : IDisposable
         long revision = 0, change = 0;
         foreach (var item in _store.Read())
         {
-            if (item.Key.Span is [0, ..])
+            if (item.Key.IsInternal)
             {
-                LacksKeys |= !item.Key.IsInternal;
                 yield return (default, []);
                 continue;
             }

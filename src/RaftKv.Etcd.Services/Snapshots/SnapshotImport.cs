@@ -132,9 +132,8 @@ internal sealed class SnapshotImport
             var lease = Schema.Parse(LeaseRow.Parser, value, Schema.Leases);
             if (!key.Span.SequenceEqual(Schema.Encode(lease.Id)) || lease.Ttl > KvLimits.LongestLease.TotalSeconds)
                 throw BoltReader.Damaged($"the lease {lease.Id:x} is malformed");
-            if (lease.Id < 1)
-                throw new InvalidDataException(
-                    $"it has the lease {lease.Id}, and RaftKv has no ids below 1. Revoke it");
+            if (lease.Id == 0)
+                throw BoltReader.Damaged("a lease has the id 0");
             var seconds = Math.Max(lease.Ttl, 1);
             var remaining = lease.RemainingTtl > 0 ? Math.Min(lease.RemainingTtl, seconds) : seconds;
             loader.AddLease(lease.Id, 1000 * seconds, 1000 * remaining);
@@ -189,7 +188,7 @@ internal sealed class SnapshotImport
         _problems.Remove(key);
         if (!isDelete && ProblemOf(pair) is { } problem)
             _problems.Add(key, problem);
-        else if (isDelete && key.Span[0] != 0)
+        else if (isDelete && !key.IsInternal)
             loader.Add(new KvItem(key, default) { ModRevision = revision });
         else if (!isDelete)
             loader.Add(new KvItem(key, pair.Value.Memory)
@@ -202,11 +201,10 @@ internal sealed class SnapshotImport
     }
 
     private string? ProblemOf(Protocol.KeyValue pair) =>
-        pair.Key[0] == 0 ? "begins with a zero byte, and RaftKv reserves such keys"
+        pair.Key.Span.StartsWith(KvKey.InternalPrefix) ? @"begins with '\0raftkv/', and RaftKv reserves such keys"
         : pair.Key.Length > _limits.MaxKeyBytes ? $"has {pair.Key.Length} bytes; the limit is {_limits.MaxKeyBytes}"
         : pair.Value.Length > _limits.MaxValueBytes
             ? $"has a value of {pair.Value.Length} bytes; the limit is {_limits.MaxValueBytes}"
-        : pair.Lease < 0 ? $"has the lease {pair.Lease}, and RaftKv has no ids below 1"
         : null;
 
     private void RequireNoProblem()

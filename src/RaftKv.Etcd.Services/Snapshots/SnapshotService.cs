@@ -24,6 +24,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser, SendAsync) with
     {
         Action = "Reading a snapshot",
+        ServesOnLearner = true,
     };
 
     private async Task SendAsync(Call call)
@@ -49,8 +50,6 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
 
         if (isCurrent)
             store.Server.Node.NoteBackup();
-        if (export.LacksKeys)
-            LogLostKeys(log);
         if (users.Users.Count(user => UserRows.LosesPassword(user.Password)) is > 0 and var count)
             LogLostPasswords(log, count);
     }
@@ -99,7 +98,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
             silence.Change(store.Limits.RequestTimeout * TimeoutsOfSilence, Timeout.InfiniteTimeSpan);
             await call.WriteAsync(new SnapshotResponse
             {
-                Header = store.Header(keys.Revision),
+                // Scripts know etcd's last response, with the hash, by its first field.
+                Header = sent > export.DatabaseBytes && store.Limits.HasEtcdFlags ? null : store.Header(keys.Revision),
                 RemainingBytes = (ulong)Math.Max(0, export.DatabaseBytes - sent),
                 Blob = ByteString.CopyFrom(bytes.Span),
             });
@@ -113,9 +113,4 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         + "passwords have more than 72 bytes. 'raftkv snapshot verify' names them. Set their passwords again, or back "
         + "up with 'raftkv snapshot save'")]
     private static partial void LogLostPasswords(ILogger logger, int count);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "the etcd snapshot lacks the keys that begin with a zero byte. 'raftkv snapshot save' backs them up, too")]
-    private static partial void LogLostKeys(ILogger logger);
 }

@@ -218,7 +218,8 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
         return new AuthenticateResponse
         {
             Header = store.Header(),
-            Token = Tokens.Create(directory.Current, found!, store.Platform.Time),
+            Token = Tokens.Create(
+                directory.Current, found!, store.Platform.Time.GetUtcNow() + store.Limits.TokenTtl),
         };
 
         bool IsCaller(User user) => user.Name == request.Name;

@@ -9,29 +9,31 @@ namespace RaftKv.Etcd.Users;
 
 /// <summary>
 /// Tokens of the form <c>NAME.EXPIRY.SIGNATURE</c>. Every member accepts them, because the cluster stores the secret
-/// that signs them. A token ends with the user, with its password, and with that secret.
+/// that signs them. A token ends with the user, with its password, and with that secret. It outlives its expiry
+/// while it is used, see <see cref="TokenUses"/>.
 /// </summary>
 internal static class Tokens
 {
-    private static readonly TimeSpan _lifetime = TimeSpan.FromHours(1);
-
     public static EtcdException Invalid() => EtcdException.Of(GrpcStatus.Unauthenticated, "invalid auth token");
 
-    public static string Create(UserStore store, User user, TimeProvider time)
+    public static string Create(UserStore store, User user, DateTimeOffset until)
     {
-        var expiry = time.GetUtcNow().Add(_lifetime).ToUnixTimeSeconds();
+        var expiry = (until.ToUnixTimeMilliseconds() + 999) / 1000;
         var text = string.Create(CultureInfo.InvariantCulture, $"{NameOf(user)}.{expiry}");
         return $"{text}.{Sign(text, store, user)}";
     }
 
+    /// <param name="store">The users.</param>
+    /// <param name="token">The token.</param>
+    /// <param name="now">The time; <see langword="null"/> if the token is alive whatever its expiry is.</param>
     /// <returns>The user; <see langword="null"/> if the token is not valid, or not any more.</returns>
-    public static User? Find(UserStore store, string token, DateTimeOffset now)
+    public static User? Find(UserStore store, string token, DateTimeOffset? now)
     {
         var signed = token.LastIndexOf('.');
         var name = signed > 0 ? token.LastIndexOf('.', signed - 1) : -1;
         if (name < 0
             || !long.TryParse(token.AsSpan(name + 1, signed - name - 1), CultureInfo.InvariantCulture, out var expiry)
-            || expiry <= now.ToUnixTimeSeconds())
+            || expiry <= now?.ToUnixTimeSeconds())
             return null;
         // One name can be the escaped form of another. The signature tells them apart.
         // A user without a password gets no token. Only the secret would sign it, and an imported one may be known.

@@ -13,9 +13,13 @@ internal sealed class UserDirectory
     private readonly UserRules _rules;
     private readonly Store _store;
     private readonly OtherMembers _members;
+    private readonly TokenUses _uses;
 
-    public UserDirectory(UserRules rules, Store store, OtherMembers members) =>
+    public UserDirectory(UserRules rules, Store store, OtherMembers members)
+    {
         (_rules, _store, _members) = (rules, store, members);
+        _uses = new TokenUses(store.Limits.TokenTtl);
+    }
 
     /// <summary>The users and roles as this member knows them. Do not change them.</summary>
     /// <exception cref="EtcdException">This member does not know them yet.</exception>
@@ -38,9 +42,12 @@ internal sealed class UserDirectory
                 users, users.Users.FirstOrDefault(each => each.Name == certified) ?? new User { Name = certified });
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
-        return Tokens.Find(users, token, call.LoggedInAt ??= _store.Platform.Time.GetUtcNow()) is { } user
-            ? new Access(users, user)
-            : throw Tokens.Invalid();
+        var now = _store.Platform.Time.GetUtcNow();
+        var isAlive = call.HasShownToken || _uses.IsAlive(token, now);
+        var user = Tokens.Find(users, token, isAlive ? null : now) ?? throw Tokens.Invalid();
+        call.HasShownToken = true;
+        _uses.Add(token, now);
+        return new Access(users, user);
     }
 
     /// <summary>Changes the users. Completes when all members that respond know the change.</summary>

@@ -25,8 +25,19 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit) : ICon
 
     /// <inheritdoc/>
     public async ValueTask<IConnectionListener> BindAsync(
-        EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new Listener(await _sockets.BindAsync(endpoint, cancellationToken), admit);
+        EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        if (endpoint is UnixDomainSocketEndPoint)
+            DeleteStaleSocket($"{endpoint}");
+        return new Listener(await _sockets.BindAsync(endpoint, cancellationToken), admit);
+    }
+
+    /// <summary>A killed process leaves its socket file. A file with content is no socket, and stays.</summary>
+    private static void DeleteStaleSocket(string path)
+    {
+        if (new FileInfo(path) is { Exists: true, Length: 0 } file)
+            file.Delete();
+    }
 
     private static void KeepAlive(Socket socket)
     {

@@ -69,7 +69,7 @@ internal sealed class EtcdApplication(
     {
         var request = context.GetRequiredFeature<IHttpRequestFeature>();
         var isGrpc = GrpcCall.Is(request);
-        if (!isGrpc && request.Method != "POST")
+        if ((!isGrpc && request.Method != "POST") || MetricsListener.HasReceived(context))
         {
             await ShowAsync(request, context);
             return;
@@ -85,6 +85,7 @@ internal sealed class EtcdApplication(
         using HttpCall call = isGrpc
             ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
+        call.Traffic = Metrics?.Traffic;
         if (!ReferenceEquals(method, health))
             call.Memory = new MemoryHold(services.Memory, isStream ? MemoryUse.Watches : MemoryUse.Requests);
         if (method is not null && Connections.Refusal(context, method) is { } refusal)

@@ -172,5 +172,6 @@ internal sealed class GrpcCall : HttpCall
         prefix[0] = 0;
         BinaryPrimitives.WriteInt32BigEndian(prefix[1..], length);
         _writer.Advance(PrefixBytes);
+        Traffic?.AddSent(PrefixBytes + length);
     }
 }

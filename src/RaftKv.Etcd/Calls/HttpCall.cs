@@ -49,6 +49,9 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The call's part in the account of the node; <see langword="null"/>: it is never refused.</summary>
     public MemoryHold? Memory { get; set; }
 
+    /// <summary>Counts the bytes of the messages; <see langword="null"/> if the node has no metrics.</summary>
+    public Metrics.ClientTraffic? Traffic { protected get; set; }
+
     /// <summary>The token that the client got from <c>Authenticate</c>; <see langword="null"/>: none.</summary>
     public abstract string? Token { get; }
 
@@ -164,6 +167,7 @@ internal abstract class HttpCall : IDisposable
             while (requests.Count < most && TryParse(parser, rest, read.IsCompleted, out var length) is { } request)
             {
                 requests.Enqueue(request);
+                Traffic?.AddReceived(length);
                 rest = rest.Slice(length);
             }
         }

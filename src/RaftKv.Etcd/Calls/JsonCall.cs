@@ -34,7 +34,7 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     {
         if (!_response.HasStarted)
             _response.Headers.ContentType = "application/json";
-        var text = _formatter.Format(response);
+        var text = Format(response);
         Write(isStream ? $"{{\"result\":{text}}}\n" : text);
     }
 
@@ -42,16 +42,16 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         IMessage response, int field, IEnumerable<IMessage> items, CancellationToken cancellationToken)
     {
         _response.Headers.ContentType = "application/json";
-        Write($"{_formatter.Format(response)[..^1].TrimEnd()}, \"{response.Descriptor.Fields[field].Name}\": [");
-        var separator = " ";
+        Write($"{Format(response)[..^1]},\"{response.Descriptor.Fields[field].Name}\":[");
+        var separator = "";
         foreach (var item in items)
         {
-            Write(separator + _formatter.Format(item));
-            separator = ", ";
+            Write(separator + Format(item));
+            separator = ",";
             await FlushChunkAsync(cancellationToken);
         }
 
-        Write(" ] }");
+        Write("]}");
     }
 
     /// <summary>Clients such as etcd3gw read each chunk of HTTP as one object.</summary>
@@ -105,6 +105,25 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
             return isComplete && !isStream ? parser.ParseFrom(ByteString.Empty) : null;
         var request = Parse(parser, buffer.Slice(0, length));
         return request.CalculateSize() <= MaxRequestBytes ? request : throw EtcdException.TooLarge();
+    }
+
+    /// <summary>Scripts search etcd's JSON as text. The formatter has no setting that leaves out its spaces.</summary>
+    private static string Format(IMessage message)
+    {
+        var text = _formatter.Format(message).AsSpan();
+        var compact = new StringBuilder(text.Length);
+        var isInString = false;
+        while (true)
+        {
+            var at = isInString ? text.IndexOfAny('"', '\\') : text.IndexOfAny('"', ' ');
+            if (at < 0)
+                return compact.Append(text).ToString();
+            var found = text[at];
+            var end = found == '\\' ? at + 2 : at + 1;
+            compact.Append(found == ' ' ? text[..at] : text[..end]);
+            isInString ^= found == '"';
+            text = text[end..];
+        }
     }
 
     /// <summary>The length of the first JSON object; 0 if it is not complete.</summary>
@@ -175,5 +194,9 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private static EtcdException Malformed(string detail) =>
         new(GrpcStatus.InvalidArgument, $"the request is malformed: {detail}");
 
-    private void Write(string text) => Encoding.UTF8.GetBytes(text, _writer);
+    private void Write(string text)
+    {
+        var bytes = Encoding.UTF8.GetBytes(text, _writer);
+        Traffic?.AddSent(bytes);
+    }
 }

@@ -13,6 +13,7 @@ internal sealed class CallMetrics
 
     public CallMetrics(Meter meter, IEnumerable<Method> methods)
     {
+        Traffic = new ClientTraffic(meter);
         _methods = methods.ToDictionary(method => method.Path, method => new Counts(LabelsOf(method)));
         meter.CreateObservableCounter(
             "grpc_server_started_total",
@@ -26,6 +27,9 @@ internal sealed class CallMetrics
                   select new Measurement<long>(
                       method.Ended[(int)status], (Label[])[new("grpc_code", NameOf(status)), .. method.Labels]),
             description: "Calls of the etcd API that have ended.");
+        meter.CreateObservableCounter(
+            "etcd_mvcc_range_total", () => _methods["/etcdserverpb.KV/Range"].Started,
+            description: "Calls of Range that have begun.");
         _seconds = meter.CreateHistogram(
             "grpc_server_handling_seconds", "s", "Time from the beginning of a call of the etcd API to its end.", null,
             new InstrumentAdvice<double>
@@ -33,6 +37,9 @@ internal sealed class CallMetrics
                 HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
             });
     }
+
+    /// <summary>The bytes of all calls.</summary>
+    public ClientTraffic Traffic { get; }
 
     /// <summary>Counts the beginning of a call. Any thread may call this.</summary>
     public Running Begin(Method method)

@@ -13,44 +13,63 @@ internal sealed class FileDisk : IDisk, IDisposable
     /// <summary>A starting node deletes files with this suffix.</summary>
     private const string TemporaryFileSuffix = ".tmp";
 
-    private readonly string _directory;
+    private readonly DataPaths _paths;
     private readonly FileStream _lock;
+    private readonly FileStream? _logLock;
     private readonly DiskThread _thread;
     private int _scratchFiles;
 
-    /// <summary>Locks a directory. Creates it if it is absent.</summary>
+    /// <summary>Locks a directory, and that of its log. Creates it if it is absent.</summary>
     /// <exception cref="IOException">The directory cannot be used, or another process uses it.</exception>
     public FileDisk(string directory, LoopThread loop)
     {
-        _directory = Path.GetFullPath(directory);
+        directory = Path.GetFullPath(directory);
+        _lock = Lock(directory);
         try
         {
-            PrivateFiles.CreateDirectory(_directory);
-            _lock = PrivateFiles.Open(PathOf(LockFileName), FileShare.None);
-            UnixFile.Lock(_lock.SafeFileHandle, _lock.Name);
-            PrivateFiles.Restrict(_directory);
+            _paths = DataPaths.Open(directory);
+            _logLock = _paths.IsSplit ? Lock(_paths.Log) : null;
+        }
+        catch
+        {
+            _lock.Dispose();
+            throw;
+        }
+
+        _thread = new DiskThread("disk " + directory, loop);
+    }
+
+    /// <summary>Locks a directory and makes it private. Creates it if it is absent.</summary>
+    /// <exception cref="IOException">The directory cannot be used, or another process uses it.</exception>
+    public static FileStream Lock(string directory)
+    {
+        FileStream? held = null;
+        try
+        {
+            PrivateFiles.CreateDirectory(directory);
+            held = PrivateFiles.Open(Path.Combine(directory, LockFileName), FileShare.None);
+            UnixFile.Lock(held.SafeFileHandle, held.Name);
+            PrivateFiles.Restrict(directory);
+            return held;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _lock?.Dispose();
+            held?.Dispose();
             throw new IOException(
                 UnixFile.IsInUse(failure)
-                    ? $"The data directory {_directory} is in use by another process. If this node is running, stop it "
+                    ? $"The data directory {directory} is in use by another process. If this node is running, stop it "
                         + "first."
-                    : $"The data directory {_directory} cannot be used: {failure.Message}",
+                    : $"The data directory {directory} cannot be used: {failure.Message}",
                 failure);
         }
-
-        _thread = new DiskThread("disk " + _directory, loop);
     }
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<string>> ListAsync()
     {
         List<string> names = [];
-        await _thread.RunAsync(() => names.AddRange(Directory.EnumerateFiles(_directory).Select(Path.GetFileName)!));
+        await _thread.RunAsync(() => names = _paths.List());
         names.Remove(LockFileName);
-        names.Sort(StringComparer.Ordinal);
         return names;
     }
 
@@ -70,7 +89,7 @@ internal sealed class FileDisk : IDisk, IDisposable
     public ValueTask DeleteAsync(string name) => _thread.RunAsync(() => File.Delete(PathOf(name)));
 
     /// <inheritdoc/>
-    public ValueTask FlushDirectoryAsync() => _thread.RunAsync(() => UnixFile.FlushDirectory(_directory));
+    public ValueTask FlushDirectoryAsync() => _thread.RunAsync(_paths.Flush);
 
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
@@ -80,11 +99,12 @@ internal sealed class FileDisk : IDisk, IDisposable
     public void Dispose()
     {
         _thread.Dispose();
+        _logLock?.Dispose();
         _lock.Dispose();
     }
 
     private string PathOf(string name) =>
         name.Length > 0 && name == Path.GetFileName(name)
-            ? Path.Combine(_directory, name)
+            ? _paths.Of(name)
             : throw new ArgumentException($"'{name}' is not a file name.", nameof(name));
 }

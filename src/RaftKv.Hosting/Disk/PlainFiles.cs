@@ -11,6 +11,15 @@ namespace RaftKv.Hosting.Disk;
 /// <param name="isReadOnly">Whether to open files for reading only. They must exist.</param>
 internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
 {
+    private readonly DataPaths _paths = new(directory, directory);
+
+    private PlainFiles(DataPaths paths, bool isReadOnly)
+        : this(paths.Data, isReadOnly) => _paths = paths;
+
+    /// <summary>Opens the data directory of a stopped node, whose log may be elsewhere.</summary>
+    /// <exception cref="IOException">The directory of the log is missing, empty or another node's.</exception>
+    public static PlainFiles OfNode(string directory, bool isReadOnly) => new(DataPaths.Open(directory), isReadOnly);
+
     /// <summary>Opens the directory of an existing file for reading.</summary>
     public static PlainFiles Of(string path, out string name)
     {
@@ -20,13 +29,12 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     }
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<string>> ListAsync() => new(
-        [.. Directory.EnumerateFiles(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)]);
+    public ValueTask<IReadOnlyList<string>> ListAsync() => new(_paths.List());
 
     /// <inheritdoc/>
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
-        var path = Path.Combine(directory, name);
+        var path = _paths.Of(name);
         return new(new PlainFile(path, isReadOnly
             ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
             : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete)));
@@ -35,21 +43,21 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     /// <inheritdoc/>
     public ValueTask RenameAsync(string from, string to)
     {
-        File.Move(Path.Combine(directory, from), Path.Combine(directory, to), overwrite: true);
+        File.Move(_paths.Of(from), _paths.Of(to), overwrite: true);
         return ValueTask.CompletedTask;
     }
 
     /// <inheritdoc/>
     public ValueTask DeleteAsync(string name)
     {
-        File.Delete(Path.Combine(directory, name));
+        File.Delete(_paths.Of(name));
         return ValueTask.CompletedTask;
     }
 
     /// <inheritdoc/>
     public ValueTask FlushDirectoryAsync()
     {
-        UnixFile.FlushDirectory(directory);
+        _paths.Flush();
         return ValueTask.CompletedTask;
     }
 

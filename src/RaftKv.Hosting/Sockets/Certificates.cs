@@ -70,6 +70,7 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
         X509Certificate2 own;
         try
         {
+            RequireUsableKey(options, certificate);
             own = X509Certificate2.CreateFromPem(certificate, key);
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
@@ -83,6 +84,22 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
         return OperatingSystem.IsWindows()
             ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null)
             : own;
+    }
+
+    /// <exception cref="IOException">The runtime has no TLS for the certificate's kind of key.</exception>
+    private static void RequireUsableKey(TlsOptions options, string certificate)
+    {
+        using var parsed = X509Certificate2.CreateFromPem(certificate);
+        var kind = parsed.GetKeyAlgorithm() switch
+        {
+            "1.3.101.112" => "Ed25519",
+            "1.3.101.113" => "Ed448",
+            _ => null,
+        };
+        if (kind is not null)
+            throw new IOException(
+                $"{options.CertFile} has an {kind} key, and .NET cannot use {kind} keys for TLS. Issue the "
+                + "certificate again with an ECDSA or RSA key.");
     }
 
     private static X509Certificate2Collection Authorities(string file, string text)

@@ -21,7 +21,7 @@ internal sealed class TlsHandshake(Certificates certificates)
     public const string ForAnotherHost = "it is for another host name or address";
 
     /// <summary>The peer, as its certificate describes it.</summary>
-    public TlsPeer Peer { get; private set; }
+    public TlsPeer Peer { get; private set; } = new(IsMember: certificates.Options.TrustsEverybody);
 
     /// <summary>Why this side refuses the peer's certificate; <see langword="null"/> if it does not.</summary>
     public string? Problem { get; private set; }
@@ -73,6 +73,9 @@ internal sealed class TlsHandshake(Certificates certificates)
 
     private bool Accept(X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors, bool isServer)
     {
+        // An unverified certificate must not give its owner a name.
+        if (certificates.Options.TrustsEverybody)
+            return true;
         if (shown is not X509Certificate2 certificate || chain is null)
         {
             Problem = "the peer has no certificate";
@@ -84,6 +87,8 @@ internal sealed class TlsHandshake(Certificates certificates)
         var problem = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None
             ? ForAnotherHost
             : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
+        if (!isServer && !HasAllowedName(certificate))
+            problem ??= "its name is not among the allowed ones";
         if (problem is not null)
         {
             Problem = Printable($"the peer's certificate ({certificate.Subject}) is refused: {problem}");
@@ -97,6 +102,14 @@ internal sealed class TlsHandshake(Certificates certificates)
                 : null,
         };
         return true;
+    }
+
+    private bool HasAllowedName(X509Certificate2 certificate)
+    {
+        var names = certificates.Options.AllowedCommonNames;
+        var hosts = certificates.Options.AllowedHosts;
+        return (names.Count == 0 || names.Contains(CommonName.Of(certificate)))
+            && (hosts.Count == 0 || hosts.Any(host => CertificateFit.Names(certificate, $"{new HostPort(host, 0)}")));
     }
 
     /// <summary>The members change, and the handshake may run on any thread. So the loop asks later.</summary>

@@ -22,11 +22,18 @@ internal static class DataDirectory
     private const string Unfinished = "unfinished";
 
     /// <summary>File systems put these into a new volume, and a failed start leaves the lock.</summary>
-    private static readonly string[] _noData = ["lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName];
+    private static readonly string[] _noData =
+        ["lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName, DataPaths.RecordName];
 
     /// <summary>Whether an existing directory has neither data nor files of anybody else.</summary>
-    public static bool IsEmpty(string path) =>
-        Directory.EnumerateFileSystemEntries(path).All(entry => _noData.Contains(Path.GetFileName(entry)));
+    public static bool IsEmpty(string path)
+    {
+        var log = DataPaths.Read(path).Log;
+        // The directory of the log may lie inside, at any depth.
+        var leadsToLog = Path.GetRelativePath(path, log).Split(Path.DirectorySeparatorChar)[0];
+        return Directory.EnumerateFileSystemEntries(path).Select(Path.GetFileName)
+            .All(name => _noData.Contains(name) || name == leadsToLog) && !DataPaths.HasSegments(log);
+    }
 
     /// <summary>Locks an empty directory and fills it. After a failure, it is empty or absent as before.</summary>
     /// <param name="path">The directory.</param>
@@ -39,7 +46,7 @@ internal static class DataDirectory
         var existed = Directory.Exists(path);
         if (existed && !IsEmpty(path) && !File.Exists(Path.Combine(path, Unfinished)))
         {
-            string[] names = [.. new DirectoryInfo(path).EnumerateFiles().Select(file => file.Name)];
+            string[] names = [.. DataPaths.Open(path).List()];
             throw new UsageException(NewStorage.HasData(names)
                 ? $"DataDirectory {path} is not empty: it has the data of a node. {ifData}"
                 : $"DataDirectory {path} is not empty, and has no data of a node. Check the path: a node needs a "

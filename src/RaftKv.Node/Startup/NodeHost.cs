@@ -35,6 +35,7 @@ internal sealed class NodeHost : IDisposable
     private StoreNode? _store;
     private EtcdServer? _etcd;
     private FileHandleWatch? _handles;
+    private bool _isStopping;
 
     private NodeHost(NodeOptions options, EtcdSettings? settings, ILoggerFactory logging)
     {
@@ -46,15 +47,15 @@ internal sealed class NodeHost : IDisposable
         _machine.AllowSilence(options.ToServerOptions().Rpc.StallTimeout);
         _metrics = new NodeMetrics(_machine);
         var host = HostPort.Parse(options.ToServerOptions().Address).Host;
-        if (_machine.Credentials is { } credentials)
+        if (_machine.Credentials is { } credentials && !tls!.IsAutomatic)
         {
             credentials.IsForMembers = true;
-            _certificates = new CertificateWatch(credentials, tls!.CertFile, [host], log);
+            _certificates = new CertificateWatch(credentials, tls.CertFile, [host], log);
         }
 
-        if (_forClients is not null)
+        if (_forClients is not null && !settings!.ClientTls!.IsAutomatic)
             _clientCertificates = new CertificateWatch(
-                _forClients, settings!.ClientTls!.CertFile, settings.TlsHosts, log);
+                _forClients, settings.ClientTls.CertFile, settings.TlsHosts, log);
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
@@ -94,10 +95,11 @@ internal sealed class NodeHost : IDisposable
             throw new UsageException(exposed);
         if (!joins)
             RequireData(directory);
+        settings?.CreateFiles();
         RequireCertificates(settings?.PeerTls ?? options.Tls());
         RequireCertificates(settings?.ClientTls);
         using var events = new RecentEvents();
-        using var logging = NodeLogging.Create(options, events);
+        using var logging = NodeLogging.Create(options, events, settings?.LogOutputs);
         var log = logging.CreateLogger("RaftKv.Node");
         NodeLog.Starting(log, Release.Version);
         if (options.AnonymousClientsWarning() is { } open)
@@ -108,11 +110,11 @@ internal sealed class NodeHost : IDisposable
         try
         {
             using var host = new NodeHost(options, settings, logging);
-            foreach (var endPoint in new[] { options.HttpEndPoint() }.Union(settings?.MetricsListeners ?? []))
-            {
-                if (endPoint is not null)
-                    host._pages.Add(await NodePages.StartAsync(endPoint, host._machine, host._metrics, events, log));
-            }
+            if (options.HttpEndPoint() is { } own)
+                host._pages.Add(await NodePages.StartAsync(own, host._machine, host._metrics, events, log));
+            var forProbes = settings?.MetricsListeners ?? [];
+            foreach (var endPoint in forProbes.Where(each => !each.Equals(options.HttpEndPoint())))
+                host._pages.Add(await NodePages.StartForProbesAsync(endPoint, host._machine, host._metrics, log));
 
             var loop = host._machine.Platform.Loop;
             loop.Post(_ => host.StartAsync(joins, log), null);
@@ -191,6 +193,7 @@ internal sealed class NodeHost : IDisposable
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             if (NodeMemory.CapOf(options.KeyValue) is { } cap)
                 NodeLog.MemoryCap(log, cap);
+            options = _settings?.WithExactQuota(options) ?? options;
             var store = new StoreNodeOptions(options, _options.DataDirectory, fault => _ended.TrySetResult(fault))
             {
                 Shards = _options.Shards,
@@ -213,7 +216,7 @@ internal sealed class NodeHost : IDisposable
             if (_store.Publisher is { } publisher && !await publisher.WaitUntilKnownAsync())
                 return;
             if (_options.Etcd() is { } etcd)
-                _etcd = await EtcdServer.StartAsync(server, options, platform, Complete(etcd));
+                _etcd = await EtcdServer.StartAsync(server, options, platform, Complete(etcd, log));
             NodeLog.Serving(log, options.Replica.Raft.Id, options.ClusterId, options.Address);
             if (ServiceManager.SayReady() is { } problem)
                 NodeLog.Remark(log, problem);
@@ -224,7 +227,7 @@ internal sealed class NodeHost : IDisposable
         }
     }
 
-    private EtcdOptions Complete(EtcdOptions etcd)
+    private EtcdOptions Complete(EtcdOptions etcd, ILogger log)
     {
         var peers = new PeerUrls(_machine.Credentials is not null, address => HostPort.ParseRemote(address));
         etcd = etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write, Peers = peers };
@@ -232,7 +235,16 @@ internal sealed class NodeHost : IDisposable
         {
             Tls = _forClients is null ? null : () => _forClients.CreateHandshake().ServerOptions(),
             Listeners = _settings.ClientListeners,
+            MetricsListeners = _settings.LateMetricsListeners,
             CertificatesLogIn = _settings.CertificatesLogIn,
+            TokenTtl = _settings.TokenTtl,
+            ProgressInterval = _settings.ProgressInterval,
+            HasEtcdFlags = true,
+            Removed = () =>
+            {
+                NodeLog.Remark(log, "The cluster has removed this member. Its data directory cannot be used again.");
+                StopAsync();
+            },
         };
     }
 
@@ -253,6 +265,9 @@ internal sealed class NodeHost : IDisposable
 
     private async void StopAsync()
     {
+        if (_isStopping)
+            return;
+        _isStopping = true;
         try
         {
             if (_etcd is not null)

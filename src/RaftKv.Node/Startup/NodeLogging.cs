@@ -17,36 +17,66 @@ internal static class NodeLogging
     private const string FileLine =
         "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
 
+    private static readonly string[] _consoles =
+        ["default", "stdout", "stderr", "systemd/journal", "/dev/stdout", "/dev/stderr"];
+
     /// <summary>Opens the log. Disposing it writes buffered messages.</summary>
     /// <param name="options">Where to write, and how much.</param>
     /// <param name="another">Receives the messages, too.</param>
-    /// <exception cref="IOException">The log directory is not writable.</exception>
-    public static ILoggerFactory Create(NodeOptions options, ILoggerProvider another)
+    /// <param name="outputs">etcd's <c>--log-outputs</c>: files, or names of the console. Default: the console.</param>
+    /// <exception cref="IOException">The log directory or a file is not writable.</exception>
+    public static ILoggerFactory Create(
+        NodeOptions options, ILoggerProvider another, IReadOnlyList<string>? outputs = null)
     {
+        outputs ??= ["default"];
         var culture = CultureInfo.InvariantCulture;
         var configuration = new LoggerConfiguration()
             .MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel))
-            .Enrich.With(new Escaping())
-            .WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: culture);
+            .Enrich.With(new Escaping());
+        if (outputs.Any(_consoles.Contains))
+            configuration.WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: culture);
+        foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
+        {
+            RequireAppendable(file);
+            AddFile(file, RollingInterval.Infinite);
+        }
+
         if (options.LogDirectory.Length > 0)
         {
             RequireWritable(options.LogDirectory, $"node{options.Id}.probe");
-            // Serilog drops messages that it cannot write to a file. Report that on standard error.
-            SelfLog.Enable(problem => Console.Error.WriteLine(problem.Split('\n')[0]));
-            configuration.WriteTo.File(
-                Path.Combine(options.LogDirectory, $"node{options.Id}-.log"),
-                outputTemplate: FileLine,
-                formatProvider: culture,
-                rollingInterval: RollingInterval.Day,
-                rollOnFileSizeLimit: true,
-                fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,
-                retainedFileCountLimit: options.LogFilesKept);
+            AddFile(Path.Combine(options.LogDirectory, $"node{options.Id}-.log"), RollingInterval.Day);
         }
 
         return LoggerFactory.Create(builder => builder
             .SetMinimumLevel(options.LogLevel)
             .AddProvider(another)
             .AddSerilog(configuration.CreateLogger(), dispose: true));
+
+        void AddFile(string path, RollingInterval interval)
+        {
+            // Serilog drops messages that it cannot write to a file. Report that on standard error.
+            SelfLog.Enable(problem => Console.Error.WriteLine(problem.Split('\n')[0]));
+            configuration.WriteTo.File(
+                path,
+                outputTemplate: FileLine,
+                formatProvider: culture,
+                rollingInterval: interval,
+                rollOnFileSizeLimit: true,
+                fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,
+                retainedFileCountLimit: options.LogFilesKept);
+        }
+    }
+
+    private static void RequireAppendable(string file)
+    {
+        try
+        {
+            File.AppendAllText(file, "");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"--log-outputs {file} cannot be written to: {failure.Message}", failure);
+        }
     }
 
     /// <summary>Checks that log files can be written. Serilog would fail silently.</summary>

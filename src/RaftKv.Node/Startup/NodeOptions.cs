@@ -80,7 +80,7 @@ internal sealed class NodeOptions : IValidatableObject
     public int EtcdMaxRequestBytes { get; set; } = 3 * 512 * 1024;
 
     [Description("Maximum number of compares in a transaction of the etcd v3 API, and of operations in each branch.")]
-    [Range(1, 3000)]
+    [Range(1, KvLimits.HighestTransactionOperations)]
     public int EtcdMaxTransactionOperations { get; set; } = 128;
 
     [Description("Memory in MiB for large ranges that etcd's clients read at the same time. 0: 20 % of the memory that "

@@ -53,7 +53,7 @@ internal sealed class StoppedNode : IDisposable
                 {
                     // The survivor's own disk belongs to another loop.
                     await recovery.AddSurvivorAsync(
-                        await CopyIfOldAsync(path, new PlainFiles(path, isReadOnly: false)));
+                        await CopyIfOldAsync(path, PlainFiles.OfNode(path, isReadOnly: false)));
                 }
                 catch (IOException failure)
                 {

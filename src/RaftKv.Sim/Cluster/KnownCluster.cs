@@ -128,8 +128,9 @@ internal sealed class KnownCluster
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
         var version = entry.Data.Span[0];
+        var needed = version > EtcdCommand ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
         if (version >= EtcdCommand
-            ? Nodes.Exists(node => node.Protocol < ProtocolVersions.WithEtcdRules && IsVoter(node))
+            ? Nodes.Exists(node => node.Protocol < needed && IsVoter(node))
             : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)
                 && KvCommand.Decode(entry.Data).Request.NeedsHistory)
             throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");

@@ -36,6 +36,7 @@ internal sealed record EtcdError(int Code, string Text)
         AuthNotEnabled = Of(FailedPrecondition, "authentication is not enabled"),
         InvalidToken = Of(Unauthenticated, "invalid auth token"),
         InvalidManagement = Of(InvalidArgument, "invalid auth management"),
+        NotForLearner = Of(FailedPrecondition, "rpc not supported for learner"),
         NoPasswordUser = new(Unknown, "auth: authentication failed, password was given for no password user"),
         NoLeaderKey = new(Unknown, "\"leader\" field must be provided"),
         NotElected = new(Unknown, "election: not leader"),

@@ -36,7 +36,7 @@ internal static class Permissions
                 && (!put.PrevKv || May(Right.Read, put.Key, ByteString.Empty)),
             DeleteRangeRequest delete => May(Right.Write, delete.Key, delete.RangeEnd)
                 && (!delete.PrevKv || May(Right.Read, delete.Key, delete.RangeEnd)),
-            LeaseGrantRequest => true,
+            LeaseGrantRequest or StatusRequest or MemberListRequest => true,
             LeaseRevokeRequest revoke => MayAll(Right.Write, revoke.ID),
             LeaseKeepAliveRequest renew => MayAll(Right.Write, renew.ID),
             LeaseTimeToLiveRequest ask => !ask.Keys || MayAll(Right.Read, ask.ID),

@@ -29,6 +29,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether the clients add, promote and remove members. Then no fault does.</summary>
     public bool ChangesMembers { get; init; }
 
+    /// <summary>Whether two keys enclose the cluster's own, and some lease ids are negative.</summary>
+    public bool HasAllKeys { get; init; }
+
     /// <summary>The quota, automatic compaction and alarms; null: none of them.</summary>
     public SpaceSettings? Space { get; init; }
 
@@ -62,6 +65,7 @@ internal sealed record EtcdSettings
                 TurnTime = TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000)),
                 AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
                 ChangesMembers = changesMembers,
+                HasAllKeys = choose.Choose("all keys", 3) == 2,
             },
             Faults = cluster.Faults with { Duration = duration },
             // All clocks would skip the time of every lease and token.
@@ -155,6 +159,7 @@ internal sealed record EtcdSettings
     private static EtcdLimits DrawLimits(IDecisions choose, TimeSpan electionTimeout, int keys) => new()
     {
         CertificatesLogIn = true,
+        HasEtcdFlags = choose.Choose("etcd's flags", 2) == 1,
         SnapshotPageBytes = 512,
         MaxRequestBytes = Pick(choose, "fragment bytes", 1 << 20, 300, 100),
         MaxTransactionOperations = keys > FewKeys ? 128 : Pick(choose, "transaction operations", 128, 128, 4),

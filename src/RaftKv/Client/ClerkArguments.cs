@@ -26,7 +26,8 @@ internal static class ClerkArguments
 
                 break;
             case { Operation: >= KvOperation.Compact and <= KvOperation.ReadLeases }:
-                ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
+                if (!request.IsOfEtcd)
+                    ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
                 break;
             case { Operation: KvOperation.Alarm, IsOfEtcd: true }:
                 break;

@@ -21,7 +21,8 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     public KvScan Range { get; } = new() { Prefix = new KvKey([.. name.Span, (byte)'/']) };
 
     /// <summary>The key of the owner of a lease.</summary>
-    public static KvKey KeyOf(KvKey name, long lease) => new([.. name.Span, .. Encoding.UTF8.GetBytes($"/{lease:x}")]);
+    public static KvKey KeyOf(KvKey name, long lease) =>
+        new([.. name.Span, .. Encoding.UTF8.GetBytes(lease < 0 ? $"/-{-(Int128)lease:x}" : $"/{lease:x}")]);
 
     /// <summary>Reads the line at one revision.</summary>
     /// <param name="own">The caller's key, if it has one.</param>

@@ -58,6 +58,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public Task<RpcResult> CallAsync(
         GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        if (command.Request.IsOfEtcd && !IsOpen
+            && (AllKeysRules.AreNeededBy(command.Request) || AllKeysRules.PutsLowKey(command.Request)))
+            return SendWhenOpenAsync(group, command, timeout, cancellationToken);
         var call = SendAsync(group, command, timeout, cancellationToken);
         return command.Request.IsOfEtcd && !IsOpen ? RepeatIfTooNewAsync() : call;
 
@@ -73,6 +76,18 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
 
     private bool LacksEtcdRules => IsOpen && _dialer.Version < ProtocolVersions.WithEtcdRules;
 
+    private bool LacksAllKeys => IsOpen && _dialer.Version < ProtocolVersions.WithAllKeys;
+
+    /// <summary>Opens the connection first, because an older server would not refuse this command.</summary>
+    private async Task<RpcResult> SendWhenOpenAsync(
+        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var opening = await CallAsync(new StatusRequest(), timeout, cancellationToken);
+        return IsOpen
+            ? await SendAsync(group, command, timeout, cancellationToken)
+            : RpcResult.Failed(RpcOutcome.NotSent, opening.Reason ?? "the connection was closed");
+    }
+
     private Task<RpcResult> SendAsync(
         GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -81,6 +96,14 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         var correlation = ++_lastCorrelation;
         if (command.Trace is not null && !(IsOpen && _dialer.Version >= ProtocolVersions.WithTraces))
             command = command with { Trace = null };
+        // An older server would take the cluster's own keys for a part of the range.
+        if (command.Request.IsOfEtcd && LacksAllKeys)
+        {
+            if (AllKeysRules.PutsLowKey(command.Request) || AllKeysRules.HasNegativeLease(command.Request))
+                return Failed(RpcOutcome.NotSent, "its release lacks some keys and lease ids; upgrade all nodes");
+            command = command with { Request = AllKeysRules.Narrow(command.Request) };
+        }
+
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
         return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)

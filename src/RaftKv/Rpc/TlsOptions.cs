@@ -31,6 +31,21 @@ public sealed record TlsOptions
     /// <summary>Whether a server asks for certificates at all.</summary>
     internal bool AsksForCertificate { get; init; } = true;
 
+    /// <summary>Whether the node has signed its own certificate. Nobody checks the hosts that it names.</summary>
+    internal bool IsAutomatic { get; init; }
+
+    /// <summary>Whether TLS only encrypts. Then every peer is a member without a name, as without TLS.</summary>
+    internal bool TrustsEverybody { get; init; }
+
+    /// <summary>The common names of which a caller's certificate must have one; empty: any.</summary>
+    internal IReadOnlyList<string> AllowedCommonNames { get; init; } = [];
+
+    /// <summary>The hosts of which a caller's certificate must name one; empty: any.</summary>
+    internal IReadOnlyList<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Whether only some certificates of a trusted CA are accepted.</summary>
+    internal bool HasAllowedNames => AllowedCommonNames.Count > 0 || AllowedHosts.Count > 0;
+
     /// <summary>The versions of TLS, as the bits of <c>SslProtocols</c>; 0: 1.2 and 1.3.</summary>
     internal int Versions { get; init; }
 

@@ -8,6 +8,9 @@ namespace RaftKv.Storage;
 /// </summary>
 internal sealed class BlankSegment
 {
+    /// <summary>The beginning of the temporary names.</summary>
+    public const string Prefix = "blank";
+
     private readonly IDisk _disk;
     private readonly IDiskFile _file;
     private readonly string _temporaryName;

@@ -71,7 +71,8 @@ internal sealed class WriteAheadLog
         IDisk disk, StorageOptions options, StorageIdentity identity, IReadOnlyList<(GroupId, LogSummary)> groups)
     {
         var blank = await BlankSegment.CreateAsync(
-            disk, $"blank{TemporaryFiles.Suffix}", Length(options, groups.Count, 0), options.Sizes.UnflushedBytes);
+            disk, BlankSegment.Prefix + TemporaryFiles.Suffix, Length(options, groups.Count, 0),
+            options.Sizes.UnflushedBytes);
         return await blank.BeginAsync(new SegmentHeader(1, blank.Length, 0, 0, groups), identity);
     }
 
@@ -178,7 +179,7 @@ internal sealed class WriteAheadLog
     }
 
     private Task<BlankSegment> CreateBlankAsync(long length) => BlankSegment.CreateAsync(
-        _disk, $"blank.{++_blanks}{TemporaryFiles.Suffix}", length, _options.Sizes.UnflushedBytes);
+        _disk, $"{BlankSegment.Prefix}.{++_blanks}{TemporaryFiles.Suffix}", length, _options.Sizes.UnflushedBytes);
 
     /// <remarks>
     /// Deletes the oldest segment first and makes each deletion durable before the next. So a power loss cannot leave a

@@ -24,8 +24,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>No server of an older version keeps a life. Whether a newer one does, its stamp says.</summary>
     public const int WithLives = 4;
 
+    /// <summary>The first version whose servers can apply the commands of version 7.</summary>
+    public const int WithAllKeys = 5;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithEtcdRules);
+    public static ProtocolVersions Supported { get; } = new(1, WithAllKeys);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

@@ -67,7 +67,7 @@ internal static class RequestCodec
         if (error is not null)
             return false;
         if ((options & OfEtcd) != 0)
-            maxOperations = KvLimits.HighestTransactionOperations;
+            maxOperations = KvLimits.HighestEtcdOperations;
         if (!reader.IsAtEnd || options is < 0 or > (KeepValue | KeepLease | ReturnPrevious | OfEtcd)
             || timeMs < 0 || timeMs > (long)KvLimits.LongestLease.TotalMilliseconds)
             error = Malformed("a request", encoded);
@@ -104,6 +104,8 @@ internal static class RequestCodec
 
         if (request is not null && forbidden is not null)
             request = request with { Forbidden = forbidden };
+        if (request is { IsOfEtcd: true })
+            request = AllKeysRules.Hide(request);
         return request is not null;
     }
 

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Microsoft.Extensions.Time.Testing;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
@@ -22,12 +21,10 @@ public sealed class EtcdSnapshotTests
 
     private static readonly Dictionary<string, Row[]> _refused = new()
     {
-        ["begins with a zero byte"] = [Put(2, "\0a")],
-        [@"the key '\x00b'"] = [Put(2, "\0b"), Delete(3, "\0b")],
-        ["has the lease -5"] = [Put(2, "a", lease: -5)],
-        ["it has the lease -6"] = [Lease(-6, 10)],
+        ["reserves such keys"] = [Put(2, "\0raftkv/a")],
+        [@"the key '\x00raftkv/b'"] = [Put(2, "\0raftkv/b"), Delete(3, "\0raftkv/b")],
         ["lease ff, which does not exist"] = [Put(2, "a", lease: 255)],
-        ["a value of 7340033 bytes"] = [Put(2, "a", new string('v', (7 << 20) + 1))],
+        ["a value of 10485761 bytes"] = [Put(2, "a", new string('v', (10 << 20) + 1))],
         ["storage version '3.9.0'"] = [Meta(Schema.StorageVersion, "3.9.0"u8.ToArray())],
         ["the bucket 'other'"] = [("other", [1], [])],
         ["a cost of 4 to 16"] = [User("root", $"$2a$17${new string('a', 53)}")],
@@ -113,8 +110,8 @@ public sealed class EtcdSnapshotTests
         var store = Restore(Database([User("app", "no hash"), User("root", "")]));
         var users = StoredUsers.Parse(store.Read(UserRules.Key)!.Value.Span)!;
         users.Users.Add(new User { Name = "machine" });
-        var time = new FakeTimeProvider();
-        Assert.All(users.Users, user => Assert.Null(Tokens.Find(users, Tokens.Create(users, user, time), time.Start)));
+        var until = DateTimeOffset.UnixEpoch;
+        Assert.All(users.Users, user => Assert.Null(Tokens.Find(users, Tokens.Create(users, user, until), now: null)));
     }
 
     [Fact]

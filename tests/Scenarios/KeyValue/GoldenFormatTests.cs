@@ -73,6 +73,10 @@ public sealed class GoldenFormatTests
             yield return ($"{request.Operation}", KvCommandCodec.Encode(command));
         }
 
+        var all = KvRequest.DeleteRange(new KvScan { From = "\0" }.WithoutInternalKeys());
+        yield return ("all keys", KvCommandCodec.Encode(Of(all, client: 1)));
+        yield return ("negative lease", KvCommandCodec.Encode(Of(KvRequest.RenewLease(-300), client: 1)));
+
         yield return ("configuration", ConfigurationCodec.Encode(new Configuration(
             [new(new NodeId(1), "n1", MemberRole.Voter), new(new NodeId(7), "n7:1", MemberRole.Learner)])));
 

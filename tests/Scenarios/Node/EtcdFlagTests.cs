@@ -50,9 +50,7 @@ public sealed class EtcdFlagTests : IDisposable
         Assert.Equal(("server.crt", "peer.crt"), (settings.ClientTls!.CertFile, settings.PeerTls!.CertFile));
         Assert.True(settings is { ClientTls.RequiresCertificate: true, PeerTls.RequiresCertificate: true });
         Assert.True(settings is { CertificatesLogIn: true, Plan.Profile: { Name: "cp1", UsesTls: true } });
-        Assert.Equal(
-            ["--feature-gates", "--watch-progress-notify-interval"],
-            settings.Remarks.Select(remark => remark.Split(" has no effect. ")[0]));
+        Assert.Equal(["--feature-gates"], settings.Remarks.Select(remark => remark.Split(" has no effect. ")[0]));
     }
 
     [Fact]
@@ -98,23 +96,19 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("--snapshot-count=09", "must be a whole number")]
     [InlineData("--corrupt-check-time=5", "must be a duration")]
     [InlineData("--heartbeat-interval=201", "--heartbeat-interval must be from 1 to 200")]
-    [InlineData("--max-request-bytes=33554432", "must be from 1 to 7340032")]
-    [InlineData("--force-new-cluster", "--force-new-cluster cannot be honoured")]
-    [InlineData("--peer-cert-allowed-cn=etcd", "--peer-cert-allowed-cn cannot be honoured")]
+    [InlineData("--client-crl-file=crl", "--client-crl-file cannot be honoured")]
+    [InlineData($"{Peers} --peer-auto-tls --peer-cert-allowed-cn=etcd", "cannot check the allowed names")]
     [InlineData("--initial-cluster-state=old", "must be new or existing")]
     [InlineData("--auto-compaction-retention=-1h", "must be a number of hours")]
     [InlineData("--listen-client-urls=http://127.0.0.1:1", "needs --advertise-client-urls")]
     [InlineData("--listen-peer-urls=http://db1:2380", "needs an IP address or localhost")]
     [InlineData("--listen-peer-urls=unix://socket:1", "needs http://HOST:PORT")]
     [InlineData("--listen-peer-urls=https://127.0.0.1:2380", "must have the scheme of")]
-    [InlineData("--listen-metrics-urls=https://127.0.0.1:1", "must use http")]
-    [InlineData("--initial-advertise-peer-urls=http://a:1,http://b:1", "A member has one peer URL")]
     [InlineData($"--initial-cluster={Three}", "has no member with this one's --name, default")]
     [InlineData($"--initial-cluster={Three} --name=a", "has a=http://a:2380, but")]
     [InlineData("--initial-cluster=default=http://localhost:2380,b=https://b:1", "mixes http and https")]
     [InlineData("--initial-cluster=default=http://localhost:2380,b=http://LOCALHOST:2380", "has two members at")]
     [InlineData("--name=a\nb", "no control character")]
-    [InlineData($"{Peers} --peer-cert-file=c --peer-key-file=k", "need --peer-trusted-ca-file")]
     [InlineData($"{Clients} --cert-file=c --key-file=k --client-cert-auth", "needs --trusted-ca-file")]
     [InlineData($"{Clients} --cert-file=c --key-file=k --cipher-suites=1", "the unknown name '1'")]
     public void A_mistake_is_refused_with_its_cause(string flags, string cause) =>
@@ -192,14 +186,49 @@ public sealed class EtcdFlagTests : IDisposable
 
     [Theory]
     [InlineData("name: a\ndata-dri: b", "data-dri in line 2")]
-    [InlineData("peer-transport-security:\n  allowed-cn: [etcd]", "cannot be honoured")]
+    [InlineData("peer-transport-security:\n  ca-file: ca.pem", "resembles one of TLS")]
+    [InlineData("client-transport:\n  cert-file: c", "resembles one of TLS")]
+    [InlineData("data_dir: /var/lib/etcd", "Did you mean data-dir?")]
+    [InlineData("discovery-config: {client: {endpoints: [a]}}", "cannot be honoured")]
+    [InlineData("quota-backend-bytes: 1.5", "must be a whole number")]
+    [InlineData("name: *nothing", "is not valid YAML")]
     [InlineData("name: {a: b}", "must be a value")]
     [InlineData("name=a", "`name: value`")]
-    [InlineData("name: a\nname: b", "is not valid YAML")]
     [InlineData("name: [[[[[[[[[[a]]]]]]]]]]", "levels")]
-    [InlineData("", "has no settings")]
     public void A_mistake_in_the_file_is_refused_with_its_cause(string text, string cause) => Assert.Contains(
         cause, Assert.Throws<UsageException>(() => Translate($"--config-file={WriteFile(text)}")).Message);
+
+    [Theory]
+    [InlineData("Election-Timeout: 2000")]
+    [InlineData("election-timeout: 2e+03")]
+    [InlineData("election-timeout: 2_000\n---\nelection-timeout: 1")]
+    [InlineData("election-timeout: 3000\nelection-timeout: 2000")]
+    [InlineData("x-timing: &timing {election-timeout: 2000, cert-file: c}\n<<: *timing")]
+    [InlineData("{\n\t\"election-timeout\": 2000,\n\t\"socket-options\": {\"reuse-port\": true}\n}")]
+    [InlineData("election-timeout: 2000\nclient-transport-security:\n  ca-file:\nlisten-client-urls: http://[::1]:1")]
+    public void A_file_has_the_YAML_of_etcd(string text) =>
+        Assert.Equal(2000, Translate($"--config-file={WriteFile(text)}").Options.ElectionTimeoutMs);
+
+    [Fact]
+    public void An_unknown_name_in_the_file_gets_a_suggestion() => Assert.Contains(
+        Translate($"--config-file={WriteFile("hartbeat-interval: 200")}").Remarks,
+        remark => remark.EndsWith("has no effect. Did you mean heartbeat-interval?", StringComparison.Ordinal));
+
+    [Theory]
+    [InlineData("--max-request-bytes=33554432", "lowered from 33554432 to 10485760")]
+    [InlineData("--max-txn-ops=20000", "lowered from 20000 to 10000")]
+    [InlineData("--force-new-cluster", "run `raftkv recover`")]
+    [InlineData("--enable-v2", "no v2 API")]
+    [InlineData("-vv --snapshot=5", "etcd ignores it")]
+    [InlineData("--initial-advertise-peer-urls=http://127.0.0.1:1,http://b:1", "reach this one at http://b:1")]
+    [InlineData("--auto-compaction-mode=revision --auto-compaction-retention=1h", "needs a number")]
+    [InlineData($"{Peers} --peer-auto-tls", "proves no identity")]
+    public void A_setting_that_is_safe_to_bend_gets_a_warning(string flags, string warning) =>
+        Assert.Contains(Translate(flags).Remarks, remark => remark.Contains(warning, StringComparison.Ordinal));
+
+    [Fact]
+    public void No_certificate_logs_in_that_nobody_has_verified() =>
+        Assert.False(Translate($"{Clients} --auto-tls --client-cert-auth").CertificatesLogIn);
 
     private static EtcdSettings Translate(string flags, params string[] variables) => new(EtcdArguments.Parse(
         flags.Split(' ', StringSplitOptions.RemoveEmptyEntries),

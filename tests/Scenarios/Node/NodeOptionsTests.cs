@@ -49,7 +49,7 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("ListenAddress", "7001")]
     [InlineData("EtcdMaxConnections", "-1")]
     [InlineData("EtcdMaxRequestBytes", "0")]
-    [InlineData("EtcdMaxTransactionOperations", "3001")]
+    [InlineData("EtcdMaxTransactionOperations", "10001")]
     [InlineData("EtcdRangeMegabytes", "-1")]
     [InlineData("DataDirectory", "")]
     [InlineData("CaFile", "ca.crt")]

@@ -117,7 +117,7 @@ public sealed class ConnectTests : IDisposable
     {
         var log = new FakeLogger();
         using var world = new RpcWorld(logging: log);
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(5, 6) };
+        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(6, 7) };
         using var link = new PeerLink(world.Platform, identity, new NodeId(1), "one", world.Options);
         for (var i = 0; i < 3; i++)
         {
@@ -126,7 +126,7 @@ public sealed class ConnectTests : IDisposable
             world.Time.Advance(RpcWorld.Second);
         }
 
-        const string reason = "there is no common protocol version: n1 supports 1 to 4, the dialler 5 to 6";
+        const string reason = "there is no common protocol version: n1 supports 1 to 5, the dialler 6 to 7";
         Assert.Equal([$"Refused dialler: {reason}", $"one refuses the connection: {reason}"], log.Lines);
         Assert.Empty(world.Messages);
     }

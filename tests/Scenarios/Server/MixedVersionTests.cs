@@ -76,6 +76,40 @@ public sealed class MixedVersionTests
         Assert.Single(_servers.Select(server => server!.StateMachine.StateHash).Distinct());
     }
 
+    [Fact]
+    public void All_keys_and_lease_ids_can_be_used_only_after_the_last_server_was_upgraded()
+    {
+        Array.Fill(_versions, new ProtocolVersions(1, ProtocolVersions.WithEtcdRules));
+        foreach (var member in _members.Members)
+            _world.AddNode(member.Address, platform => _ = StartAsync(member, platform)).Start();
+        Until(() => _servers.All(server => server?.StateMachine.HasHistory == true));
+        var lowKey = KvRequest.Put("\0", default) with { IsOfEtcd = true };
+        var lease = KvRequest.GrantLease(TimeSpan.FromHours(1), -1) with { IsOfEtcd = true };
+        var everything = new KvScan { From = "\0" }.WithoutInternalKeys();
+        var deleteAll = KvRequest.DeleteRange(everything) with { IsOfEtcd = true };
+        for (var upgraded = 0; upgraded < 3; upgraded++)
+        {
+            Assert.Equal(KvStatus.Busy, Execute(lowKey).Status);
+            Assert.Equal(KvStatus.Busy, Execute(lease).Status);
+            Execute(KvRequest.Put("a", default));
+            Assert.Equal(1, Execute(deleteAll).Result.Page!.Count);
+            Assert.DoesNotContain(7, CommandVersions());
+
+            _versions[upgraded] = ProtocolVersions.Supported;
+            _world.Nodes[upgraded].Crash(isPowerLoss: true);
+            _servers[upgraded] = null;
+            _world.Nodes[upgraded].Start();
+            _world.RunFor(_patience);
+        }
+
+        Assert.Equal(KvStatus.Ok, Execute(lowKey).Status);
+        Assert.Equal(KvStatus.Ok, Execute(lease).Status);
+        Assert.Equal(1, Execute(deleteAll).Result.Page!.Count);
+        _world.RunFor(_patience);
+        Assert.Contains(7, CommandVersions());
+        Assert.Single(_servers.Select(server => server!.StateMachine.StateHash).Distinct());
+    }
+
     /// <summary>Puts a key. An inner transaction then asks whether a key is absent.</summary>
     private static KvRequest Nested(string written, string compared)
     {

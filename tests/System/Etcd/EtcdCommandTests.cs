@@ -101,7 +101,10 @@ public sealed class EtcdCommandTests : IDisposable
         Assert.Contains(", 3.5.24, ", await Etcdctl.RunAsync(Url(2, "http"), "", "endpoint", "status"));
         Assert.Contains("Finished defragmenting", await Etcdctl.RunAsync(Url(2, "http"), "", "defrag"));
         using var http = new HttpClient();
-        Assert.Contains("[+]ports ok", await http.GetStringAsync(new Uri($"{Url(4, "http")}/readyz")));
+        Assert.Contains("[+]ports ok", await http.GetStringAsync(new Uri($"{Url(4, "http")}/readyz?verbose")));
+        Assert.Equal("ok\n", await http.GetStringAsync(new Uri($"{Url(4, "http")}/readyz/linearizable_read")));
+        using var status = await http.GetAsync(new Uri($"{Url(4, "http")}/status"));
+        Assert.Equal(System.Net.HttpStatusCode.NotFound, status.StatusCode);
         Assert.Equal(ExitCode.Good, await node.EndAsync());
     }
 

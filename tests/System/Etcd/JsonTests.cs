@@ -38,8 +38,9 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Theory]
-    [InlineData("""{"key":"YQ==","lease":-1}""", 404, "requested lease not found")]
-    [InlineData("""{"key":"AGE="}""", 400, "zero byte")]
+    [InlineData("""{"key":"YQ==","lease":-1}""", 200, "succeeded")]
+    [InlineData("""{"key":"AGE="}""", 200, "succeeded")]
+    [InlineData("""{"key":"AHJhZnRrdi9h"}""", 400, "are reserved")]
     [InlineData("""{"key":"YQ==","lease":404}""", 200, "succeeded")]
     public async Task A_branch_that_does_not_run_is_checked_only_for_impossible_values(
         string put, int expected, string text)
@@ -47,6 +48,19 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
         var (status, body) = await node.PostAsync("v3/kv/txn", $$"""{"failure": [{"request_put": {{put}} }]}""");
         Assert.Equal(expected, status);
         Assert.Contains(text, body, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_strings_have_spaces()
+    {
+        await node.PutAllAsync(Enumerable.Range(0, 1500).Select(number => $"long/{number}"));
+        var (_, list) = await node.PostAsync("v3/kv/range", """{"key":"bG9uZy8=","range_end":"bG9uZzA="}""");
+        Assert.DoesNotContain(" ", list, StringComparison.Ordinal);
+        Assert.Equal(1500, RangeResponse.Parser.ParseJson(list).Kvs.Count);
+
+        await node.PostAsync("v3/auth/role/add", """{"name":"a \" b: \\"}""");
+        var (_, roles) = await node.PostAsync("v3/auth/role/list", "{}");
+        Assert.EndsWith("""},"roles":["a \" b: \\"]}""", roles, StringComparison.Ordinal);
     }
 
     [Fact]

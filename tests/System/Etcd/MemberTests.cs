@@ -104,7 +104,7 @@ public sealed class MemberTests
                     var (status, answer) = await node.PostAsync(
                         $"v3/cluster/member/{change}", $$"""{"ID":"{{self}}","peerURLs":["{{url}}"]}""");
                     Assert.Equal(400, status);
-                    Assert.Contains("http://HOST:PORT", answer, StringComparison.Ordinal);
+                    Assert.Contains("etcdserver: given member URLs are invalid", answer, StringComparison.Ordinal);
                 }
             }
         }

@@ -36,11 +36,18 @@ public sealed class MetricsTests
         Assert.Equal(3, samples[$"grpc_server_handling_seconds_bucket{{{Range},le=\"+Inf\"}}"]);
         Assert.Contains("etcd_server_proposals_failed_total", samples);
         await AwaitPositiveAsync(
+            "etcd_network_client_grpc_received_bytes_total", "etcd_network_client_grpc_sent_bytes_total",
+            "etcd_server_version{server_version=\"3.5.24\"}", "etcd_mvcc_put_total", "etcd_debugging_mvcc_keys_total",
             "etcd_server_has_leader", "etcd_server_leader_changes_seen_total", "etcd_server_quota_backend_bytes",
             "etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes",
             "etcd_disk_wal_fsync_duration_seconds_count", "etcd_disk_backend_commit_duration_seconds_count",
             $"etcd_network_peer_sent_bytes_total{{To{peer}", $"etcd_network_peer_received_bytes_total{{From{peer}",
             $"etcd_network_peer_round_trip_time_seconds_count{{To{peer}");
+
+        await using (await cluster.WatchAsync(leader, "key"))
+            Assert.Equal(1, (await ScrapeAsync())["etcd_debugging_mvcc_watcher_total"]);
+        await Eventually.HoldsAsync(
+            "the watch ends", async () => (await ScrapeAsync())["etcd_debugging_mvcc_watcher_total"] == 0);
 
         var failures = $"etcd_network_peer_sent_failures_total{{To{peer}";
         var before = (await ScrapeAsync())[failures];

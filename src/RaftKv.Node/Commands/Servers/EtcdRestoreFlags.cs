@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -14,18 +15,26 @@ internal sealed class EtcdRestoreFlags
     private readonly Option<string?> _url = Flag("--initial-advertise-peer-urls", "URL", "its peer URL");
     private readonly Option<string?> _members = Flag("--initial-cluster", "NAME=URL,...", "all members");
     private readonly Option<string?> _token = Flag("--initial-cluster-token", "TOKEN", "the cluster's token");
-    private readonly Option<string?> _logDirectory = new("--wal-dir") { Hidden = true };
+    private readonly Option<string?> _logDirectory = Flag("--wal-dir", "DIRECTORY", "the directory of its log");
 
     public Option<string?>[] All => [.. Naming, _logDirectory];
 
     private Option<string?>[] Naming => [_name, _directory, _url, _members, _token];
 
+    /// <summary>Gives the node the directory of its log, if the flags name one.</summary>
+    /// <exception cref="IOException">That directory has another log, or cannot be used.</exception>
+    public void AssignLogDirectory(ParseResult parsed, NodeOptions options)
+    {
+        // The restore refuses a data directory that is not empty.
+        var isFree = !Directory.Exists(options.DataDirectory) || DataDirectory.IsEmpty(options.DataDirectory);
+        if (isFree && parsed.GetValue(_logDirectory) is { Length: > 0 } log)
+            DataPaths.Assign(options.DataDirectory, log);
+    }
+
     /// <summary>Reads the node and its founders from these flags, or else from the node's options.</summary>
     /// <exception cref="UsageException">A flag is invalid, or both kinds of flags name the node.</exception>
     public (NodeOptions Options, Configuration Founders) Load(ParseResult parsed, NodeFlags flags)
     {
-        if (parsed.GetValue(_logDirectory) is { Length: > 0 })
-            throw new UsageException($"--wal-dir cannot be honoured. {EtcdFlags.Find("wal-dir")!.Text}");
         if (Array.Find(Naming, flag => parsed.GetValue(flag) is not null) is not { } given)
         {
             var options = flags.Load(parsed);

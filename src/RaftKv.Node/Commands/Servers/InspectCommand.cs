@@ -18,7 +18,7 @@ internal static class InspectCommand
             var path = Path.GetFullPath(parsed.GetValue(directory)!);
             if (!Directory.Exists(path))
                 throw new UsageException($"There is no directory {path}.");
-            var lines = StorageInspection.DescribeAsync(new PlainFiles(path, isReadOnly: true));
+            var lines = StorageInspection.DescribeAsync(PlainFiles.OfNode(path, isReadOnly: true));
             var isEmpty = true;
             await foreach (var line in lines.WithCancellation(cancellationToken))
             {

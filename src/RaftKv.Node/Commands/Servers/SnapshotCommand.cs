@@ -100,6 +100,7 @@ internal static class SnapshotCommand
             if (by == 0 && parsed.GetValue(compacts))
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
             var disablesAuth = parsed.GetValue(disableAuth);
+            ofEtcd.AssignLogDirectory(parsed, options);
             if (isOfEtcd)
             {
                 RequireFit(options, founders, shards: 0);

@@ -13,6 +13,9 @@ internal sealed class EtcdArguments
     /// <summary>Whether the user asks for the list of flags.</summary>
     public bool WantsHelp { get; private init; }
 
+    /// <summary>Whether the values come from a configuration file.</summary>
+    public bool AreFromFile { get; private init; }
+
     /// <summary>Lines for the log, about settings without effect. They have no values, which may be secret.</summary>
     public IEnumerable<string> Remarks => _given.Where(given => given.Key.Use == FlagUse.Logged)
         .Select(given => $"{given.Value.Origin} has no effect. {given.Key.Text}").Concat(_remarks);
@@ -61,25 +64,39 @@ internal sealed class EtcdArguments
     public long Number(string name, long least, long most) => GoValues.Number(this[name]) is { } value
         && value >= least && value <= most ? value : throw Invalid(name, $"must be from {least} to {most}");
 
+    /// <summary>The value of a limit. Too high a value is lowered, because that only refuses requests.</summary>
+    /// <exception cref="UsageException">It is not positive.</exception>
+    public long Limit(string name, long most)
+    {
+        var value = Number(name, 1, long.MaxValue);
+        if (value > most)
+            Warn($"{Origin(name)} is lowered from {value} to {most}, which is the most that RaftKv can take.");
+        return Math.Min(value, most);
+    }
+
+    /// <summary>Adds a line to <see cref="Remarks"/>.</summary>
+    public void Warn(string remark) => _remarks.Add(remark);
+
     /// <summary>The items of a flag with commas, each once.</summary>
     public string[] Items(string name) =>
         [.. this[name].Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Distinct()];
 
     /// <summary>The error for the value of a flag.</summary>
     public UsageException Invalid(string name, string rule) =>
-        new($"{_given.GetValueOrDefault(Flag(name)).Origin ?? $"--{name}"} {rule}, but is '{this[name]}'.");
+        new($"{Origin(name)} {rule}, but is '{this[name]}'.");
 
     private static EtcdFlag Flag(string name) =>
         EtcdFlags.Find(name) ?? throw new ArgumentException($"etcd has no flag {name}.", nameof(name));
 
     private static EtcdArguments FromFile(string file)
     {
-        var parsed = new EtcdArguments();
+        var parsed = new EtcdArguments { AreFromFile = true };
         parsed._remarks.Add($"Only {file} counts. As in etcd, other flags and ETCD_ variables are ignored.");
-        foreach (var (flag, value, origin) in EtcdConfigFile.Read(file))
-            parsed.Set(flag, value, origin);
+        new EtcdConfigFile(file, parsed.Set, parsed.Warn).Read();
         return parsed;
     }
+
+    private string Origin(string name) => _given.GetValueOrDefault(Flag(name)).Origin ?? $"--{name}";
 
     private bool IsDefault(EtcdFlag flag) =>
         flag.Type == GoType.Bool ? !IsOn(flag.Name) : this[flag.Name] == flag.Default;
@@ -92,7 +109,7 @@ internal sealed class EtcdArguments
         var flag = EtcdFlags.Find(parts[0]) ?? throw new UsageException(
             $"etcd has no flag --{parts[0]}.{Spelling.Advice(parts[0], [.. EtcdFlags.All.Select(each => each.Name)])}");
         var value = parts is [_, var attached] ? attached
-            : flag.Type == GoType.Bool ? "true"
+            : flag.Type is GoType.Bool or GoType.Obsolete ? "true"
             : rest.TryDequeue(out var next) ? next
             : throw new UsageException($"--{flag.Name} needs a value.");
         Set(flag, value, $"--{flag.Name}");

@@ -7,6 +7,9 @@ internal enum GoType
     Bool,
     Number,
     Duration,
+
+    /// <summary>Any value, or none.</summary>
+    Obsolete,
 }
 
 /// <summary>The way in which <c>raftkv etcd</c> treats a flag.</summary>

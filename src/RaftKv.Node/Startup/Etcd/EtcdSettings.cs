@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Net;
+using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Rpc;
+using RaftKv.Server;
 
 namespace RaftKv.Node.Startup;
 
@@ -19,16 +21,17 @@ internal sealed class EtcdSettings
     {
         _flags = flags;
         var directory = flags.Given("data-dir") ?? $"{flags["name"]}.etcd";
-        var hasData = HasData(directory);
-        ClientListeners = [.. Listeners("listen-client-urls"), .. Listeners("listen-client-http-urls")];
-        var peers = Listeners("listen-peer-urls");
-        var metrics = Listeners("listen-metrics-urls");
+        RequireNoDataOfEtcd(directory);
+        var hasData = DataPaths.HasSegments(flags.Given("wal-dir") ?? DataPaths.Read(directory).Log);
+        ClientListeners =
+            [.. ListenUrls.Read(flags, "listen-client-urls").Union(ListenUrls.Read(flags, "listen-client-http-urls"))];
+        var peers = ListenUrls.ReadIp(flags, "listen-peer-urls");
         if (ClientListeners.Count == 0 || peers.Length == 0)
             throw flags.Invalid(peers.Length == 0 ? "listen-peer-urls" : "listen-client-urls", "needs a URL");
-        if (metrics.Any(listener => listener.UsesTls))
-            throw flags.Invalid("listen-metrics-urls", "must use http (the client URLs serve /metrics with TLS)");
-        (PeerListeners, MetricsListeners) =
-            ([.. peers.Select(each => each.EndPoint)], [.. metrics.Select(each => each.EndPoint)]);
+        PeerListeners = [.. peers.Select(each => each.EndPoint)];
+        var metrics = ListenUrls.Read(flags, "listen-metrics-urls");
+        MetricsListeners = [.. metrics.Where(each => !each.UsesTls).Select(each => each.EndPoint).OfType<IPEndPoint>()];
+        LateMetricsListeners = [.. metrics.Where(each => each.UsesTls || each.EndPoint is not IPEndPoint)];
 
         var (cluster, isNew) = ReadCluster(hasData);
         var lacksAddress = flags.Given("initial-advertise-peer-urls") is null;
@@ -37,9 +40,14 @@ internal sealed class EtcdSettings
             throw flags.Invalid("listen-peer-urls", "must have the scheme of --initial-advertise-peer-urls");
         var profile = new MemberProfile(cluster.Name, usesTls) { ClientUrls = AdvertisedUrls() };
         Plan = new MemberPlan(profile, cluster.Founders, isNew) { LacksAddress = lacksAddress };
-        PeerTls = usesTls ? EtcdTls.ForPeers(flags, Plan.Addresses) : null;
-        ClientTls = ClientListeners.Any(listener => listener.UsesTls) ? EtcdTls.ForClients(flags) : null;
+        PeerTls = usesTls ? EtcdTls.ForPeers(flags, directory, Plan.Addresses) : null;
+        var servesTls = ClientListeners.Concat(metrics).Any(listener => listener.UsesTls);
+        ClientTls = servesTls ? EtcdTls.ForClients(flags, directory) : null;
+        if (flags.Items("initial-advertise-peer-urls").Length > 1)
+            flags.Warn($"A member has one peer URL. The others reach this one at {cluster.Url}.");
         Options = Translate(cluster, directory);
+        TokenTtl = TimeSpan.FromSeconds(Math.Min(flags.Number("auth-token-ttl", 0, long.MaxValue), int.MaxValue));
+        ProgressInterval = ReadProgressInterval();
     }
 
     /// <summary>The options. <see cref="Plan"/> may lead to another id.</summary>
@@ -48,11 +56,24 @@ internal sealed class EtcdSettings
     /// <summary>How the member founds or joins its cluster.</summary>
     public MemberPlan Plan { get; }
 
-    public IReadOnlyList<(IPEndPoint EndPoint, bool UsesTls)> ClientListeners { get; }
+    public IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> ClientListeners { get; }
 
     public IReadOnlyList<IPEndPoint> PeerListeners { get; }
 
+    /// <summary>The metrics URLs with http. They answer while the member starts.</summary>
     public IReadOnlyList<IPEndPoint> MetricsListeners { get; }
+
+    /// <summary>The other metrics URLs. They open with the client URLs.</summary>
+    public IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> LateMetricsListeners { get; }
+
+    /// <summary>How long a token outlives its last use; zero: the default.</summary>
+    public TimeSpan TokenTtl { get; }
+
+    /// <summary>How often idle watches get their progress; zero: the default.</summary>
+    public TimeSpan ProgressInterval { get; }
+
+    /// <summary>The files and streams that get the log.</summary>
+    public IReadOnlyList<string> LogOutputs => _flags.Items("log-outputs");
 
     /// <summary>TLS between members; <see langword="null"/>: none.</summary>
     public TlsOptions? PeerTls { get; }
@@ -70,7 +91,7 @@ internal sealed class EtcdSettings
     ];
 
     /// <summary>Whether the name in a client's certificate is its user.</summary>
-    public bool CertificatesLogIn => ClientTls is not null && _flags.IsOn("client-cert-auth");
+    public bool CertificatesLogIn => ClientTls is { RequiresCertificate: true } && _flags.IsOn("client-cert-auth");
 
     /// <summary>Lines for the log, about settings that have no effect or leave the store open.</summary>
     public IEnumerable<string> Remarks
@@ -81,6 +102,9 @@ internal sealed class EtcdSettings
                 yield return remark;
             if (ClientTls is null && (_flags.Given("cert-file") is not null || _flags.IsOn("client-cert-auth")))
                 yield return "--cert-file and --client-cert-auth have no effect. No client URL begins with https.";
+            if (PeerTls is { TrustsEverybody: true })
+                yield return "--peer-auto-tls encrypts, but proves no identity. Everybody who reaches "
+                    + $"{PeerListeners[0]} can read and change everything.";
             if (PeerTls is not null)
                 yield break;
             if (_flags.Given("peer-cert-file") is not null || _flags.IsOn("peer-client-cert-auth"))
@@ -90,9 +114,42 @@ internal sealed class EtcdSettings
         }
     }
 
-    private static bool HasData(string directory)
+    /// <summary>Makes the directory of the log and the automatic certificates, if the flags ask for them.</summary>
+    /// <exception cref="UsageException">A directory cannot be used, or is not this member's.</exception>
+    public void CreateFiles()
     {
-        if (Directory.Exists(Path.Combine(directory, "member", "wal"))
+        try
+        {
+            if (_flags.Given("wal-dir") is { } log)
+                DataPaths.Assign(Options.DataDirectory, log);
+            DataPaths.Open(Options.DataDirectory);
+        }
+        catch (IOException problem)
+        {
+            throw new UsageException(problem.Message);
+        }
+
+        if (ClientTls is { IsAutomatic: true })
+            AutomaticCertificate.Create(ClientTls, TlsHosts);
+        if (PeerTls is { IsAutomatic: true })
+            AutomaticCertificate.Create(PeerTls, hosts: []);
+    }
+
+    /// <summary>Applies the quota to the byte. The options have it in whole MiB.</summary>
+    public KvServerOptions WithExactQuota(KvServerOptions server)
+    {
+        var quota = _flags.Number("quota-backend-bytes", long.MinValue, long.MaxValue);
+        var limits = server.KeyValue.Limits;
+        return quota > 0 && quota < limits.MaxStoreBytes
+            ? server with { KeyValue = server.KeyValue with { Limits = limits with { MaxStoreBytes = quota } } }
+            : server;
+    }
+
+    private static void RequireNoDataOfEtcd(string directory)
+    {
+        // --wal-dir may name the place where etcd keeps its log by default.
+        var log = Path.Combine(directory, "member", "wal");
+        if ((Directory.Exists(log) && !File.Exists(Path.Combine(log, DataPaths.MarkName)))
             || Directory.Exists(Path.Combine(directory, "member", "snap"))
             || File.Exists(Path.Combine(directory, "snap", "db")))
             throw new UsageException(
@@ -103,21 +160,16 @@ internal sealed class EtcdSettings
                     + "--data-dir, --name, --initial-cluster and --initial-advertise-peer-urls.",
                 "3. Start `raftkv etcd` on each member.",
             ]);
-        return Directory.Exists(directory) && Directory.EnumerateFiles(directory, "wal-*.log").Any();
     }
-
-    private (IPEndPoint EndPoint, bool UsesTls)[] Listeners(string flag) =>
-    [
-        .. _flags.Items(flag).Select(text => EtcdUrl.Parse(text, flag))
-            .Select(url => (url.ToEndPoint(flag), url.UsesTls)).Distinct(),
-    ];
 
     private string AdvertisedUrls()
     {
         const string flag = "advertise-client-urls";
-        if (_flags.Given("listen-client-urls") is not null && _flags.Given(flag) is null)
+        if (!_flags.AreFromFile && _flags.Given("listen-client-urls") is not null && _flags.Given(flag) is null)
             throw new UsageException($"--listen-client-urls needs --{flag}, as in etcd.");
-        var urls = _flags.Items(flag).Select(url => $"{EtcdUrl.Parse(url, flag)}").Order(StringComparer.Ordinal);
+        var urls = _flags.Items(flag)
+            .Select(url => ListenUrls.IsUnix(url) ? url : $"{EtcdUrl.Parse(url, flag, isForListening: true)}")
+            .Order(StringComparer.Ordinal);
         return string.Join(',', urls) is { Length: <= 1024 } all
             ? all
             : throw _flags.Invalid(flag, "may have 1024 characters");
@@ -148,21 +200,23 @@ internal sealed class EtcdSettings
     /// <summary>The <c>RAFTKV_</c> variables set the options for which etcd has no flag.</summary>
     private NodeOptions Translate(InitialCluster cluster, string directory)
     {
-        if (_flags.Items("log-outputs").Except(["default", "stdout", "stderr", "systemd/journal"]).Any())
-            throw _flags.Invalid("log-outputs", "cannot name a file (the option LogDirectory names a directory)");
         var election = _flags.Number("election-timeout", 10, 50_000);
         var heartbeat = _flags.Number("heartbeat-interval", 1, election / 5);
         var quota = _flags.Number("quota-backend-bytes", long.MinValue, 1L << 50);
         var snapshots = _flags.Number("snapshot-count", 0, long.MaxValue);
         var (seconds, revisions) = Retention();
+        // The listeners replace these addresses, but the options need some with ports.
+        var peer = PeerListeners[0];
+        var client = ClientListeners.Select(each => each.EndPoint).OfType<IPEndPoint>()
+            .FirstOrDefault(each => each.Port > 0) ?? new IPEndPoint(IPAddress.Loopback, 2379);
         Dictionary<string, object> values = new()
         {
             [nameof(NodeOptions.Id)] = cluster.Self.Value,
             [$"{nameof(NodeOptions.Members)}:{cluster.Self.Value}"] = cluster.Address,
             [nameof(NodeOptions.DataDirectory)] = directory,
-            [nameof(NodeOptions.ListenAddress)] = PeerListeners[0],
-            [nameof(NodeOptions.EtcdAddress)] = ClientListeners[0].EndPoint.Address,
-            [nameof(NodeOptions.EtcdPort)] = ClientListeners[0].EndPoint.Port,
+            [nameof(NodeOptions.ListenAddress)] = peer.Port > 0 ? peer : peer.Address,
+            [nameof(NodeOptions.EtcdAddress)] = client.Address,
+            [nameof(NodeOptions.EtcdPort)] = client.Port,
             [nameof(NodeOptions.CaFile)] = "",
             [nameof(NodeOptions.CertFile)] = "",
             [nameof(NodeOptions.KeyFile)] = "",
@@ -179,16 +233,16 @@ internal sealed class EtcdSettings
             [nameof(NodeOptions.KeepRevisions)] = revisions,
             [nameof(NodeOptions.CompareStatesSeconds)] =
                 Math.Max(Seconds("corrupt-check-time"), Seconds("experimental-corrupt-check-time")),
-            [nameof(NodeOptions.EtcdMaxRequestBytes)] =
-                _flags.Number("max-request-bytes", 1, KvLimits.HighestEtcdBytes),
-            [nameof(NodeOptions.EtcdMaxTransactionOperations)] = _flags.Number("max-txn-ops", 1, 3000),
-            [nameof(NodeOptions.LogLevel)] = _flags["log-level"] switch
+            [nameof(NodeOptions.EtcdMaxRequestBytes)] = _flags.Limit("max-request-bytes", KvLimits.HighestEtcdBytes),
+            [nameof(NodeOptions.EtcdMaxTransactionOperations)] =
+                _flags.Limit("max-txn-ops", KvLimits.HighestTransactionOperations),
+            [nameof(NodeOptions.LogLevel)] = _flags["log-level"].ToLowerInvariant() switch
             {
                 "debug" => "Debug",
                 "info" => "Information",
-                "warn" => "Warning",
+                "warn" or "warning" => "Warning",
                 "error" => "Error",
-                "panic" or "fatal" => "Critical",
+                "dpanic" or "panic" or "fatal" => "Critical",
                 _ => throw _flags.Invalid("log-level", "must be debug, info, warn, error, panic or fatal"),
             },
         };
@@ -203,11 +257,26 @@ internal sealed class EtcdSettings
         ? (int)Math.Ceiling(time)
         : throw _flags.Invalid(flag, "must be a duration such as 30m");
 
+    /// <summary>As in etcd, the interval is at least 100 ms.</summary>
+    private TimeSpan ReadProgressInterval()
+    {
+        const string flag = "watch-progress-notify-interval";
+        var seconds = GoValues.Seconds(_flags.Given(flag) ?? _flags[$"experimental-{flag}"]) ?? 0;
+        return seconds > 0 ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0.1, TimeSpan.SecondsPerDay)) : TimeSpan.Zero;
+    }
+
     private (int Seconds, int Revisions) Retention()
     {
         const string flag = "auto-compaction-retention";
         var isCount = int.TryParse(_flags[flag], NumberStyles.None, CultureInfo.InvariantCulture, out var count);
         var seconds = isCount ? count * 3600.0 : GoValues.Seconds(_flags[flag]);
+        if (_flags["auto-compaction-mode"] == "revision" && !isCount && seconds >= 0)
+        {
+            // etcd takes the nanoseconds for a number of revisions, which no store reaches.
+            _flags.Warn($"--{flag} has no effect. The mode revision needs a number, not a duration.");
+            return (0, 0);
+        }
+
         return _flags["auto-compaction-mode"] switch
         {
             "revision" => isCount ? (0, count) : throw _flags.Invalid(flag, "must be a number of revisions"),

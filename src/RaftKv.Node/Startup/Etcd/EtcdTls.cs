@@ -10,32 +10,68 @@ internal static class EtcdTls
 {
     /// <summary>The rules for other members. Their CA may issue the certificates of clients, too.</summary>
     /// <exception cref="UsageException">A file is missing.</exception>
-    public static TlsOptions ForPeers(EtcdArguments flags, MemberAddresses members) => Restrict(flags, new TlsOptions
+    public static TlsOptions ForPeers(EtcdArguments flags, string directory, MemberAddresses members)
     {
-        CertFile = Required(flags, "peer-cert-file", "Peer URLs with https need"),
-        KeyFile = Required(flags, "peer-key-file", "Peer URLs with https need"),
-        CaFile = Required(flags, "peer-trusted-ca-file", "Peer URLs with https need"),
-        RequiresCertificate = true,
-        HasMemberAt = members.Any,
-    });
+        var own = OwnFiles(flags, "peer-", directory, "Peer URLs with https need");
+        var allowed = WithAllowedNames(flags, "peer", own);
+        if (own.IsAutomatic && allowed.HasAllowedNames)
+            throw new UsageException("--peer-auto-tls verifies no certificate, so it cannot check the allowed names.");
+        if (own.IsAutomatic)
+            return Restrict(flags, own with { TrustsEverybody = true, AsksForCertificate = false });
+        var authority = flags.Given("peer-trusted-ca-file");
+        if (authority is null)
+            flags.Warn("Without --peer-trusted-ca-file, only the certificates in --peer-cert-file are trusted.");
+        return Restrict(flags, allowed with
+        {
+            CaFile = authority ?? own.CertFile,
+            RequiresCertificate = true,
+            HasMemberAt = members.Any,
+        });
+    }
 
     /// <summary>The rules for clients. As in etcd, a CA alone makes their certificates necessary.</summary>
     /// <exception cref="UsageException">A file is missing.</exception>
-    public static TlsOptions ForClients(EtcdArguments flags)
+    public static TlsOptions ForClients(EtcdArguments flags, string directory)
     {
-        var own = Required(flags, "cert-file", "Client URLs with https need");
-        var authority = flags.IsOn("client-cert-auth")
-            ? Required(flags, "trusted-ca-file", "--client-cert-auth needs")
-            : flags.Given("trusted-ca-file");
-        return Restrict(flags, new TlsOptions
+        var own = WithAllowedNames(flags, "client", OwnFiles(flags, "", directory, "URLs with https need"));
+        var authority = flags.Given("trusted-ca-file");
+        if (authority is null && own.HasAllowedNames)
+            throw new UsageException("The allowed names of clients need --trusted-ca-file.");
+        if (authority is null && flags.IsOn("client-cert-auth"))
         {
-            CertFile = own,
-            KeyFile = Required(flags, "key-file", "Client URLs with https need"),
-            CaFile = authority ?? own,
+            if (!own.IsAutomatic)
+                throw new UsageException("--client-cert-auth needs --trusted-ca-file.");
+            flags.Warn("--client-cert-auth has no effect. With --auto-tls alone, no certificate can be verified.");
+        }
+
+        return Restrict(flags, own with
+        {
+            CaFile = authority ?? own.CertFile,
             RequiresCertificate = authority is not null,
             AsksForCertificate = authority is not null,
         });
     }
+
+    /// <summary>As in etcd, given files win over an automatic certificate.</summary>
+    private static TlsOptions OwnFiles(EtcdArguments flags, string prefix, string directory, string who)
+    {
+        var hasFiles = (flags.Given($"{prefix}cert-file") ?? flags.Given($"{prefix}key-file")) is not null;
+        if (!hasFiles && flags.IsOn($"{prefix}auto-tls"))
+            return AutomaticCertificate.In(directory, prefix.Length > 0 ? "peer" : "client");
+        var certificate = Required(flags, $"{prefix}cert-file", who);
+        return new TlsOptions
+        {
+            CertFile = certificate,
+            KeyFile = Required(flags, $"{prefix}key-file", who),
+            CaFile = certificate,
+        };
+    }
+
+    private static TlsOptions WithAllowedNames(EtcdArguments flags, string side, TlsOptions options) => options with
+    {
+        AllowedCommonNames = flags.Items($"{side}-cert-allowed-cn"),
+        AllowedHosts = flags.Items($"{side}-cert-allowed-hostname"),
+    };
 
     private static string Required(EtcdArguments flags, string name, string who) =>
         flags.Given(name) ?? throw new UsageException($"{who} --{name}.");

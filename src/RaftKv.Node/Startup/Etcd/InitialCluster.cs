@@ -28,11 +28,9 @@ internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Fo
     public static InitialCluster Parse(string? name, string? members, string? peerUrls, string? token)
     {
         name = CheckName(name ?? "default");
-        var own = (peerUrls ?? "http://localhost:2380").Split(',') is [var one]
-            ? EtcdUrl.Parse(one, PeerUrls)
-            : throw new UsageException($"--{PeerUrls} cannot be honoured. A member has one peer URL.");
-        var all = members?.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ReadMember).ToArray()
-            ?? [(name, own)];
+        var ownUrls = (peerUrls ?? "http://localhost:2380").Split(',');
+        var own = EtcdUrl.Choose(ownUrls.Select(url => EtcdUrl.Parse(url, PeerUrls)));
+        var all = members is null ? [(name, own)] : ReadMembers(members);
         if (Problem(all, name, own) is { } problem)
             throw new UsageException($"--initial-cluster {problem}.");
         var founders = MemberPlan.Founders(
@@ -42,6 +40,18 @@ internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Fo
             ? new InitialCluster(name, own, founders)
             : throw new UsageException(
                 $"--initial-cluster is too long: names and URLs may take {ConfigurationCodec.MaxBytes / 2} bytes.");
+    }
+
+    /// <summary>A name may have several URLs. `member add` prints no name for a member that has not started.</summary>
+    private static (string Name, EtcdUrl Url)[] ReadMembers(string members)
+    {
+        var listed = members.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ReadMember).ToArray();
+        var named = listed.Where(member => member.Name.Length > 0).GroupBy(member => member.Name, member => member.Url);
+        return
+        [
+            .. named.Select(urls => (urls.Key, EtcdUrl.Choose(urls))),
+            .. listed.Where(member => member.Name.Length == 0),
+        ];
     }
 
     private static (string Name, EtcdUrl Url) ReadMember(string text) => text.Split('=', 2) is [var name, var url]
@@ -57,10 +67,6 @@ internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Fo
     {
         if (all.Length > Configuration.MaxMembers)
             return $"has {all.Length} members; the limit is {Configuration.MaxMembers}";
-        // `member add` prints no name for another member that has not started.
-        if (all.CountBy(member => member.Name).FirstOrDefault(each => each is { Key.Length: > 0, Value: > 1 }) is
-            { Key: { } repeated })
-            return $"names {repeated} twice, but a member has one peer URL";
         if (all.CountBy(member => $"{member.Url.Address}", StringComparer.OrdinalIgnoreCase)
             .FirstOrDefault(each => each.Value > 1) is { Key: { } shared })
             return $"has two members at {shared}";

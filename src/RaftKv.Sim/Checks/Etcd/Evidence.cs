@@ -19,6 +19,9 @@ internal sealed class Evidence
     /// <summary>When each answered renewal of a lease was sent and answered.</summary>
     private readonly ILookup<long, (long From, long Until)> _renewals;
 
+    /// <summary>When each run of a server has answered ranges.</summary>
+    private readonly ILookup<object?, long> _ranges;
+
     /// <summary>The passwords that a member has accepted or refused.</summary>
     private readonly HashSet<string> _triedPasswords;
 
@@ -28,6 +31,8 @@ internal sealed class Evidence
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
             .SelectMany(call => call.Responses.Select(response => (call.Member, response)))
             .ToLookup(each => each.Member, each => (each.response.Ticks, each.response.Message.Header.Revision));
+        _ranges = calls.Where(call => call.Response is RangeResponse)
+            .ToLookup(call => call.Process, call => call.EndedTicks);
         _renewals = calls.Where(call => call.Request is LeaseKeepAliveRequest)
             .SelectMany(call => call.Requests.Zip(call.Responses)).ToLookup(
                 pair => ((LeaseKeepAliveRequest)pair.First.Message).ID, pair => (pair.First.Ticks, pair.Second.Ticks));
@@ -59,8 +64,11 @@ internal sealed class Evidence
     public long SeenTicks(long revision) => revision < _seenTicks.Count ? _seenTicks[(int)revision] : long.MaxValue;
 
     /// <summary>A request that needs the same permissions; null if the model cannot tell.</summary>
-    private static IMessage? ForPermissions(Exchange call) => call.Request switch
+    private IMessage? ForPermissions(Exchange call) => call.Request switch
     {
+        // A member that has answered a range knows the users. Before that, it goes by its own copy.
+        StatusRequest or MemberListRequest when _configuration.Etcd!.Limits.HasEtcdFlags
+            && _ranges[call.Process].Any(ticks => ticks < call.CalledTicks) => call.Request,
         LeaderRequest ask => Line.Named(ask.Name).Range,
         UnlockRequest unlock => new DeleteRangeRequest { Key = unlock.Key },
         ResignRequest { Leader: { } leader } => new DeleteRangeRequest { Key = leader.Key, PrevKv = true },

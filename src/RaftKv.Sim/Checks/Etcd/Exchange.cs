@@ -36,6 +36,9 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>Whether no server has taken the call, so that it certainly had no effect.</summary>
     public bool WasRefused { get; set; }
 
+    /// <summary>Stands for the run of the server that has taken the call.</summary>
+    public object? Process { get; set; }
+
     /// <summary>How many snapshots the member had received when the call began, and when it last answered.</summary>
     public (int Before, int After) Snapshots { get; set; }
 
@@ -48,6 +51,7 @@ internal sealed class Exchange(string name, int member, string path)
 
     /// <summary>Whether the client does not know what the call has done.</summary>
     public bool IsUnknown => !HasEnded || Error?.Text.Contains("was applied", StringComparison.Ordinal) == true
+        || Error?.Text == EtcdError.NotForLearner.Text
         || (GrpcStatus?)Error?.Code is GrpcStatus.Unavailable or GrpcStatus.Cancelled or GrpcStatus.DeadlineExceeded;
 
     public override string ToString() =>

@@ -21,6 +21,9 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
         foreach (var (ticks, response) in call.Responses)
         {
             var header = response.Header;
+            // As in etcd, these may have no header.
+            if (header.MemberId == 0 && response is DefragmentResponse or MoveLeaderResponse or SnapshotResponse)
+                continue;
             var problem = Agree("the cluster's id", 0, header.ClusterId, call)
                 ?? Agree("its id", call.Member, header.MemberId, call)
                 ?? Agree("which server has that id", (long)header.MemberId, (ulong)call.Member + 1, call)
@@ -60,6 +63,8 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
 
     private string? Problem(Exchange call, object response, ResponseHeader header) => (call.Request, response) switch
     {
+        (_, StatusResponse or WatchResponse { WatchId: -1, Created: false })
+            when AnsweredWriteAfter(header.Revision, call) is { } write => $"the member had answered {write} before",
         (_, StatusResponse { Leader: not 0 } status) =>
             Agree($"the leader of term {status.RaftTerm}", 0, status.Leader, call),
         (HashKVRequest asked, HashKVResponse hash) =>
@@ -80,6 +85,11 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
             : null,
         _ => null,
     };
+
+    /// <summary>A later write that the same process has answered before a call began.</summary>
+    private Exchange? AnsweredWriteAfter(long revision, Exchange call) => calls.FirstOrDefault(
+        write => write.Process == call.Process && write.EndedTicks < call.CalledTicks
+            && write.Response is PutResponse put && put.Header.Revision > revision);
 
     private bool IsIgnored(Exchange change, MemberListResponse list) => (change.Request, change.Response) switch
     {

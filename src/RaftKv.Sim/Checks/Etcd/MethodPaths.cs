@@ -6,8 +6,9 @@ namespace RaftKv.Sim.Etcd;
 /// <summary>The gRPC methods of etcd, by the types of their requests.</summary>
 internal static class MethodPaths
 {
-    /// <summary>The only method that shares the type of its request with another one.</summary>
+    /// <summary>These two methods share the types of their requests with others.</summary>
     public const string Observe = "/v3electionpb.Election/Observe";
+    public const string RangeStream = "/etcdserverpb.KV/RangeStream";
 
     private static readonly FrozenDictionary<string, string> _paths = new[]
     {

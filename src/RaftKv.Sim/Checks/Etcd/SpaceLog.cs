@@ -68,7 +68,7 @@ internal sealed class SpaceLog
     private static Event[] Read(KvStateMachine machine) =>
     [
         .. from change in machine.ReadEvents(new KvScan(), machine.Revision).Events!.Changes
-           where change.Key.Span[0] != 0
+           where !change.Key.IsInternal
            select Event.Parser.ParseFrom(new Event { Kv = RangeConversion.ToKeyValue(change.Item) }.ToByteArray()),
     ];
 

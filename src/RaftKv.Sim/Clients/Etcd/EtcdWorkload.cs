@@ -148,7 +148,7 @@ internal sealed class EtcdWorkload : IWorkload
         if (_notes.Configuration.Workload.Keys > EtcdSettings.FewKeys && (incident.Number == 1 || operation.OneIn(12)))
             return keys.FillAsync(incident);
         return operation.Weighted<Func<Task>>(
-            (mix.Ranges, () => operation.CallAsync(keys.Range())),
+            (mix.Ranges, () => RangeOperations.RunAsync(operation, keys.Range())),
             (mix.Puts, () => operation.CallAsync(keys.Put(operation.Lease()))),
             (mix.Deletes, () => operation.CallAsync(keys.Delete())),
             (mix.Transactions, () => operation.CallAsync(keys.Transaction())),

@@ -73,7 +73,7 @@ internal sealed class KeyRequests(Operation operation)
         {
             Key = operation.OneIn(200) ? Empty : Key(operation.Choose(_keys)),
             PrevKv = operation.OneIn(3),
-            IgnoreValue = operation.OneIn(15) && lease >= 0,
+            IgnoreValue = operation.OneIn(15),
             IgnoreLease = operation.OneIn(10),
         };
         if (!put.IgnoreValue || operation.OneIn(10))
@@ -91,9 +91,8 @@ internal sealed class KeyRequests(Operation operation)
     /// <summary>Its puts share a lease, because a member reads the keys of each lease at another time.</summary>
     public TxnRequest Transaction()
     {
-        // Unlike etcd, RaftKv has no negative lease ids, and refuses one even in a branch that does not run.
         if (!operation.OneIn(10))
-            return WithoutVanishingKeys(Transaction(Math.Max(0, operation.Lease()), depth: 0));
+            return WithoutVanishingKeys(Transaction(operation.Lease(), depth: 0));
         var reads = new TxnRequest { Compare = { Compare() }, Success = { Read(), Read() }, Failure = { Read() } };
         foreach (var read in reads.Success.Concat(reads.Failure))
             read.RequestRange.Serializable = true;
@@ -139,7 +138,12 @@ internal sealed class KeyRequests(Operation operation)
         return transaction;
     }
 
-    private ByteString Key(int number) => CopyFromUtf8("k" + $"{number}".PadLeft($"{_keys}".Length, '0'));
+    private ByteString Key(int number) => number switch
+    {
+        0 when operation.Notes.Settings.HasAllKeys => CopyFromUtf8("\0a"),
+        1 when operation.Notes.Settings.HasAllKeys => CopyFromUtf8("\0raftkv0"),
+        _ => CopyFromUtf8("k" + $"{number}".PadLeft($"{_keys}".Length, '0')),
+    };
 
     private RequestOp Read() => new() { RequestRange = Range() };
 

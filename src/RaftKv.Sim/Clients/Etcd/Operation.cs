@@ -20,7 +20,8 @@ internal sealed class Operation(EtcdClient client, Incident incident)
     public Notes Notes => client.Notes;
 
     /// <summary>A lease id that no other operation has, and that no server chooses.</summary>
-    public long OwnLeaseId => (incident.Lane * 1_000_000L) + incident.Number;
+    public long OwnLeaseId => ((incident.Lane * 1_000_000L) + incident.Number)
+        * (Notes.Settings.HasAllKeys && incident.Number % 2 == 0 ? -1 : 1);
 
     public int Choose(int exclusiveMax) => _choose.Choose("etcd", exclusiveMax);
 
@@ -54,11 +55,11 @@ internal sealed class Operation(EtcdClient client, Incident incident)
     /// <summary>Makes a unary call as any user.</summary>
     public async Task<Exchange> CallAsync(IMessage request) => await CallAsync(request, await LogInAsync());
 
-    public async Task<Exchange> CallAsync(IMessage request, Login? login)
+    public async Task<Exchange> CallAsync(IMessage request, Login? login, string? path = null)
     {
         var latency = Notes.Configuration.Faults.Latency + Notes.Configuration.Faults.FlushLatency;
         var deadline = OneIn(20) ? latency * Choose(6) : client.ElectionTimeout * Pick(1, 2, 6);
-        var call = await client.EndAsync(Open(request, login), deadline);
+        var call = await client.EndAsync(Open(request, login, path), deadline);
         if (call.Error?.Code == Oracle.EtcdError.Unauthenticated && login is { Token: not null }
             && Notes.Logins[login.User] == login)
             Notes.Logins[login.User] = login with { Token = null };

@@ -8,7 +8,8 @@ namespace RaftKv.KeyValue;
 /// <see cref="KvRequestCodec"/>, and its limits as in <see cref="KvLimitsCodec"/>. Numbers are base-128 varints.
 /// Version 3, of the first release, has no quota among the limits. Version 6 has the fields of version 5, then a flag
 /// for <see cref="KvLimits.HasEtcdRules"/> and the ranges of <see cref="KvRequest.Forbidden"/>, of which it needs one,
-/// unless it is an Alarm. Decoding accepts exactly what encoding produces.
+/// unless it is an Alarm. Version 7 has the fields of version 6, for a request that needs <see cref="AllKeysRules"/>.
+/// Decoding accepts exactly what encoding produces.
 /// </summary>
 internal static class KvCommandCodec
 {
@@ -16,7 +17,8 @@ internal static class KvCommandCodec
     private const int WithoutHistory = 4;
     private const int WithHistory = 5;
     private const int WithEtcdRules = 6;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithEtcdRules);
+    private const int WithAllKeys = 7;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithAllKeys);
 
     /// <summary>Encodes a command. It must have passed <see cref="KvLimits.Problem(KvCommand)"/>.</summary>
     public static byte[] Encode(KvCommand command)
@@ -72,16 +74,19 @@ internal static class KvCommandCodec
 
     private static KvLimits ReadEnd(ref SpanReader reader, int version, ref KvRequest request)
     {
-        if (version != WithEtcdRules && version != VersionOf(request, version == FirstRelease, hasEtcdRules: false))
+        if (version == WithAllKeys)
+            request = AllKeysRules.Hide(request);
+        var least = VersionOf(request, version == FirstRelease, hasEtcdRules: false);
+        if (version == WithEtcdRules ? least == WithAllKeys : version != least)
             throw reader.Malformed("version", $"is {version} for a {request.Operation}");
         var limits = KvLimitsCodec.Read(ref reader, request, hasQuota: version != FirstRelease);
-        if (version == WithEtcdRules)
+        if (version >= WithEtcdRules)
         {
             limits = limits with { HasEtcdRules = reader.Flag("whether etcd's rules apply") };
             request = request with { Forbidden = KvRequestCodec.ReadRanges(ref reader) };
             if (limits.HasEtcdRules
                 ? !KnowsEtcdRules(request)
-                : request.Forbidden is null && request.Operation != KvOperation.Alarm)
+                : request.Forbidden is null && least < WithEtcdRules)
                 throw reader.Malformed("version", $"is {version} for a {request.Operation}");
         }
 
@@ -93,7 +98,8 @@ internal static class KvCommandCodec
         request.Operation is KvOperation.Transaction or KvOperation.DeleteRange;
 
     private static int VersionOf(KvRequest request, bool isOfFirstRelease, bool hasEtcdRules) =>
-        (hasEtcdRules && KnowsEtcdRules(request)) || request.Forbidden is { Count: > 0 }
+        AllKeysRules.AreNeededBy(request) ? WithAllKeys
+        : (hasEtcdRules && KnowsEtcdRules(request)) || request.Forbidden is { Count: > 0 }
             || request.Operation == KvOperation.Alarm ? WithEtcdRules
         : request.NeedsHistory ? WithHistory
         : isOfFirstRelease ? FirstRelease
@@ -109,7 +115,7 @@ internal static class KvCommandCodec
         writer.Varint(command.RequestId.Value - command.FirstUnacknowledged.Value);
         KvRequestCodec.Write(ref writer, command.Request);
         KvLimitsCodec.Write(ref writer, command.Request, command.Limits, hasQuota: version != FirstRelease);
-        if (version != WithEtcdRules)
+        if (version < WithEtcdRules)
             return;
         writer.Flag(command.Limits.HasEtcdRules && KnowsEtcdRules(command.Request));
         KvRequestCodec.Write(ref writer, command.Request.Forbidden ?? []);

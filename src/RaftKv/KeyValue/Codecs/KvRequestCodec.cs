@@ -96,14 +96,14 @@ internal static class KvRequestCodec
                 : throw reader.Malformed("alarm", "is of an unknown kind"),
             KvOperation.GrantLease => ReadGrant(ref reader),
             KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases =>
-                new KvRequest(operation, KvKey.Empty) { Lease = reader.Number("lease") },
+                new KvRequest(operation, KvKey.Empty) { Lease = (long)reader.Varint("lease") },
             _ => ReadSimple(ref reader, bytes, operation),
         };
         if (hasOptions && operation is not (KvOperation.Scan or KvOperation.Transaction))
         {
             request = request with
             {
-                Lease = reader.Number("lease"),
+                Lease = (long)reader.Varint("lease"),
                 KeepValue = reader.Flag("whether to keep the value"),
                 KeepLease = reader.Flag("whether to keep the lease"),
                 ReturnPrevious = reader.Flag("whether to return the previous keys"),
@@ -158,7 +158,7 @@ internal static class KvRequestCodec
 
     private static KvRequest ReadGrant(ref SpanReader reader)
     {
-        var id = reader.Number("lease");
+        var id = (long)reader.Varint("lease");
         var timeMs = reader.Number("time to live");
         return timeMs <= (long)KvLimits.LongestLease.TotalMilliseconds
             ? KvRequest.GrantLease(TimeSpan.FromMilliseconds(timeMs), id)

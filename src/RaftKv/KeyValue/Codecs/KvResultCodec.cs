@@ -71,7 +71,7 @@ internal static class KvResultCodec
                 var leases = new KvLease[reader.Count("number of leases", MinLeaseBytes)];
                 for (var i = 0; i < leases.Length; i++)
                 {
-                    var (id, ttlMs) = (reader.Number("lease"), reader.Number("time to live"));
+                    var (id, ttlMs) = ((long)reader.Varint("lease"), reader.Number("time to live"));
                     if (ttlMs > (long)KvLimits.LongestLease.TotalMilliseconds)
                         throw reader.Malformed("time to live", $"is {ttlMs} ms");
                     var ttl = TimeSpan.FromMilliseconds(ttlMs);
@@ -131,7 +131,7 @@ internal static class KvResultCodec
         CreateRevision = reader.Number("create revision"),
         ModRevision = reader.Number("revision"),
         Version = reader.Number("version"),
-        Lease = reader.Number("lease"),
+        Lease = (long)reader.Varint("lease"),
     };
 
     /// <summary>Writes the revisions, the version and the lease of a key.</summary>

@@ -54,7 +54,7 @@ internal sealed class KvCompares(KvState state, KvRun run)
         {
             if (run.IsRefused || !range.Reaches(entry.Key))
                 break;
-            if (!KvCondition.Holds(state, compare, entry))
+            if (!range.Hides(entry.Key) && !KvCondition.Holds(state, compare, entry))
                 return false;
         }
 

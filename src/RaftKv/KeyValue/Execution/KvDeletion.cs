@@ -27,7 +27,7 @@ internal sealed class KvDeletion(KvState state)
     {
         // After each deletion, the enumeration would have to search its place again.
         var slice = state.Store.InKeyOrder(range.First).TakeWhile(entry => range.Reaches(entry.Key))
-            .Take(_left + 1).ToList();
+            .Where(entry => !range.Hides(entry.Key)).Take(_left + 1).ToList();
         _range = slice.Count > _left ? range : null;
         for (var i = 0; i < slice.Count && _left > 0; i++, _left--)
             state.Delete(slice[i]);

@@ -70,6 +70,8 @@ internal sealed class KvReads(KvState state, KvRun run)
         {
             if (run.IsRefused || !range.Reaches(entry.Key))
                 break;
+            if (range.Hides(entry.Key))
+                continue;
             _readBytes += entry.Key.Length + entry.Length + ItemBytes;
             if (count > 1)
                 CheckSize();

@@ -11,7 +11,8 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
         if (range.Single is { } key)
             return state.Store.Find(key) is null ? 0 : 1;
         var end = range.End is { } bound ? state.Store.CountBefore(bound) : state.Store.Count;
-        return Math.Max(0, end - (range.First.Length == 0 ? 0 : state.Store.CountBefore(range.First)));
+        var within = Math.Max(0, end - (range.First.Length == 0 ? 0 : state.Store.CountBefore(range.First)));
+        return range.HidesInternalKeys ? within - CountHidden(range) : within;
     }
 
     /// <summary>Reads a page of a range.</summary>
@@ -85,6 +86,13 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
         return new KvEvents(events, Math.Max(last, state.Revision));
     }
 
+    private int CountHidden(KvScan range)
+    {
+        var bounds = range with { HidesInternalKeys = false };
+        return state.Store.InKeyOrder(new KvKey(KvKey.InternalPrefix)).TakeWhile(entry => entry.Key.IsInternal)
+            .Count(entry => bounds.Contains(entry.Key.Span));
+    }
+
     /// <summary>The record so many places after another. It takes one step for each block of the history.</summary>
     private long Skip(long number, long records)
     {
@@ -117,6 +125,8 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
         {
             if (!range.Reaches(entry.Key))
                 break;
+            if (range.Hides(entry.Key))
+                continue;
             bytes += entry.Key.Length + entry.Length;
             if (items.Count == most || (items.Count > 0 && bytes > mostBytes))
                 return new KvPage(items, entry.Key) { Count = Count(range) };
@@ -140,7 +150,7 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
                 continue;
             if (visited++ == state.Sizes.VisitedRecords)
                 return new KvPage(items, entry.Key) { Count = count };
-            if (state.ItemAt(entry, isDeleted, range.Revision) is not { } item)
+            if (range.Hides(entry.Key) || state.ItemAt(entry, isDeleted, range.Revision) is not { } item)
                 continue;
             bytes += item.Key.Length + item.Value.Length;
             if (items.Count == most || (items.Count > 0 && bytes > mostBytes))

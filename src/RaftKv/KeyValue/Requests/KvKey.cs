@@ -37,6 +37,9 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     /// <summary>The beginning of the keys that belong to the cluster itself.</summary>
     internal static ReadOnlySpan<byte> InternalPrefix => "\0raftkv/"u8;
 
+    /// <summary>The first key after those that belong to the cluster itself.</summary>
+    internal static KvKey AfterInternal { get; } = new KvKey(InternalPrefix).After!;
+
     internal ReadOnlySpan<byte> Span => _bytes;
 
     /// <summary>Whether the key belongs to the cluster itself.</summary>

@@ -68,8 +68,21 @@ public sealed record KvLimits
     /// <summary>The highest <see cref="MaxTransactionOperations"/>.</summary>
     internal const int HighestTransactionOperations = 10_000;
 
-    /// <summary>The most bytes that a request of the etcd API can write, and that its transaction can read.</summary>
-    internal const int HighestEtcdBytes = 7 * 1024 * 1024;
+    /// <summary>The most parts of a transaction of the etcd API: its compares, and two branches.</summary>
+    internal const int HighestEtcdOperations = 3 * HighestTransactionOperations;
+
+    /// <summary>The most bytes that a request of the etcd API can write.</summary>
+    internal const int HighestEtcdBytes = 10 * 1024 * 1024;
+
+    /// <summary>The limit that marks a paged result in a command. All members must agree.</summary>
+    private const int PagedResultBytes = 7 * 1024 * 1024;
+
+    /// <summary>Whether these are the limits of <see cref="ForEtcd"/>. A command does not contain this.</summary>
+    internal bool AreOfEtcd { get; init; }
+
+    /// <summary>The most bytes of keys and values in the request of a Transaction.</summary>
+    internal int MaxTransactionRequestBytes =>
+        AreOfEtcd && MaxTransactionBytes == PagedResultBytes ? HighestEtcdBytes : MaxTransactionBytes;
 
     /// <summary>
     /// Whether a Transaction or DeleteRange runs as in etcd: all compares see the state before the outermost
@@ -81,7 +94,7 @@ public sealed record KvLimits
     /// Whether a result ends when it is full, and its caller reads the rest from its own replica. Commands of version 6
     /// have no field for this: they say it by etcd's rules with etcd's limit.
     /// </summary>
-    internal bool HasPagedResults => HasEtcdRules && MaxTransactionBytes == HighestEtcdBytes;
+    internal bool HasPagedResults => HasEtcdRules && MaxTransactionBytes == PagedResultBytes;
 
     /// <summary>The longest time to live of a lease, as in etcd.</summary>
     internal static readonly TimeSpan LongestLease = TimeSpan.FromSeconds(9_000_000_000);
@@ -115,10 +128,11 @@ public sealed record KvLimits
     {
         MaxKeyBytes = OperatorsLimitOr(HighestEtcdBytes, MaxKeyBytes, Default.MaxKeyBytes),
         MaxValueBytes = OperatorsLimitOr(HighestEtcdBytes, MaxValueBytes, Default.MaxValueBytes),
-        MaxTransactionBytes = OperatorsLimitOr(HighestEtcdBytes, MaxTransactionBytes, Default.MaxTransactionBytes),
+        MaxTransactionBytes = OperatorsLimitOr(PagedResultBytes, MaxTransactionBytes, Default.MaxTransactionBytes),
         MaxTransactionOperations = OperatorsLimitOr(
-            HighestTransactionOperations, MaxTransactionOperations, Default.MaxTransactionOperations),
+            HighestEtcdOperations, MaxTransactionOperations, Default.MaxTransactionOperations),
         HasEtcdRules = hasEtcdRules,
+        AreOfEtcd = true,
     };
 
     /// <summary>The most bytes of keys and values in one command or its response.</summary>

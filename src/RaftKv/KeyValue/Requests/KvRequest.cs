@@ -119,7 +119,7 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// <summary>The leases that the request may renew, revoke, or put a key on.</summary>
     internal IEnumerable<long> Leases =>
         Transaction is { } parts ? parts.Then.Concat(parts.Else).SelectMany(part => part.Leases)
-        : Lease > 0 && Operation is KvOperation.Put or KvOperation.KeepLease or KvOperation.RevokeLease ? [Lease]
+        : Lease != 0 && Operation is KvOperation.Put or KvOperation.KeepLease or KvOperation.RevokeLease ? [Lease]
         : [];
 
     /// <summary>Whether the operation works on one key without a condition.</summary>

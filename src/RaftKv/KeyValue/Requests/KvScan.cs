@@ -29,12 +29,20 @@ public sealed record KvScan
     /// <summary>Whether the range has an option that older releases do not know.</summary>
     internal bool HasOptions => Revision != 0 || CountOnly;
 
+    /// <summary>Whether the range passes over the cluster's own keys. See <see cref="AllKeysRules"/>.</summary>
+    internal bool HidesInternalKeys { get; init; }
+
+    /// <summary>Whether the range can contain one of the cluster's own keys.</summary>
+    internal bool CoversInternalKeys => !HidesInternalKeys && First < KvKey.AfterInternal
+        && (End is not { } end || end.Span.SequenceCompareTo(KvKey.InternalPrefix) > 0);
+
     /// <summary>The first possible key of the range.</summary>
     public KvKey First => From < Prefix ? Prefix : From;
 
     /// <summary>The only possible key of the range; <see langword="null"/> if there can be several.</summary>
     internal KvKey? Single =>
         To is not null && To.Length == From.Length + 1 && To.Span[^1] == 0 && To.StartsWith(From) && Prefix.Length == 0
+        && !HidesInternalKeys
             ? From
             : null;
 
@@ -44,13 +52,20 @@ public sealed record KvScan
     /// <summary>The range that contains one key.</summary>
     public static KvScan Of(KvKey key) => new() { From = key, To = key.Next };
 
-    /// <summary>Whether a key is in the range. The key must not be less than <see cref="First"/>.</summary>
+    /// <summary>The same range without the cluster's own keys.</summary>
+    internal KvScan WithoutInternalKeys() => CoversInternalKeys ? this with { HidesInternalKeys = true } : this;
+
+    /// <summary>Whether the range passes over a key between its bounds.</summary>
+    internal bool Hides(KvKey key) => HidesInternalKeys && key.IsInternal;
+
+    /// <summary>Whether a key is within the bounds. The key must not be less than <see cref="First"/>.</summary>
     internal bool Reaches(KvKey key) => key.StartsWith(Prefix) && (To is null || key < To);
 
     /// <summary>Whether a key is in the range.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) =>
         key.StartsWith(Prefix.Span) && key.SequenceCompareTo(From.Span) >= 0
-        && (To is null || key.SequenceCompareTo(To.Span) < 0);
+        && (To is null || key.SequenceCompareTo(To.Span) < 0)
+        && !(HidesInternalKeys && key.StartsWith(KvKey.InternalPrefix));
 
     /// <inheritdoc/>
     public override string ToString() =>

@@ -36,15 +36,16 @@ internal readonly struct RequestCheck(KvLimits limits)
         _ => $"operation {(byte)request.Operation} is unknown",
     };
 
-    private static KvProblem? OfLeaseId(long id, long lowest) =>
-        id < lowest ? new KvRefusal(KvReason.InvalidLeaseId, unchecked((ulong)id)) : null;
+    private KvProblem? OfLeaseId(long id, long lowest) => id >= lowest || (id < 0 && limits.AreOfEtcd)
+        ? null
+        : new KvRefusal(KvReason.InvalidLeaseId, unchecked((ulong)id));
 
     private static KvProblem? OfTimeToLive(TimeSpan time) =>
         time < TimeSpan.FromMilliseconds(1) || time > KvLimits.LongestLease
             ? $"a lease of {time} is not between 1 ms and {KvLimits.LongestLease.TotalSeconds} s"
             : null;
 
-    private static KvProblem? OfOptions(KvRequest request)
+    private KvProblem? OfOptions(KvRequest request)
     {
         if (!request.HasOptions)
             return null;
@@ -102,13 +103,17 @@ internal readonly struct RequestCheck(KvLimits limits)
         long bytes = 0;
         return KvProblem.IfAbove(limits.MaxTransactionOperations, transaction.Count, KvReason.TooManyOperations)
             ?? OfParts(transaction, ref bytes, depth: 1)
-            ?? KvProblem.IfAbove(limits.MaxTransactionBytes, bytes, KvReason.TransactionTooLarge);
+            ?? KvProblem.IfAbove(limits.MaxTransactionRequestBytes, bytes, KvReason.TransactionTooLarge);
     }
 
     private KvProblem? OfParts(KvTransaction transaction, ref long bytes, int depth)
     {
         if (KvProblem.IfAbove(KvTransaction.MaxDepth, depth, KvReason.NestedTooDeep) is { } tooDeep)
             return tooDeep;
+        // No replica could decode a longer list.
+        var longest = Math.Max(transaction.Compares.Count, Math.Max(transaction.Then.Count, transaction.Else.Count));
+        if (KvProblem.IfAbove(KvLimits.HighestTransactionOperations, longest, KvReason.TooManyOperations) is { } many)
+            return many;
         foreach (var compare in transaction.Compares)
         {
             var expectedBytes = compare.Expected?.Length ?? 0;

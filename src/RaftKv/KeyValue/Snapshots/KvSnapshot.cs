@@ -129,7 +129,10 @@ internal static class KvSnapshot
         var leases = reader.Count("number of leases", 3);
         for (long i = 0, last = 0; i < leases; i++)
         {
-            last = reader.Number("lease", last + 1, long.MaxValue);
+            var id = (long)reader.Varint("lease");
+            if (id == 0 || (i > 0 && id <= last))
+                throw reader.Malformed("lease", $"is {id}");
+            last = id;
             ended?.Remove(last);
             state.Leases.Set(
                 last, reader.Number("time to live", 1, (long)KvLimits.LongestLease.TotalMilliseconds),

@@ -22,13 +22,14 @@ internal static class InternalKeys
     public static KvScan All { get; } = new() { Prefix = new(KvKey.InternalPrefix) };
 
     /// <summary>The first key after them.</summary>
-    public static KvKey End { get; } = All.End!;
+    public static KvKey End { get; } = KvKey.AfterInternal;
 
     /// <summary>Whether a range may contain an internal key.</summary>
-    public static bool Overlaps(KvScan range) => range.First < End && (range.End is not { } end || end > All.First);
+    public static bool Overlaps(KvScan range) => range.CoversInternalKeys;
 
     /// <summary>Whether a range can contain internal keys only.</summary>
-    public static bool Encloses(KvScan range) => range.First.IsInternal && range.End is { } end && end <= End;
+    public static bool Encloses(KvScan range) =>
+        !range.HidesInternalKeys && range.First.IsInternal && range.End is { } end && end <= End;
 
     /// <summary>
     /// Whether a request could read or change an internal key. A wider scan or watch does not, because

@@ -242,6 +242,10 @@ public sealed class KvServer : IDisposable
             return new(_referral.To(Replica.Raft.Leader));
         if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
             command = command with { Request = command.Request with { Forbidden = null } };
+        if ((command.Request.IsOfEtcd ? AllKeysGate.Pass(command.Request, this) : command.Request) is not { } passed)
+            return new(AllKeysGate.Closed);
+        if (!ReferenceEquals(passed, command.Request))
+            command = command with { Request = passed };
         var limits = LimitsOf(command.Request);
         if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)

@@ -12,6 +12,9 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft)
     /// <summary>Whether commands may have etcd's rules, forbidden ranges and alarms.</summary>
     public bool AllowEtcdRules => AllHave(ProtocolVersions.WithEtcdRules);
 
+    /// <summary>Whether commands may need <see cref="KeyValue.AllKeysRules"/>.</summary>
+    public bool AllowAllKeys => AllHave(ProtocolVersions.WithAllKeys);
+
     /// <summary>Whether a configuration may have notes. All members have read those that it has already.</summary>
     public bool AllowNotes => raft.Configuration.HasNotes || AllHave(ProtocolVersions.WithNotes);
 

@@ -7,11 +7,26 @@ using static RaftKv.Scenarios.Etcd.UsersLab;
 
 namespace RaftKv.Scenarios.Etcd;
 
-/// <summary>A secret that has leaked can be replaced.</summary>
+/// <summary>Tokens live while they are used, and a secret that has leaked can be replaced.</summary>
 public sealed class TokenTests
 {
     private static readonly WatchRequest _watch = new() { CreateRequest = new() { Key = Bytes("k") } };
     private static readonly RangeRequest _get = new() { Key = Bytes("k") };
+
+    [Fact]
+    public void A_token_ends_an_hour_after_its_last_use() => Run(async lab =>
+    {
+        var token = await lab.LogInAsync("root", RootPassword);
+        for (var use = 0; use < 2; use++)
+        {
+            await Task.Delay(TimeSpan.FromMinutes(59), lab.Platform.Time);
+            Assert.Null(await lab.RunAsync(_get, new ScriptedCall(_get, token: token)));
+        }
+
+        await Task.Delay(TimeSpan.FromMinutes(61), lab.Platform.Time);
+        Assert.Equal(
+            GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
+    });
 
     [Fact]
     public void Root_ends_all_tokens_and_their_streams() => Run(async lab =>

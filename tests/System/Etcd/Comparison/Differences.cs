@@ -12,22 +12,26 @@ internal static class Differences
 {
     public static readonly Difference[] Table =
     [
-        new("a change of users or roles", "takes no revision", "takes a revision without events")
+        new("a change of users or roles", "takes no revision",
+            "takes a revision without events. Users are stored as a key, so each backup has them")
         {
             Change = TakesRevision,
         },
-        new("keys that begin with a zero byte, lease ids below 0, control characters in names, unknown compares",
-            "accepted",
-            "refused, even in a branch of a transaction that does not run. A put with a lease id below 0 "
-            + "fails with \"requested lease not found\"") { Refusal = RefusedValue },
-        new("a request over 1.5 MiB (`EtcdMaxRequestBytes`)", "refused if it writes",
-            "refused. `MaxKeyBytes` and `MaxValueBytes` apply, too, if they differ from their defaults")
+        new("keys that begin with `\\0raftkv/`", "accepted",
+            "refused, and no range shows them. The users are stored there"),
+        new("control characters in names, unknown compares", "accepted",
+            "refused, even in a branch that does not run. Such a name could forge a line of a log")
+        {
+            Refusal = RefusedValue,
+        },
+        new("a request over `--max-request-bytes`", "refused if it writes",
+            "always refused, before it takes memory. `MaxKeyBytes` and `MaxValueBytes` apply, too, if you change "
+            + "them")
         {
             Change = (call, step) => call.Request.CalculateSize() > Situation.Model.MaxRequestBytes
                 ? new Step(call.State, EtcdError.RequestTooLarge) : step,
         },
-        new("a transaction", "128 in each list, 128 deep",
-            "128 in each list (`EtcdMaxTransactionOperations`), 16 deep")
+        new("nested transactions", "128 deep", "16 deep, so that no request can exhaust a member's stack")
         {
             Refusal = call => Depth(call.Request) > 16 ? EtcdError.TooManyOperations : null,
         },
@@ -35,47 +39,57 @@ internal static class Differences
         {
             Rewrite = WithoutNegativeRevisions,
         },
-        new("compaction", "on request or by a setting",
-            "the same with `raftkv etcd`; `serve` also compacts beyond `MaxHistoryMegabytes`. "
-            + "Revision 1 counts as compacted from the start")
+        new("compacting revision 1", "succeeds once", "\"compacted\", because there is nothing to free")
         {
             Refusal = call => call.Request is CompactionRequest { Revision: 0 or 1 } ? EtcdError.Compacted : null,
         },
-        new("events of the compacted revision", "have no `prev_kv`", "have it") { Watched = keys => keys.Compact(-1) },
-        new("leases that expire at the same time", "take a revision each", "share one"),
+        new("events of the compacted revision", "have no `prev_kv`", "have it, so the watcher need not list again")
+        {
+            Watched = keys => keys.Compact(-1),
+        },
+        new("leases that expire at the same time", "take a revision each", "share one, so many of them end on time"),
         new("errors of `Lock` and `Election`", "have the code `Unknown`. A refused campaign can leave its key",
-            "have the code that `KV` gives them, and leave no key") { Change = FailsCleanly },
-        new("granting a role the same range again", "can keep the old permission beside the new one", "replaces it")
+            "have the code that `KV` gives them, and leave no key")
+        {
+            Change = FailsCleanly,
+        },
+        new("granting a role the same range again", "can keep the old permission, too",
+            "replaces it, so a right can be narrowed")
         {
             Change = ReplacesPermission,
         },
-        new("`UserAdd` without `password`", "ignores `hashedPassword` and sets the empty password",
-            "takes `hashedPassword`, and refuses what is no bcrypt hash. A hash may have a cost of at most 16")
+        new("`UserAdd` with only `hashedPassword`", "sets the empty password",
+            "takes a bcrypt hash with a cost of at most 16")
         {
             Refusal = RefusedHash,
         },
-        new("tokens of users", "end 5 minutes after the last use", "end after an hour, except in an open stream"),
+        new("an unused token", "ends after 5 minutes",
+            "ends after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
-            "\"too many requests\" beyond `EtcdRangeMegabytes`; one alone may take the "
-            + "[free memory](operations.md#memory-and-disk)"
-            + ". A call that has written says \"the request was applied\""),
-        new("progress of idle watches", "every 10 minutes", "every 5 seconds"),
-        new("renewing a lease", "in the leader's memory", "waits for a flush, which it shares with others"),
-        new("backup", "`etcdctl snapshot save`",
-            "[the same](#move-in-and-out), but without passwords of more than 72 bytes. "
-            + "[`raftkv snapshot save`](operations.md#back-up-and-restore) keeps them"),
-        new("`member add`", "adds a voter or a learner",
-            "the same with [`raftkv etcd`](#etcds-command-line), for any number of learners. With `serve`, it "
-            + "adds a learner: start it with `serve --join`, then call `member promote`. "
-            + "`member list` names it `nodeN`, and shows it as started before it runs"),
+            "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
+            + "memory](operations.md#memory-and-disk). A call that has written says \"the request was applied\""),
+        new("a watch of many old events", "one response, which may exceed the client's limit",
+            "responses of about 1 MiB, each with whole revisions"),
+        new("progress of idle watches", "every 10 minutes",
+            "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
+        new("renewing a lease", "in the leader's memory",
+            "waits for a flush, so an election does not extend the lease"),
+        new("`member add`", "one learner; refused in an unhealthy cluster",
+            "any number of learners. A new member never counts before it has caught up, so adding one is always "
+            + "safe"),
+        new("peer URLs", "several, with or without TLS",
+            "one for each member. All use TLS or none does, so no link stays open by mistake"),
         new("ids of members", "differ between clusters",
-            "repeat in clusters of the same `ClusterId`, which all of `raftkv etcd` have"),
+            "repeat in other clusters, and follow from the id that `raftkv` commands take"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits keys, values and history, as [the memory](operations.md#how-much-memory-a-store-needs) "
-            + "may do earlier. A refused write changes nothing. "
-            + "`serve` raises NOSPACE only if `MaxHistoryMegabytes` is 0"),
+            "limits keys, values and history, as [the memory](operations.md#how-much-memory-a-store-needs) may do"
+            + " earlier. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
-            "NOSPACE refuses them, and leases expire"),
+            "NOSPACE refuses them, and leases expire, so locks stay safe"),
+        new("gRPC health without a leader", "SERVING", "NOT_SERVING, so that balancers choose another member"),
+        new("the database file", "has a storage version, a hash, `defrag` and `Downgrade`",
+            "there is none. A compaction frees the memory, and `HashKV` compares RaftKv's members only with each "
+            + "other"),
     ];
 
     /// <summary>These errors come before a row's refusal, and have their own codes in Lock and Election.</summary>
@@ -114,30 +128,15 @@ internal static class Differences
         return new Step(step.State with { Keys = keys }, Answer.Of(step.Answer.Response!, keys.Revision));
     }
 
-    /// <summary>The first value that is refused. RaftKv looks at all keys before any lease.</summary>
+    /// <summary>The first value that is refused.</summary>
     private static EtcdError? RefusedValue(Situation call) => call.Parts.Select(part => part switch
     {
         Compare compare when !Enum.IsDefined(compare.Result) || !Enum.IsDefined(compare.Target) =>
             Invalid("etcdserver: invalid compare"),
-        Compare { RangeEnd.IsEmpty: true } compare => Reserved(compare.Key),
-        PutRequest put => Reserved(put.Key),
-        DeleteRangeRequest { RangeEnd.IsEmpty: true } delete => Reserved(delete.Key),
-        UnlockRequest unlock => Reserved(unlock.Key),
-        ProclaimRequest { Leader: { } leader } => Reserved(leader.Key),
-        ResignRequest { Leader: { } leader } => Reserved(leader.Key),
         AuthUserAddRequest add => Unprintable(add.Name),
         AuthRoleAddRequest add => Unprintable(add.Name),
         _ => null,
-    }).Concat(call.Parts.Select(part => part switch
-    {
-        PutRequest { Lease: < 0 } => EtcdError.LeaseNotFound,
-        LeaseGrantRequest { ID: < 0, TTL: <= 9_000_000_000 } =>
-            Invalid("etcdserver: lease ids below 0 are not supported"),
-        _ => null,
-    })).FirstOrDefault(error => error is not null);
-
-    private static EtcdError? Reserved(ByteString key) =>
-        key.Span is [0, ..] ? Invalid("etcdserver: keys that begin with a zero byte are reserved") : null;
+    }).FirstOrDefault(error => error is not null);
 
     private static EtcdError? Unprintable(string name) =>
         name.Any(char.IsControl) ? Invalid("etcdserver: the name has a control character") : null;

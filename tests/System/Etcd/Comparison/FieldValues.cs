@@ -9,7 +9,7 @@ internal sealed class FieldValues(Random random)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
     private static readonly ByteString[] _keys =
-        [.. new[] { "\u0001", "a", "a\0", "a/1", "ab", "b", "b\u00ff", "c", "\u00ff", "\u00ff\u00ff" }.Select(Bytes)];
+        [.. new[] { "\0\0", "a", "a\0", "a/1", "ab", "b", "b\u00ff", "c", "\u00ff", "\u00ff\u00ff" }.Select(Bytes)];
 
     /// <summary>How often a field has a value that is refused, or is at a limit. It differs between seeds.</summary>
     private readonly double _oddness = new[] { 0.005, 0.02, 0.06 }[random.Next(3)];
@@ -65,7 +65,7 @@ internal sealed class FieldValues(Random random)
     };
 
     /// <summary>The id of a lease that may exist. A double cannot hold the fourth.</summary>
-    public long LeaseId() => !IsOdd() ? OneOf(1, 2, 255, (1L << 53) + 1, long.MaxValue) : OneOf(0, -1, long.MinValue);
+    public long LeaseId() => !IsOdd() ? OneOf(1, -2, 255, (1L << 53) + 1, long.MaxValue) : OneOf(0, -1, long.MinValue);
 
     /// <summary>The id of a lease that mostly exists.</summary>
     public long Lease() => Keys.Leases.IsEmpty || Chance(0.1) ? LeaseId() : OneOf([.. Keys.Leases.Keys]);

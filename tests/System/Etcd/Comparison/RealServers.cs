@@ -53,6 +53,21 @@ internal sealed class RealServers : IAsyncDisposable
         return await ReadyAsync(_port + 3, () => _node.IsCompleted);
     }
 
+    /// <summary>Starts RaftKv as <c>raftkv etcd</c> does.</summary>
+    public async Task<string> StartRaftKvWithFlagsAsync()
+    {
+        var (clients, peers) = ($"http://127.0.0.1:{_port + 3}", $"http://127.0.0.1:{_port + 2}");
+        string[] flags =
+        [
+            "--data-dir", Path.Combine(_directory.FullName, "raftkv"), "--log-level", "error",
+            "--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
+            "--initial-advertise-peer-urls", peers,
+        ];
+        var settings = new EtcdSettings(EtcdArguments.Parse(flags, new Dictionary<string, string>()));
+        _node = NodeHost.RunAsync(settings, _stop.Token);
+        return await ReadyAsync(_port + 3, () => _node.IsCompleted);
+    }
+
     public async ValueTask DisposeAsync()
     {
         _etcd?.Kill();

@@ -51,6 +51,7 @@ internal sealed class EtcdMembers
         var exchange = client.Exchange;
         if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
             return null;
+        exchange.Process = port.Services;
         var before = port.Snapshots;
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
@@ -15,6 +16,7 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     private readonly Queue<byte[]?> _requests = [];
     private readonly List<IMessage> _responses = [];
     private readonly Signal _changed = new();
+    private readonly RangeResponse _range = new();
     private int _unread;
 
     public ClientCall Client => client;
@@ -65,8 +67,19 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
         null);
 
     /// <summary>Keeps a copy, because the server may use the memory of a response again.</summary>
-    public override void Write(IMessage response) =>
-        _responses.Add(response.Descriptor.Parser.ParseFrom(response.ToByteArray()));
+    public override void Write(IMessage response)
+    {
+        if (response is not RangeStreamResponse { RangeResponse: var part })
+        {
+            _responses.Add(response.Descriptor.Parser.ParseFrom(response.ToByteArray()));
+            return;
+        }
+
+        // The client merges the parts of a range. Only the last one has a header.
+        _range.MergeFrom(part.ToByteArray());
+        if (part.Header is not null)
+            _responses.Add(_range);
+    }
 
     public override async ValueTask FlushAsync()
     {

@@ -1,0 +1,72 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd.Services;
+using RaftKv.Etcd.Users;
+using RaftKv.Maintenance;
+using RaftKv.Server;
+
+namespace RaftKv.Etcd.Calls;
+
+/// <summary>The refusals of a member with <see cref="EtcdLimits.HasEtcdFlags"/>. Without them, it has none.</summary>
+internal sealed class MemberRules(Store store, KvServerOptions node, UserRules users)
+{
+    /// <summary>As in etcd, a learner with this share of the log is in sync.</summary>
+    private const double ReadyShare = 0.9;
+
+    private bool Apply => store.Limits.HasEtcdFlags;
+
+    private Raft Raft => store.Server.Replica.Raft;
+
+    /// <summary>A member that was added as a voter passes through the role of a learner unseen.</summary>
+    public static bool IsLearner(Member member) =>
+        member.Role == MemberRole.Learner && MemberProfile.Of(member) is not { AwaitsVote: true };
+
+    /// <summary>Clients take a call to another member after this error.</summary>
+    public void RequireVoter()
+    {
+        if (Apply && Raft.Configuration.Find(Raft.Id) is { } self && IsLearner(self))
+            throw EtcdException.Of(GrpcStatus.FailedPrecondition, "rpc not supported for learner");
+    }
+
+    public void RequireLeader()
+    {
+        if (Apply && Raft.Role != Role.Leader)
+            throw EtcdException.Of(GrpcStatus.FailedPrecondition, "not leader");
+    }
+
+    /// <summary>Requires any user, for a call that must answer without a leader.</summary>
+    public void RequireLogin(Call call)
+    {
+        if (!Apply)
+            return;
+        // A member that has found no leader since its start has only the users of its own copy.
+        if (users.Current is not null || RestoredUsers.Of(store.Server.StateMachine).Enabled)
+            _ = call.Access;
+    }
+
+    /// <summary>Refuses a promotion at once. The leader would wait for the learner longer than a client does.</summary>
+    public async Task RequireInSyncAsync(Member learner)
+    {
+        if (!Apply)
+            return;
+        var needed = Raft.CommitIndex.Value * ReadyShare;
+        if (await AskAsync([learner.Address]) is not [{ Status: { } status }] || status.Commit.Value + 1 < needed)
+            throw Failures.LearnerNotInSync();
+    }
+
+    /// <summary>Asks the others whether they have removed this member while it was down or cut off.</summary>
+    public async Task<bool> IsRemovedAsync()
+    {
+        if (!Apply)
+            return false;
+        var self = Raft.Id;
+        var others = Raft.Configuration.Members.Where(member => member.Id != self).Select(member => member.Address);
+        var answers = await AskAsync([.. others]);
+        // Ids are never used twice, so a committed configuration that has passed this one is final.
+        return answers.Any(answer => answer.Status is { Configuration: var members } status
+            && status.ConfigurationIndex <= status.Commit && members.HighestId >= self
+            && members.Find(self) is null);
+    }
+
+    private Task<ServerAnswer[]> AskAsync(string[] addresses) =>
+        MemberCalls.AskAsync(store.Platform, node, addresses, store.Server.Node.Founding, store.Server.Node.Life);
+}

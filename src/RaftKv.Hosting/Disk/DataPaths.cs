@@ -1,0 +1,137 @@
+using System.Security.Cryptography;
+using RaftKv.Storage;
+
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>
+/// The places of a node's files. They share the data directory, unless that records a directory of the log. Both then
+/// have the same random mark, so that a node never takes a missing volume or another node's log for its own.
+/// </summary>
+/// <param name="Data">The data directory.</param>
+/// <param name="Log">The directory of the log.</param>
+internal sealed record DataPaths(string Data, string Log)
+{
+    /// <summary>The file in the data directory. Its two lines have the mark and the directory of the log.</summary>
+    public const string RecordName = "log-directory";
+
+    /// <summary>The file in the directory of the log with the mark.</summary>
+    public const string MarkName = "owner";
+
+    /// <summary>Whether the log has a directory of its own.</summary>
+    public bool IsSplit => Log != Data;
+
+    /// <summary>Reads a data directory's record, and checks nothing.</summary>
+    public static DataPaths Read(string directory) => new(directory, ReadRecord(directory)?.Log ?? directory);
+
+    /// <summary>Reads a data directory's record.</summary>
+    /// <exception cref="IOException">The directory of the log is missing, empty or another node's.</exception>
+    public static DataPaths Open(string directory)
+    {
+        if (ReadRecord(directory) is not var (mark, log))
+            return new DataPaths(directory, directory);
+        RequireOwn(directory, log, mark);
+        return new DataPaths(directory, log);
+    }
+
+    /// <summary>Gives a node without data a directory for its log, or notes that the log was moved there.</summary>
+    /// <exception cref="IOException">The node's log is elsewhere, or the directory has another log.</exception>
+    public static void Assign(string directory, string log)
+    {
+        directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
+        log = Path.TrimEndingDirectorySeparator(Path.GetFullPath(log));
+        try
+        {
+            var record = ReadRecord(directory);
+            if (log == (record?.Log ?? directory))
+                return;
+            if (record is not null)
+                RequireOwn(directory, log, record.Value.Mark);
+            var mark = record?.Mark ?? Claim(directory, log);
+            // A log inside the data directory moves with it.
+            var isInside = log.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+            var stored = isInside ? Path.GetRelativePath(directory, log) : log;
+            PrivateFiles.Replace(Path.Combine(directory, RecordName), $"{mark}\n{stored}");
+        }
+        catch (UnauthorizedAccessException denied)
+        {
+            throw new IOException($"--wal-dir {log} cannot be used: {denied.Message}", denied);
+        }
+    }
+
+    /// <summary>Whether a directory has segments of a log.</summary>
+    public static bool HasSegments(string directory) => Has(directory, "wal-*.log");
+
+    /// <summary>The path of a file.</summary>
+    public string Of(string name) => Path.Combine(BelongsToLog(name) ? Log : Data, name);
+
+    /// <summary>The names of all files, in order.</summary>
+    public List<string> List()
+    {
+        var names = Names(Data);
+        if (IsSplit)
+        {
+            var ofData = names.Where(name => !BelongsToLog(name) && name != RecordName);
+            names = ofData.Concat(Names(Log).Where(BelongsToLog));
+        }
+
+        return [.. names.Order(StringComparer.Ordinal)];
+
+        static IEnumerable<string> Names(string directory) =>
+            Directory.EnumerateFiles(directory).Select(path => Path.GetFileName(path));
+    }
+
+    /// <summary>Makes the names in the directories durable.</summary>
+    public void Flush()
+    {
+        UnixFile.FlushDirectory(Data);
+        if (IsSplit)
+            UnixFile.FlushDirectory(Log);
+    }
+
+    /// <summary>A blank file becomes a segment by a rename, which cannot cross file systems.</summary>
+    private static bool BelongsToLog(string name) =>
+        SegmentHeader.TryParseName(name, out _) || name.StartsWith(BlankSegment.Prefix, StringComparison.Ordinal);
+
+    private static bool Has(string directory, string pattern) =>
+        Directory.Exists(directory) && Directory.EnumerateFiles(directory, pattern).Any();
+
+    private static (string Mark, string Log)? ReadRecord(string directory)
+    {
+        var record = Path.Combine(directory, RecordName);
+        if (!File.Exists(record))
+            return null;
+        return File.ReadAllText(record).Split('\n', 2) is [var mark, { Length: > 0 } log]
+            ? (mark, Path.GetFullPath(log, Path.GetFullPath(directory)))
+            : throw new IOException($"{record} is damaged. It must have a mark, and then the directory of the log.");
+    }
+
+    private static void RequireOwn(string directory, string log, string mark)
+    {
+        var markFile = Path.Combine(log, MarkName);
+        var hasRun = Has(directory, LayoutFile.Name) && !Has(directory, NewStorage.Marker);
+        if (!File.Exists(markFile) || (hasRun && !HasSegments(log)))
+            throw new MissingStorageException(
+                $"--wal-dir {log} is missing or empty, but the node in {directory} has a log. Is the path right, and "
+                + "the volume mounted? If the log is lost, remove the member from the cluster and add it again.");
+        if (File.ReadAllText(markFile) != mark)
+            throw new ForeignStorageException("--wal-dir", $"{log} has the log of another node than {directory}.");
+    }
+
+    /// <returns>The new mark.</returns>
+    private static string Claim(string directory, string log)
+    {
+        if (HasSegments(directory) || Has(directory, $"{SnapshotHeader.Prefix}*"))
+            throw new ForeignStorageException(
+                "--wal-dir", $"the node in {directory} began without it, and keeps its log there. Leave the flag out.");
+        if (HasSegments(log) || Has(log, "*.wal"))
+            throw new ForeignStorageException(
+                "--wal-dir",
+                $"{log} has the log of another node, or of etcd, and {directory} has no data. If that node's data is "
+                + "lost or was moved to RaftKv, give an empty directory.");
+        PrivateFiles.CreateDirectory(directory);
+        using var held = FileDisk.Lock(log);
+        var mark = RandomNumberGenerator.GetHexString(32);
+        PrivateFiles.Replace(Path.Combine(log, MarkName), mark);
+        return mark;
+    }
+}
