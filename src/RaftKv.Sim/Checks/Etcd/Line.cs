@@ -28,7 +28,7 @@ internal sealed record Line(ByteString Name, long Lease, ByteString Value)
 
     public static Line Named(ByteString name) => new(name, 0, ByteString.Empty);
 
-    public ByteString KeyOf(long lease) => Below($"/{lease:x}");
+    public ByteString KeyOf(long lease) => Below(lease < 0 ? $"/-{-lease:x}" : $"/{lease:x}");
 
     public Pair? First(KeySpace keys, long revision = 0) =>
         keys.Range(Below("/"), Below("0"), revision).MinBy(pair => pair.CreateRevision);

@@ -58,7 +58,7 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
 
         foreach (var lease in store.Query(KvRequest.ReadLeases()).Leases ?? [])
         {
-            var keys = store.Query(KvRequest.ReadLeases(lease.Id)).Leases![0].Keys;
+            var keys = store.Query(KvRequest.ReadLeases(lease.Id) with { IsOfEtcd = true }).Leases![0].Keys;
             lines.Add($"lease {lease.Id:x} with {lease.Remaining} of {lease.Ttl} for [{string.Join(", ", keys)}]");
         }
 

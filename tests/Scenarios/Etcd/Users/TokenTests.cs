@@ -14,19 +14,19 @@ public sealed class TokenTests
     private static readonly RangeRequest _get = new() { Key = Bytes("k") };
 
     [Fact]
-    public void A_token_ends_an_hour_after_its_last_use() => Run(async lab =>
+    public void A_token_outlives_its_last_use_by_its_time_to_live() => Run(async lab =>
     {
         var token = await lab.LogInAsync("root", RootPassword);
         for (var use = 0; use < 2; use++)
         {
-            await Task.Delay(TimeSpan.FromMinutes(59), lab.Platform.Time);
+            await Task.Delay(TimeSpan.FromSeconds(59), lab.Platform.Time);
             Assert.Null(await lab.RunAsync(_get, new ScriptedCall(_get, token: token)));
         }
 
-        await Task.Delay(TimeSpan.FromMinutes(61), lab.Platform.Time);
+        await Task.Delay(TimeSpan.FromSeconds(61), lab.Platform.Time);
         Assert.Equal(
             GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
-    });
+    }, tokenTtl: TimeSpan.FromSeconds(60));
 
     [Fact]
     public void Root_ends_all_tokens_and_their_streams() => Run(async lab =>

@@ -40,13 +40,13 @@ internal sealed class UsersLab
 
     public KvServer Server { get; private set; } = null!;
 
-    public static void Run(Func<UsersLab, Task> test)
+    public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
     {
         using var log = new FakeLogger();
         new SimWorld(1).RunOn("node", async platform =>
         {
             var lab = new UsersLab(platform, log);
-            await lab.StartAsync();
+            await lab.StartAsync(tokenTtl ?? EtcdLimits.Default.TokenTtl);
             await test(lab);
         });
     }
@@ -94,7 +94,7 @@ internal sealed class UsersLab
         return (call.Response as AuthenticateResponse)?.Token;
     }
 
-    private async Task StartAsync()
+    private async Task StartAsync(TimeSpan tokenTtl)
     {
         var self = new RaftKv.Consensus.Member(new NodeId(1), Address, MemberRole.Voter);
         var options = new KvServerOptions
@@ -110,7 +110,8 @@ internal sealed class UsersLab
         var platform = Platform with { Network = _network, Logging = Log };
         Server = await KvServer.StartAsync(options, platform);
         var hasher = new QuickHasher(platform, platform.Entropy.NextUInt64);
-        _services = new EtcdServices(Server, options, platform, new EtcdLimits { CertificatesLogIn = true }, hasher);
+        var limits = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl };
+        _services = new EtcdServices(Server, options, platform, limits, hasher);
         await Task.Delay(TimeSpan.FromSeconds(3), Platform.Time);
         await AsRootAsync(new AuthUserAddRequest { Name = "root", Password = RootPassword });
         await AsRootAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" });

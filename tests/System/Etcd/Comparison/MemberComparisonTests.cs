@@ -48,7 +48,8 @@ public sealed class MemberComparisonTests
         List<string> tokens = [];
         foreach (var user in users)
         {
-            var login = await connection.CallAsync(new AuthenticateRequest { Name = user, Password = "p" }, token: null);
+            var request = new AuthenticateRequest { Name = user, Password = "p" };
+            var login = await connection.CallAsync(request, token: null);
             tokens.Add(((AuthenticateResponse)login.Response!).Token);
         }
 
@@ -84,7 +85,7 @@ public sealed class MemberComparisonTests
         {
             var list = (MemberListResponse)(await connection.CallAsync(new MemberListRequest(), tokens[0])).Response!;
             var request = Draw(draw, list.Members);
-            // etcd 3.4 checks the URLs before the user, and passes no code on for these refusals of a user.
+            // For the other calls, etcd 3.4 checks more before the user, or less.
             var isNarrow = draw.Chance(0.2) && request is StatusRequest or MemberListRequest or MemberRemoveRequest;
             var answer = await connection.CallAsync(request, tokens[isNarrow ? 1 : 0]);
             answers.Add($"{i} {request.Descriptor.Name}: {answer.Error?.ToString() ?? Describe(answer.Response)}");
@@ -104,7 +105,8 @@ public sealed class MemberComparisonTests
         {
             // etcd takes only one learner.
             < 2 when learner is null => new MemberAddRequest { PeerURLs = { url }, IsLearner = true },
-            < 3 => new MemberUpdateRequest { ID = learner?.ID ?? 2, PeerURLs = { url } },
+            // etcd 3.4 crashes on an invalid URL here, and forgets that a moved member is a learner.
+            < 3 => new MemberUpdateRequest { ID = id, PeerURLs = { voter.PeerURLs } },
             3 => new MemberRemoveRequest { ID = id },
             4 => new MemberPromoteRequest { ID = id },
             5 => new MoveLeaderRequest { TargetID = id },
