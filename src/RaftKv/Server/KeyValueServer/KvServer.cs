@@ -240,12 +240,12 @@ public sealed class KvServer : IDisposable
             return ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return new(_referral.To(Replica.Raft.Leader));
-        if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
-            command = command with { Request = command.Request with { Forbidden = null } };
         if ((command.Request.IsOfEtcd ? AllKeysGate.Pass(command.Request, this) : command.Request) is not { } passed)
             return new(AllKeysGate.Closed);
         if (!ReferenceEquals(passed, command.Request))
             command = command with { Request = passed };
+        if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
+            command = command with { Request = command.Request with { Forbidden = null } };
         var limits = LimitsOf(command.Request);
         if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
             ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
@@ -308,6 +308,9 @@ public sealed class KvServer : IDisposable
     private async ValueTask<KvReply> ReadAsync(KvCommand command, RpcReply? client)
     {
         var isStale = command.Consistency == ReadConsistency.Stale;
+        // A cluster that began with a restore was never empty.
+        if (isStale && Replica.Raft.IsBlank)
+            return _referral.To(Replica.Raft.Leader);
         var outcome = isStale
             ? await Replica.ReadStaleAsync()
             : await Replica.ReadAsync(byLease: command.Consistency == ReadConsistency.Lease);
@@ -370,6 +373,9 @@ public sealed class KvServer : IDisposable
 
     private ServerStatus Describe(ServerStatus status) => status with
     {
+        Warnings = status.Role == Role.Leader && Memory.Warning() is { } warning
+            ? [.. status.Warnings, warning]
+            : status.Warnings,
         StoreBytes = UsedBytes,
         MaxStoreBytes = _options.Limits.MaxStoreBytes,
         Sessions = StateMachine.SessionCount,
