@@ -240,6 +240,10 @@ public sealed class KvServer : IDisposable
             return ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return new(_referral.To(Replica.Raft.Leader));
+        if ((command.Request.IsOfEtcd ? AllKeysGate.Pass(command.Request, this) : command.Request) is not { } passed)
+            return new(AllKeysGate.Closed);
+        if (!ReferenceEquals(passed, command.Request))
+            command = command with { Request = passed };
         if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
             command = command with { Request = command.Request with { Forbidden = null } };
         var limits = LimitsOf(command.Request);

@@ -52,6 +52,7 @@ internal sealed class EtcdMembers
         if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
             return null;
         exchange.Server = port.Server.Replica.Raft.Id.Value;
+        exchange.Process = port.Services;
         var before = port.Snapshots;
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {
