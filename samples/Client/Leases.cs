@@ -1,4 +1,3 @@
-using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 
@@ -10,18 +9,17 @@ internal static class Leases
     public static async Task RunAsync(string[] args)
     {
         await using var clerk = RaftKvClient.Connect("127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003");
-        var lease = await clerk.GrantLeaseAsync(TimeSpan.FromSeconds(10));
-        var began = await clerk.ExecuteAsync(KvRequest.Put("workers/7", "host1"u8.ToArray()) with { Lease = lease.Id });
-
-        // Renew the lease every three seconds or so while the worker runs.
-        await clerk.KeepLeaseAsync(lease.Id);
-        await clerk.RevokeLeaseAsync(lease.Id);
+        KvResult began;
+        await using (var lease = await clerk.HoldLeaseAsync(TimeSpan.FromSeconds(10)))
+        {
+            began = await clerk.ExecuteAsync(KvRequest.Put("workers/7", "host1") with { Lease = lease.Id });
+            await Task.Delay(TimeSpan.FromSeconds(1), lease.Lost); // The work. It stops if the lease is lost.
+        }
 
         // See every change since then: first the worker runs, then it does not.
         await foreach (var change in clerk.WatchAsync(new KvScan { Prefix = "workers/" }, fromRevision: began.Revision))
         {
-            Console.WriteLine(
-                $"{change.Key} {(change.IsDelete ? "ended" : Encoding.UTF8.GetString(change.Item.Value.Span))}");
+            Console.WriteLine($"{change.Key} {(change.IsDelete ? "ended" : change.Item.GetString())}");
             if (change.IsDelete)
                 break;
         }

@@ -6,6 +6,7 @@ return await Menu.RunAsync(args, new()
     [nameof(Transactions)] = Transactions.RunAsync,
     [nameof(Tls)] = Tls.RunAsync,
     [nameof(Leases)] = Leases.RunAsync,
+    [nameof(UnitTest)] = UnitTest.RunAsync,
     [nameof(Locks)] = Locks.RunAsync,
     [nameof(LockProvider)] = LockProvider.RunAsync,
     [nameof(Cache)] = Cache.RunAsync,

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 
@@ -11,15 +10,13 @@ internal static class Transactions
     {
         await using var clerk = RaftKvClient.Connect("127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003");
         var swap = await clerk.CompareAndSwapAsync("owner", expected: null, "alice");
-        Console.WriteLine(swap.Swapped
-            ? $"taken at {swap.Revision}"
-            : $"held by {Encoding.UTF8.GetString(swap.Present!.Value.Span)}");
+        Console.WriteLine(swap.Swapped ? $"taken at {swap.Revision}" : $"held by {swap.GetString()}");
 
         for (var range = new KvScan { Prefix = "user/", Limit = 100 }; ;)
         {
             var page = await clerk.ScanAsync(range);
             foreach (var item in page.Items)
-                Console.WriteLine(item.Key);
+                Console.WriteLine($"{item.Key} = {item.GetString()}");
             if (page.Next is not { } next)
                 break;
             range = range with { From = next };
@@ -27,8 +24,8 @@ internal static class Transactions
 
         // One transaction: if alice is the owner, delete the key and append a note; otherwise read the owner.
         var handed = await clerk.TransactAsync(new KvTransaction(
-            Compares: [new KvCompare("owner", "alice"u8.ToArray())],
-            Then: [KvRequest.Delete("owner"), KvRequest.Append("notes", "alice left\n"u8.ToArray())],
+            Compares: [new KvCompare("owner", "alice")],
+            Then: [KvRequest.Delete("owner"), KvRequest.Append("notes", "alice left\n")],
             Else: [KvRequest.Get("owner")]));
         Console.WriteLine(handed.Succeeded);
 
@@ -36,6 +33,6 @@ internal static class Transactions
         var result = await clerk.ReadAsync(
             KvRequest.Get("notes"),
             new ReadOptions { Consistency = ReadConsistency.Stale, Servers = ["127.0.0.1:7003"] });
-        Console.WriteLine(result.Value is { } notes ? Encoding.UTF8.GetString(notes.Span) : "no notes");
+        Console.WriteLine(result.GetString() ?? "no notes");
     }
 }

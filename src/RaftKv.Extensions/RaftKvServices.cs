@@ -10,8 +10,8 @@ namespace RaftKv.Extensions;
 public static class RaftKvServices
 {
     /// <summary>
-    /// Registers one <see cref="Clerk"/> for the whole program, unless there is one. It connects on its first
-    /// operation.
+    /// Registers one <see cref="Clerk"/> for the whole program, also as <see cref="IClerk"/>, unless there is one. It
+    /// connects on its first operation.
     /// </summary>
     /// <param name="services">The services.</param>
     /// <param name="endpoints">Comma-separated addresses of servers: <c>10.0.0.1:7001,10.0.0.2:7001</c>.</param>
@@ -25,6 +25,7 @@ public static class RaftKvServices
     {
         options.Validate();
         services.TryAddSingleton(provider => RaftKvClient.Connect(options, provider.GetService<ILoggerFactory>()));
+        services.TryAddSingleton<IClerk>(provider => provider.GetRequiredService<Clerk>());
         return services;
     }
 
@@ -43,12 +44,13 @@ public static class RaftKvServices
     }
 
     /// <summary>
-    /// Adds a check that reads a key. It fails if the store has no leader, or if the leader cannot be reached.
+    /// Adds a check that reads a key. It fails if the store has no leader, or if the leader cannot be reached. Its
+    /// description then says why.
     /// </summary>
     /// <param name="checks">The health checks of a program with a <see cref="Clerk"/>.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="timeout">How long to wait for an answer. Default 5 s.</param>
     public static IHealthChecksBuilder AddRaftKv(
         this IHealthChecksBuilder checks, string name = "raftkv", TimeSpan? timeout = null) =>
-        checks.AddCheck<RaftKvHealthCheck>(name, timeout: timeout ?? TimeSpan.FromSeconds(5));
+        checks.AddTypeActivatedCheck<RaftKvHealthCheck>(name, timeout ?? TimeSpan.FromSeconds(5));
 }

@@ -27,11 +27,12 @@ internal sealed class LoopThread : NodeLoop, IDisposable
     /// <param name="isPortable">
     /// Whether to leave the sockets to the runtime, as on all systems but Linux.
     /// </param>
-    public LoopThread(string name, Action<Exception> failed, bool isPortable = false)
+    /// <param name="clock">The source of time stamps; <see langword="null"/>: the machine's clock.</param>
+    public LoopThread(string name, Action<Exception> failed, bool isPortable = false, TimeProvider? clock = null)
     {
         _failed = failed;
         _poller = OperatingSystem.IsLinux() && !isPortable ? new SocketPoller(this) : new SignalPoller();
-        Timers = new LoopTimers(this, TimeProvider.System);
+        Timers = new LoopTimers(this, clock ?? TimeProvider.System);
         Turns = new TurnDurations(TimeProvider.System);
         var thread = new Thread(Run) { Name = name, IsBackground = true };
         _threadId = thread.ManagedThreadId;

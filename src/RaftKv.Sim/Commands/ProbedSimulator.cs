@@ -25,6 +25,8 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
         var sources = new List<string>();
         Assembly[] libraries = [.. _libraries.Select(file => LoadWithProbes(file, sources))];
         var rootLength = sources[0].Replace('\\', '/').LastIndexOf("/src/", StringComparison.Ordinal) + "/src/".Length;
+        // It must use the store with the probes, too.
+        LoadFromAssemblyPath(typeof(Classes.QueryAttribute).Assembly.Location);
         _simulator = LoadFromAssemblyPath(typeof(ProbedSimulator).Assembly.Location);
 
         // Static constructors run once. Otherwise their code would count as rare, for whichever seed came first.

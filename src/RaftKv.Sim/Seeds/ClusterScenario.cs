@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -6,19 +7,25 @@ namespace RaftKv.Sim;
 /// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
 internal sealed class ClusterScenario : Scenario<SeedConfiguration>
 {
-    private ClusterScenario()
-    {
-    }
+    /// <summary>One in this many seeds with plain Clerks hosts a class instead.</summary>
+    private const int SeedsPerClass = 16;
 
-    public static ClusterScenario Instance { get; } = new();
+    private readonly ClassUnderTest? _tested;
 
-    internal override string Name => "cluster";
+    /// <param name="tested">The class that all seeds host; null: they test the store.</param>
+    public ClusterScenario(ClassUnderTest? tested) => _tested = tested;
 
-    internal override string Command => ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --";
+    public static ClusterScenario Instance { get; } = new(tested: null);
+
+    internal override string Name => _tested?.Class.Name ?? "cluster";
+
+    internal override string Command =>
+        _tested is null ? ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --" : base.Command;
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
-    internal override IReadOnlyList<string> Focuses { get; } = ["consensus", "etcd", "operations", "operator"];
+    internal override IReadOnlyList<string> Focuses =>
+        _tested is null ? ["consensus", "etcd", "operations", "operator"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -42,13 +49,21 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
             }
             : base.NetworkOf(settings);
 
-    protected override SeedConfiguration Draw(IDecisions choose) => SeedKinds.Draw(choose);
+    protected override SeedConfiguration Draw(IDecisions choose)
+    {
+        var drawn = SeedKinds.Draw(choose);
+        while (_tested is not null && FocusOf(drawn) != "consensus")
+            drawn = SeedKinds.Draw(choose);
+        var hostsClass = FocusOf(drawn) == "consensus"
+            && (_tested is not null || choose.Choose("class", SeedsPerClass) == 0);
+        return hostsClass ? drawn with { HostsClass = true } : drawn;
+    }
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
         try
         {
-            new Simulation(run, settings).Run();
+            new Simulation(run, settings, _tested).Run();
         }
         finally
         {

@@ -24,14 +24,17 @@ internal sealed class Simulation
     private readonly SeedFaults _faults;
     private readonly OperatorActs? _operator;
 
-    public Simulation(ScenarioRun run, SeedConfiguration configuration)
+    public Simulation(ScenarioRun run, SeedConfiguration configuration, ClassUnderTest? tested = null)
     {
         (_run, _configuration, _world) = (run, configuration, run.World);
         _world.Network.Describe = FrameText.Describe;
         _cluster = new SimCluster(_world, configuration);
-        _workload = configuration.Etcd is null
-            ? new ClerkWorkload(run, _cluster, configuration)
-            : new EtcdWorkload(run, _cluster, configuration);
+        _workload = configuration switch
+        {
+            { HostsClass: true } => new ClassWorkload(run, _cluster, configuration, tested ?? Ledger.Test),
+            { Etcd: not null } => new EtcdWorkload(run, _cluster, configuration),
+            _ => new ClerkWorkload(run, _cluster, configuration),
+        };
         _faults = new SeedFaults(run, _cluster, configuration, _workload);
         if (configuration.Operator is not null)
             _operator = new OperatorActs(new Site(_world, _cluster, configuration, (ClerkWorkload)_workload, _faults));

@@ -38,6 +38,9 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>The Clerks' mix of every operation; null: they use the plain mix.</summary>
     public OperationSettings? Operations { get; init; }
 
+    /// <summary>Whether the servers host a replicated class, whose clients replace the Clerks; null: no.</summary>
+    public bool? HostsClass { get; init; }
+
     /// <summary>The operator, who founds the cluster and changes it; null: none.</summary>
     public OperatorSettings? Operator { get; init; }
 

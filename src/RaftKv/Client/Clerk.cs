@@ -16,7 +16,7 @@ namespace RaftKv.Client;
 /// <see cref="OperationCanceledException"/> and <see cref="ObjectDisposedException"/>. After each of these, a write was
 /// not and will not be applied. If that is not certain, it throws <see cref="ClerkOutcomeUnknownException"/> instead.
 /// </remarks>
-public sealed partial class Clerk : IAsyncDisposable, IDisposable
+public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
 {
     private readonly NodePlatform _platform;
     private readonly ClerkOptions _options;

@@ -28,7 +28,7 @@ internal static class ClerkArguments
             case { Operation: >= KvOperation.Compact and <= KvOperation.ReadLeases }:
                 ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
                 break;
-            case { Operation: KvOperation.Alarm, IsOfEtcd: true }:
+            case { Operation: KvOperation.Alarm, IsOfEtcd: true } or { IsOfClass: true }:
                 break;
             case { Operation: KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession }
                 or { Operation: > KvOperation.Watch }:

@@ -1,18 +1,14 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace RaftKv.Client;
 
 /// <summary>A lock that this process has. Dispose it to release the lock.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 public sealed class ClerkLock : IAsyncDisposable
 {
-    private readonly KeptLease _lease;
-    private readonly CancellationTokenSource _lost = new();
+    private readonly ClerkLease _lease;
 
     internal ClerkLock(KeptLease lease, long token)
     {
-        (_lease, Token) = (lease, token);
-        _ = SignalAsync();
+        _lease = new ClerkLease(lease);
+        Token = token;
     }
 
     /// <summary>
@@ -29,15 +25,8 @@ public sealed class ClerkLock : IAsyncDisposable
     /// Canceled when the lock is lost, because no server has answered for four fifths of its time. Stop the work then:
     /// others get the lock when the last fifth is over. A release does not cancel the token.
     /// </summary>
-    public CancellationToken Lost => _lost.Token;
+    public CancellationToken Lost => _lease.Lost;
 
     /// <summary>Releases the lock. If no server answers soon, others get it when its time is over.</summary>
-    public ValueTask DisposeAsync() => new(_lease.RevokeAsync());
-
-    /// <summary>Runs where the lock was taken, because callbacks of the token could hold up the Clerk's loop.</summary>
-    private async Task SignalAsync()
-    {
-        if (await _lease.End)
-            _lost.Cancel();
-    }
+    public ValueTask DisposeAsync() => _lease.DisposeAsync();
 }

@@ -14,6 +14,9 @@ public sealed record ClerkOperation(long Number, KvRequest Request)
     /// <summary>The servers that may answer a read; <see langword="null"/>: the leader only.</summary>
     internal IReadOnlyList<string>? Servers { get; init; }
 
+    /// <summary>See <see cref="ReadOptions.Timeout"/>.</summary>
+    internal TimeSpan? Timeout { get; init; }
+
     /// <summary>The span of the operation; <see langword="null"/> if it is not traced.</summary>
     internal Activity? Trace { get; init; }
 

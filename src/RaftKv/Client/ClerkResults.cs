@@ -20,7 +20,12 @@ public readonly record struct DeleteResult(bool Existed, long Revision);
 /// If the swap failed, the value that was found; <see langword="null"/> if the key is absent or the swap succeeded.
 /// </param>
 /// <param name="Revision">The store's revision after it (see <see cref="KeyValue.KvResult.Revision"/>).</param>
-public readonly record struct SwapResult(bool Swapped, ReadOnlyMemory<byte>? Present, long Revision);
+public readonly record struct SwapResult(bool Swapped, ReadOnlyMemory<byte>? Present, long Revision)
+{
+    /// <summary>Decodes <see cref="Present"/> as text; <see langword="null"/> if there is none.</summary>
+    /// <exception cref="ArgumentException">The value is not UTF-8.</exception>
+    public string? GetString() => StrictUtf8.TextOrNull(Present);
+}
 
 /// <summary>The result of a scan.</summary>
 /// <param name="Items">The first keys of the range with their values, in order.</param>

@@ -44,6 +44,7 @@ internal sealed class OperationRunner(
             {
                 Consistency = reads?.Consistency ?? ReadConsistency.Log,
                 Servers = reads?.Servers,
+                Timeout = reads?.Timeout,
                 Trace = trace,
             },
             cancellationToken);

@@ -17,6 +17,9 @@ public sealed record ReadOptions
     /// </summary>
     public IReadOnlyList<string>? Servers { get; init; }
 
+    /// <summary>Replaces <see cref="ClerkOptions.OperationTimeout"/> for this read.</summary>
+    internal TimeSpan? Timeout { get; init; }
+
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">The options contradict each other; the message says how.</exception>
     public void Validate()

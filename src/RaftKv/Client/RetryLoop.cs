@@ -46,7 +46,7 @@ internal sealed class RetryLoop : IDisposable
     {
         // A server may keep a watch waiting, which says nothing about the server.
         var wait = operation.Kind == KvOperation.Watch ? operation.Request.Time : TimeSpan.Zero;
-        var timeout = _options.OperationTimeout;
+        var timeout = operation.Timeout ?? _options.OperationTimeout;
         if (timeout != Timeout.InfiniteTimeSpan)
             timeout += wait;
         return new OperationBudget(_platform, _options, _servers, operation, timeout, stop) { Wait = wait };

@@ -140,7 +140,12 @@ internal sealed class StoreRecovery : IDisposable
     {
         var (group, replica) = Shards > 0 ? ReplicaId.FromStored(stored, node) : (stored, node);
         var data = await storage.OpenGroupAsync(stored, FirstStart.Joins);
-        var log = await StoredMembers.ReadAsync(data, new KvStateMachine(new KvOptions()).WhyUnreadable);
+        var reader = new KvStateMachine(new KvOptions { Class = _options.KeyValue.Class });
+        var log = await StoredMembers.ReadAsync(data, reader.WhyUnreadable);
+        if (log.Unreadable.Any(entry => entry.Problem == ClassState.NeedsHost))
+            throw new IOException(
+                $"The log of {node.Name} has commands of a replicated class. Recover it with the program that hosts "
+                + "the class, and the option Start=RecoverWithDataLoss.");
         return new Copy(storage, node, group.Value, replica, data, log);
     }
 

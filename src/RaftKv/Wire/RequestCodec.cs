@@ -71,7 +71,8 @@ internal static class RequestCodec
         if (!reader.IsAtEnd || options is < 0 or > (KeepValue | KeepLease | ReturnPrevious | OfEtcd)
             || timeMs < 0 || timeMs > (long)KvLimits.LongestLease.TotalMilliseconds)
             error = Malformed("a request", encoded);
-        else if (operation is (< KvOperation.Get or > KvOperation.Watch) and not KvOperation.Alarm)
+        else if (operation is (< KvOperation.Get or > KvOperation.Watch)
+            and not (KvOperation.Alarm or KvOperation.Call or KvOperation.Query))
             error = $"a command has the unknown operation {(int)operation}";
         else if ((operation is KvOperation.Scan or KvOperation.DeleteRange or KvOperation.Watch) != isScan
             || (operation == KvOperation.Transaction) != isTransaction

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
-using RaftKv.Client;
 using RaftKv.Extensions;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Client;
@@ -22,6 +21,8 @@ public sealed class HealthCheckTests
             .Services.BuildServiceProvider();
         var registered = services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
         var check = registered.Single().Factory(services).CheckHealthAsync(new HealthCheckContext());
-        Assert.Throws<ClerkUnavailableException>(() => world.Within(31_000, new ValueTask<HealthCheckResult>(check)));
+        var result = world.Within(5_100, new ValueTask<HealthCheckResult>(check));
+        Assert.Equal(HealthStatus.Unhealthy, result.Status);
+        Assert.Contains("no leader", result.Description, StringComparison.Ordinal);
     }
 }

@@ -63,7 +63,9 @@ public sealed class ServiceTests(LocalNode node) : IClassFixture<LocalNode>
         var health = provider.GetRequiredService<HealthCheckService>();
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
         await node.StopAsync();
-        Assert.Equal(HealthStatus.Unhealthy, (await health.CheckHealthAsync()).Status);
+        var failed = (await health.CheckHealthAsync()).Entries["raftkv"];
+        Assert.Equal(HealthStatus.Unhealthy, failed.Status);
+        Assert.Contains(node.Address, failed.Description, StringComparison.Ordinal);
         node.Start();
         await Eventually.HoldsAsync(
             "the store is healthy", async () => (await health.CheckHealthAsync()).Status == HealthStatus.Healthy);

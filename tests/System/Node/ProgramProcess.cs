@@ -13,9 +13,14 @@ internal sealed partial class ProgramProcess : IDisposable
     private readonly List<string> _lines = [];
 
     public ProgramProcess(params string[] arguments)
+        : this(NodeProcess.Program, arguments)
     {
-        _process.StartInfo = new ProcessStartInfo(
-            NodeProcess.Program[0], [.. NodeProcess.Program.Skip(1), .. arguments])
+    }
+
+    /// <summary>Starts another program than <c>raftkv</c>.</summary>
+    public ProgramProcess(IReadOnlyList<string> program, string[] arguments)
+    {
+        _process.StartInfo = new ProcessStartInfo(program[0], [.. program.Skip(1), .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

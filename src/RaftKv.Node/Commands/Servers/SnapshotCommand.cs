@@ -186,20 +186,22 @@ internal static class SnapshotCommand
 
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
     {
-        var users = new List<string>();
+        var details = new List<string>();
         var disk = PlainFiles.Of(path, out var name);
-        var parts = await StoreBackup.VerifyAsync(disk, name, NoteUsers, NodeMemory.ForReading());
+        var parts = await StoreBackup.VerifyAsync(disk, name, NoteContent, NodeMemory.ForReading());
         await output.WriteLineAsync($"{path} is whole:");
         foreach (var part in parts)
             await output.WriteLineAsync(Describe(part));
-        foreach (var line in users)
+        foreach (var line in details)
             await output.WriteLineAsync(line);
         return parts;
 
-        void NoteUsers(KeyValue.KvStateMachine store)
+        void NoteContent(KeyValue.KvStateMachine store)
         {
+            if (store.State.Class is { IsUsed: true } hosted)
+                details.Add($"  class     {hosted.Name} after {hosted.Commands} commands, {hosted.Bytes} bytes");
             if (store.Read(UserRules.Key) is not null)
-                users.AddRange(UsersInBackup.Describe(store));
+                details.AddRange(UsersInBackup.Describe(store));
         }
     }
 

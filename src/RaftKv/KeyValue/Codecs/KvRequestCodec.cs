@@ -25,7 +25,7 @@ internal static class KvRequestCodec
             case KvOperation.Get or KvOperation.Delete:
                 writer.Bytes(request.Key.Span);
                 break;
-            case KvOperation.Put or KvOperation.Append:
+            case KvOperation.Put or KvOperation.Append or KvOperation.Call or KvOperation.Query:
                 writer.Bytes(request.Key.Span);
                 writer.Bytes(request.Value.Span);
                 break;
@@ -94,6 +94,8 @@ internal static class KvRequestCodec
             KvOperation.Alarm => KvAlarm.Read(bytes.Span[reader.Bytes("alarm")]) is var (alarm, isRaised)
                 ? alarm.ToRequest(isRaised)
                 : throw reader.Malformed("alarm", "is of an unknown kind"),
+            KvOperation.Call or KvOperation.Query =>
+                new KvRequest(operation, reader.Key("method"), bytes[reader.Bytes("arguments")]),
             KvOperation.GrantLease => ReadGrant(ref reader),
             KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases =>
                 new KvRequest(operation, KvKey.Empty) { Lease = reader.Number("lease") },

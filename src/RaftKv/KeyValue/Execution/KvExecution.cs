@@ -48,6 +48,8 @@ internal sealed class KvExecution
     {
         if (request.Operation == KvOperation.Get)
             return new KvResult(KvStatus.Ok, _state.Store.Find(request.Key)?.Value) { Revision = _state.Revision };
+        if (request.IsOfClass && _state.HasHistory)
+            return _state.Class.Run(request) with { Revision = _state.Revision };
         _recordsBefore = _state.History.Total;
         _memoryBefore = _state.MemoryBytes;
         _run.Begin(request, limits, views);

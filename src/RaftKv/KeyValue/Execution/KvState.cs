@@ -67,6 +67,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     public KvAlarms Alarms { get; } = new();
 
+    public ClassState Class { get; } = new(options);
+
     public ClientSessions Sessions { get; set; } = new();
 
     /// <summary>The number of commands that have changed the store, plus one for an empty store with history.</summary>
@@ -105,7 +107,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         get
         {
-            var hash = HashMixer.Mix(HashMixer.Mix(EntriesDigest, (ulong)Revision), Sessions.Digest);
+            var hash = Class.AddTo(HashMixer.Mix(HashMixer.Mix(EntriesDigest, (ulong)Revision), Sessions.Digest));
             var history = HashMixer.Mix((ulong)BeganAt, (ulong)OldestRevision);
             return HasHistory ? Alarms.AddTo(HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest))) : hash;
         }

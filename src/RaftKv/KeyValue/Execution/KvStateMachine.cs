@@ -69,7 +69,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public long MemoryBytes => _state.MemoryBytes;
 
     /// <inheritdoc/>
-    public long StateBytes => _state.MemoryBytes + HistoryBytes;
+    public long StateBytes => _state.MemoryBytes + HistoryBytes + _state.Class.Bytes;
 
     /// <summary>See <see cref="KvResult.Revision"/>.</summary>
     public long Revision => _state.Revision;
@@ -255,8 +255,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         try
         {
-            KvCommandCodec.Check(command);
-            return null;
+            return _state.Class.WhyUnknown(KvCommandCodec.Check(command));
         }
         catch (InvalidDataException problem)
         {
@@ -303,7 +302,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public ISnapshotCut Cut() => new KvSnapshotCut(_state, isChanges: false);
 
     /// <inheritdoc/>
-    public bool CanCutChanges => _state.KnowsChanges;
+    public bool CanCutChanges => _state.KnowsChanges && !_state.Class.IsUsed;
 
     /// <inheritdoc/>
     public ISnapshotCut CutChanges() => new KvSnapshotCut(_state, isChanges: true);

@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using RaftKv.Consensus;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
@@ -10,6 +13,13 @@ namespace RaftKv.KeyValue;
 /// </param>
 public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
 {
+    /// <summary>Compares a key's value with text, as UTF-8; <see langword="null"/>: the key must be absent.</summary>
+    [OverloadResolutionPriority(-1)]
+    public KvCompare(KvKey key, string? expected)
+        : this(key, StrictUtf8.BytesOrNull(expected))
+    {
+    }
+
     /// <summary>The property of the key to compare.</summary>
     public KvTarget Target { get; init; }
 
@@ -37,6 +47,11 @@ public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
     /// <summary>Compares a key's value.</summary>
     public static KvCompare Of(KvKey key, KvRelation relation, ReadOnlyMemory<byte> value) =>
         new(key, value) { Relation = relation };
+
+    /// <summary>Compares a key's value with text, as UTF-8.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static KvCompare Of(KvKey key, KvRelation relation, string value) =>
+        Of(key, relation, StrictUtf8.Encoding.GetBytes(value));
 
     /// <inheritdoc/>
     public override string ToString() => Range is null ? Key.Quoted() : $"{Range}";

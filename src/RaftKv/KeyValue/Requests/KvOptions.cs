@@ -60,6 +60,12 @@ public sealed record KvOptions
     /// <summary>The account of the node; <see langword="null"/>: the memory has no limit.</summary>
     internal MemoryAccount? Memory { get; init; }
 
+    /// <summary>The user's class that the store hosts; <see langword="null"/>: none.</summary>
+    internal IHostedClass? Class { get; init; }
+
+    /// <summary>Whether a server uses the state. Only a tool may hold the state of a class that it lacks.</summary>
+    internal bool IsServed { get; init; }
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the options.</summary>

@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using RaftKv.Consensus;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>The operations on the store.</summary>
@@ -62,6 +65,12 @@ public enum KvOperation : byte
 
     /// <summary>Raises or disarms an alarm of the etcd API. A Clerk cannot ask for it.</summary>
     Alarm = 20,
+
+    /// <summary>Runs a command of a replicated class. The key names the method; the value has the arguments.</summary>
+    Call = 32,
+
+    /// <summary>Runs a query of a replicated class, like <see cref="Call"/>.</summary>
+    Query = 33,
 }
 
 /// <summary>A request to the store. Use the factory methods to create one.</summary>
@@ -128,7 +137,11 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// <summary>Whether the request cannot change the store. Then a retry is harmless.</summary>
     public bool IsReadOnly =>
         Operation is KvOperation.Get or KvOperation.Scan or KvOperation.ReadLeases or KvOperation.Watch
+            or KvOperation.Query
         || Transaction is { IsReadOnly: true };
+
+    /// <summary>Whether the request is for the store's <see cref="IHostedClass"/>.</summary>
+    internal bool IsOfClass => Operation is KvOperation.Call or KvOperation.Query;
 
     /// <summary>Whether the operation can be part of a transaction.</summary>
     internal bool CanBePart =>
@@ -153,7 +166,8 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// Whether the request may write and also return values. Then its remembered result may be large.
     /// </summary>
     internal bool MayFind =>
-        ReturnPrevious || (Operation is KvOperation.CompareAndSwap or KvOperation.Transaction && !IsReadOnly);
+        ReturnPrevious
+        || (Operation is KvOperation.CompareAndSwap or KvOperation.Transaction or KvOperation.Call && !IsReadOnly);
 
     /// <summary>Reads a key.</summary>
     public static KvRequest Get(KvKey key) => new(KvOperation.Get, key);
@@ -171,6 +185,21 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     public static KvRequest CompareAndSwap(
         KvKey key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value) =>
         new(KvOperation.CompareAndSwap, key, value) { Expected = expected };
+
+    // The overloads for text have a lower priority, so that a null or default argument still means bytes.
+
+    /// <summary>Sets a key's value to text, as UTF-8.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static KvRequest Put(KvKey key, string value) => Put(key, StrictUtf8.Encoding.GetBytes(value));
+
+    /// <summary>Appends text, as UTF-8, to a key's value.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static KvRequest Append(KvKey key, string value) => Append(key, StrictUtf8.Encoding.GetBytes(value));
+
+    /// <summary>Sets a key's value to text if it has the expected text; <see langword="null"/>: none.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static KvRequest CompareAndSwap(KvKey key, string? expected, string value) =>
+        CompareAndSwap(key, StrictUtf8.BytesOrNull(expected), StrictUtf8.Encoding.GetBytes(value));
 
     /// <summary>Reads a range of keys.</summary>
     public static KvRequest Scan(KvScan range) => new(KvOperation.Scan, KvKey.Empty) { Range = range };

@@ -1,3 +1,5 @@
+using RaftKv.Consensus;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>The result of a command. It is the same on every replica.</summary>
@@ -77,6 +79,10 @@ public readonly partial record struct KvResult(
 
     /// <summary>The changes that a Watch has found.</summary>
     public KvEvents? Events { get => _content as KvEvents; init => _content = value ?? _content; }
+
+    /// <summary>Decodes <see cref="Value"/> as text; <see langword="null"/> if there is none.</summary>
+    /// <exception cref="ArgumentException">The value is not UTF-8.</exception>
+    public string? GetString() => StrictUtf8.TextOrNull(Value);
 
     /// <summary>The command is invalid. It changed nothing and never will.</summary>
     public static KvResult Rejected(string detail) => new(KvStatus.Rejected, null, detail);

@@ -1,3 +1,5 @@
+using RaftKv.Consensus;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>A range of keys in the order of their bytes.</summary>
@@ -75,6 +77,10 @@ public readonly record struct KvItem(KvKey Key, ReadOnlyMemory<byte> Value)
 
     /// <summary>The lease with which the key ends; 0: none.</summary>
     public long Lease { get; init; }
+
+    /// <summary>Decodes <see cref="Value"/> as text.</summary>
+    /// <exception cref="ArgumentException">The value is not UTF-8.</exception>
+    public string GetString() => StrictUtf8.Encoding.GetString(Value.Span);
 }
 
 /// <summary>The result of a scan.</summary>

@@ -31,6 +31,7 @@ internal readonly struct RequestCheck(KvLimits limits)
         KvOperation.KeepLease or KvOperation.RevokeLease => OfLeaseId(request.Lease, lowest: 1),
         KvOperation.ReadLeases => OfLeaseId(request.Lease, lowest: 0),
         KvOperation.Alarm => KvAlarm.Read(request.Value.Span) is null ? "the alarm is of an unknown kind" : null,
+        KvOperation.Call or KvOperation.Query => OfSingleKey(request),
         KvOperation.CompareAndSwap => OfSingleKey(request) ?? OfValue(request.Expected?.Length ?? 0),
         >= KvOperation.Get and < KvOperation.CompareAndSwap => OfSingleKey(request),
         _ => $"operation {(byte)request.Operation} is unknown",

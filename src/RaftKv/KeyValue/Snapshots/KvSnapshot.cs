@@ -13,7 +13,8 @@ namespace RaftKv.KeyValue;
 /// keeps history, the header also contains the revisions where history began and from which on it can be read, the
 /// number of its records, and the leases (id, time to live, end). Each entry has its revisions, version and lease, and
 /// the records of the history come before the hash. Version 7, which is used only while an alarm is raised, has the
-/// alarms (kind, member) after the leases. Numbers are encoded as in
+/// alarms (kind, member) after the leases. Version 8, which is used when a hosted class has run a command, has a flag
+/// for the alarms before them, and the <see cref="ClassState"/> after them. Numbers are encoded as in
 /// <see cref="KvCommandCodec"/>. Equal states have equal bytes. Reading accepts only what writing produces, and checks
 /// the hash.
 /// </summary>
@@ -34,7 +35,8 @@ internal static class KvSnapshot
     private const byte WithoutHistory = 5;
     private const byte WithHistory = 6;
     private const byte WithAlarms = 7;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithAlarms);
+    private const byte WithClass = 8;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithClass);
 
     private const byte EndOfChanges = 0;
     private const byte ChangedKey = 1;
@@ -48,8 +50,9 @@ internal static class KvSnapshot
     {
         var leases = state.HasHistory ? state.Leases.Count : 0;
         var alarms = state.Alarms.Raised.Count;
-        var header = Begin(destination, 1 + ((7 + (3 * leases) + alarms) * SpanWriter.MaxVarintBytes));
-        header.Byte(alarms > 0 ? WithAlarms : state.HasHistory ? WithHistory : WithoutHistory);
+        var hasClass = state.Class.IsUsed;
+        var header = Begin(destination, 2 + ((7 + (3 * leases) + alarms) * SpanWriter.MaxVarintBytes));
+        header.Byte(hasClass ? WithClass : alarms > 0 ? WithAlarms : state.HasHistory ? WithHistory : WithoutHistory);
         header.Varint((ulong)state.Revision);
         header.Varint((ulong)entries);
         if (state.HasHistory)
@@ -66,9 +69,13 @@ internal static class KvSnapshot
             }
         }
 
+        if (hasClass)
+            header.Flag(alarms > 0);
         if (alarms > 0)
             state.Alarms.Write(ref header);
         destination.Advance(header.Written);
+        if (hasClass)
+            state.Class.Write(destination);
     }
 
     public static void WriteEntry(in KvItem item, bool hasHistory, IBufferWriter<byte> destination)
@@ -107,13 +114,14 @@ internal static class KvSnapshot
     }
 
     /// <param name="reader">The reader.</param>
+    /// <param name="block">The block that it reads.</param>
     /// <param name="state">The state, which gets the new revision and leases.</param>
     /// <param name="ended">
     /// The leases of the other snapshot if changes follow. Those that still exist are removed.
     /// </param>
     /// <returns>The number of entries that follow, and of records of the history.</returns>
     public static (ulong Entries, ulong Records) ReadHeader(
-        ref SpanReader reader, KvState state, SortedSet<long>? ended = null)
+        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, SortedSet<long>? ended = null)
     {
         var version = reader.Version(_versions);
         var former = state.Revision;
@@ -136,7 +144,10 @@ internal static class KvSnapshot
                 reader.Number("end of a lease", 1, long.MaxValue));
         }
 
-        state.Alarms.Read(ref reader, hasAny: version == WithAlarms);
+        var hasAlarms = version == WithClass ? reader.Flag("whether there are alarms") : version == WithAlarms;
+        state.Alarms.Read(ref reader, hasAlarms);
+        if (version == WithClass)
+            state.Class.Read(ref reader, block);
         return (entries, records);
     }
 

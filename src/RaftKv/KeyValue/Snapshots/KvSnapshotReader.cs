@@ -57,7 +57,7 @@ internal sealed class KvSnapshotReader
         {
             case Expected.Header:
                 _isOfFirstRelease = block is [KvSnapshot.FirstRelease, ..];
-                (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, _state, _endedLeases);
+                (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, block, _state, _endedLeases);
                 if (_endedLeases is null)
                     ReadEntries(ref reader, block);
                 else

@@ -23,6 +23,7 @@ public sealed class KvServer : IDisposable
     private readonly Referral _referral;
     private readonly LeaderChores _chores;
     private readonly SpaceGuard _space;
+    private readonly MethodGate _methods;
     private bool _isAlone;
 
     private KvServer(
@@ -40,6 +41,9 @@ public sealed class KvServer : IDisposable
         _space = new SpaceGuard(this, Memory, HistoryCounts);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         _chores = new LeaderChores(this, options, electionTimeout / 3);
+        _methods = new MethodGate(this);
+        if (options.Class is not null)
+            machine.Applied += (_, command, _) => _methods.Applied(command.Request);
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
@@ -142,7 +146,7 @@ public sealed class KvServer : IDisposable
         Func<KvStateMachine, ReplicaObserver>? observer = null)
     {
         options.Validate();
-        var machine = new KvStateMachine(options with { Memory = node.Memory });
+        var machine = new KvStateMachine(options with { Memory = node.Memory, IsServed = true });
         Replica<KvResult> started;
         try
         {
@@ -231,6 +235,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Executes a command whose permissions are checked.</summary>
     internal ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client)
     {
+        if (StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
+            return new(new KvReply(KvStatus.Rejected, unknown));
         if (command.Operation == KvOperation.Watch)
             return WatchAsync(command.Request, client);
         if (Replica is { Raft.IsReplacingLeader: true, IsStopped: false }
@@ -254,8 +260,15 @@ public sealed class KvServer : IDisposable
         // While an alarm is raised, all members have applied one before.
         if (command.Operation == KvOperation.Alarm && StateMachine.Alarms.Raised.Count == 0 && !AllHaveEtcdRules())
             return new(new KvReply(KvStatus.Busy, "not every member is known to have alarms; upgrade all nodes"));
+        if (!_methods.Admits(command.Request))
+            return AskMembersFirstAsync(command, client);
         return LacksHistory(command.Request) ? new(_noHistory) : _requests.RunAsync(command);
     }
+
+    private async ValueTask<KvReply> AskMembersFirstAsync(KvCommand command, RpcReply? client) =>
+        await _methods.AskAsync(command.Request) is { } problem
+            ? new KvReply(KvStatus.Rejected, problem)
+            : await ExecuteAsync(command, client);
 
     private async ValueTask<KvReply> ExecuteLaterAsync(KvCommand command, RpcReply? client)
     {

@@ -1,14 +1,13 @@
 using Microsoft.Extensions.Logging;
-using RaftKv.Hosting.Sockets;
 using RaftKv.Server;
 
-namespace RaftKv.Node.Startup;
+namespace RaftKv.Hosting.Sockets;
 
 /// <summary>
 /// Reads a node's certificates regularly, and logs a warning each day when one is about to expire. It also notes
 /// whether others would refuse the certificate. It runs outside the loop, which must not wait for files.
 /// </summary>
-internal sealed class CertificateWatch : IDisposable
+internal sealed partial class CertificateWatch : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
     private readonly TlsCredentials _credentials;
@@ -51,6 +50,9 @@ internal sealed class CertificateWatch : IDisposable
     /// <summary>Stops watching.</summary>
     public void Dispose() => _timer.Dispose();
 
+    [LoggerMessage(EventId = 20, EventName = "Certificate", Message = "{Expiry}")]
+    private static partial void LogExpiry(ILogger logger, LogLevel level, string expiry);
+
     private void Read()
     {
         var current = _credentials.Current();
@@ -64,6 +66,6 @@ internal sealed class CertificateWatch : IDisposable
         var fault = expiry.Fault(now);
         var message = fault ?? expiry.Warning(now);
         if (Interlocked.Exchange(ref _logged, message) != message && message is not null)
-            NodeLog.Certificate(_log, fault is null ? LogLevel.Warning : LogLevel.Error, message);
+            LogExpiry(_log, fault is null ? LogLevel.Warning : LogLevel.Error, message);
     }
 }

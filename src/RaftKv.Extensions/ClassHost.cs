@@ -1,0 +1,153 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Hosting;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Extensions;
+
+/// <summary>Runs the server of a replicated class in a .NET host. It starts and stops like any node.</summary>
+internal sealed partial class ClassHost(
+    ClassHostOptions options, KvServerOptions server, ILoggerFactory logging, IHostApplicationLifetime lifetime)
+    : IHostedService, IHealthCheck, IDisposable
+{
+    private readonly string _name = server.KeyValue.Class!.Name;
+    private readonly ILogger _log = logging.CreateLogger("RaftKv.Node");
+    private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private LocalMachine? _machine;
+    private CertificateWatch? _certificates;
+    private HealthProbe? _health;
+    private KvServerMeter? _meter;
+    private StoreNode? _node;
+
+    /// <summary>The program's own client of the cluster.</summary>
+    public Clerk Clerk { get; } = RaftKvClient.Connect(
+        new ClerkOptions { ClusterId = server.ClusterId, Endpoints = [.. options.Members.Values], Tls = options.Tls() },
+        logging);
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        _machine = new LocalMachine(_name, options.DataDirectory, logging, Fail, options.Tls());
+        _machine.AllowSilence(server.Rpc.StallTimeout);
+        if (_machine.Credentials is { } credentials)
+        {
+            credentials.IsForMembers = true;
+            var host = HostPort.Parse(server.Address).Host;
+            _certificates = new CertificateWatch(credentials, options.CertFile, [host], _log);
+        }
+
+        try
+        {
+            await OnLoopAsync(options.Start == ClassStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
+                .WaitAsync(cancellationToken);
+        }
+        catch (MissingStorageException missing)
+        {
+            throw new IOException(
+                $"{options.DataDirectory}: {missing.Message} To found a new cluster, set Start to Init, but never for "
+                + "a cluster that has run. To join a cluster, set it to Join.",
+                missing);
+        }
+    }
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await Clerk.DisposeAsync();
+        if (Interlocked.Exchange(ref _node, null) is { } node && !_fault.Task.IsCompleted)
+            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(cancellationToken);
+    }
+
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        if (_health is null || _fault.Task.IsCompleted)
+            return HealthCheckResult.Unhealthy($"the server of {_name} does not run");
+        var report = await _health.ReadyPageAsync(query: "");
+        var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
+        return report.IsHealthy
+            ? HealthCheckResult.Healthy()
+            : HealthCheckResult.Unhealthy(string.Join("; ", failures));
+    }
+
+    public void Dispose()
+    {
+        Clerk.Dispose();
+        _certificates?.Dispose();
+        Interlocked.Exchange(ref _machine, null)?.Dispose();
+        _meter?.Dispose();
+    }
+
+    [LoggerMessage(1, LogLevel.Information, "{Node} of cluster {Cluster} serves {Class} at {Address}")]
+    private static partial void LogServing(ILogger logger, NodeId node, string cluster, string @class, string address);
+
+    [LoggerMessage(4, LogLevel.Critical, "the server of {Class} has stopped because of a fault")]
+    private static partial void LogFault(ILogger logger, string @class, Exception fault);
+
+    [LoggerMessage(
+        8, LogLevel.Warning,
+        "{Node} is the only member of a new cluster. Run it without Start, and add members with ids above {Highest}")]
+    private static partial void LogRecovered(ILogger logger, NodeId node, int highest);
+
+    private async Task ServeAsync(NodePlatform platform)
+    {
+        if (options.Start == ClassStart.Init)
+            await FoundAsync(platform.Disk);
+        var store = new StoreNodeOptions(server, options.DataDirectory, Fail) { Members = options.Founders().Members };
+        _node = await StoreNode.StartAsync(store, platform);
+        var health = _node.Server.Node.Health;
+        health.Certificate = () => _certificates?.Expiry;
+        health.RefusedCertificate = () => _certificates?.Warning;
+        health.Add(NodeHealth.Certificates, () => _certificates?.Fault(health.HasPeers));
+        health.Add(NodeHealth.Ports, () => _machine?.Refusal);
+        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = health };
+        _meter = new KvServerMeter(_node.Server, scope: this);
+        LogServing(_log, server.Replica.Raft.Id, server.ClusterId, _name, server.Address);
+    }
+
+    /// <summary>Refuses existing data. If the option stayed, a server that lost its disk would vote twice.</summary>
+    private async Task FoundAsync(IDisk disk)
+    {
+        if (NewStorage.HasData(await disk.ListAsync()))
+            throw new IOException($"{options.DataDirectory} has the data of a server already. Leave out Start=Init.");
+        await RaftNode.FoundAsync(server.ClusterId, server.Replica.Raft.Id, options.Founders(), server.Storage, disk);
+    }
+
+    private async Task RecoverAsync(NodePlatform platform)
+    {
+        using var recovery = await StoreRecovery.OpenAsync(server, shards: 0, platform.Disk);
+        if (recovery.Copies.SelectMany(copy => copy.Log.Unreadable).ToArray() is [var entry, ..])
+            throw new IOException($"Nothing has changed, because entry {entry.Index} would be lost: {entry.Problem}");
+        await recovery.CompleteAsync(platform.Entropy);
+        LogRecovered(_log, server.Replica.Raft.Id, recovery.HighestId.Value);
+        _ = Task.Run(lifetime.StopApplication);
+    }
+
+    /// <summary>Runs an action on the loop. A fault may stop the loop, and then the action never ends.</summary>
+    private async Task OnLoopAsync(Func<NodePlatform, Task> action)
+    {
+        var running = _machine!.RunAsync(async platform =>
+        {
+            await action(platform);
+            return true;
+        });
+        if (await Task.WhenAny(running, _fault.Task) != running)
+            throw new InvalidOperationException($"The server of {_name} has stopped.", await _fault.Task);
+        await running;
+    }
+
+    /// <summary>Ends the program with an error, so that a service manager starts it again.</summary>
+    private void Fail(Exception fault)
+    {
+        if (!_fault.TrySetResult(fault))
+            return;
+        LogFault(_log, _name, fault);
+        Environment.ExitCode = 1;
+        _ = Task.Run(lifetime.StopApplication);
+    }
+}

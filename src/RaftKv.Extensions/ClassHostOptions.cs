@@ -1,0 +1,112 @@
+using System.Globalization;
+using System.Net;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Hosting.Sockets;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Extensions;
+
+/// <summary>What a server does with its data directory before it serves.</summary>
+internal enum ClassStart
+{
+    /// <summary>Continues with its data, like <c>raftkv serve</c>.</summary>
+    Serve,
+
+    /// <summary>Founds a cluster in an empty directory, like <c>raftkv init</c>, and serves.</summary>
+    Init,
+
+    /// <summary>Waits with an empty directory until a cluster adds it, like <c>raftkv serve --join</c>.</summary>
+    Join,
+
+    /// <summary>Makes a new cluster of this server alone, like <c>raftkv recover</c>, and stops.</summary>
+    RecoverWithDataLoss,
+}
+
+/// <summary>The configuration of a class's server. Names and defaults are those of <c>raftkv serve</c>.</summary>
+internal sealed class ClassHostOptions
+{
+    public ClassStart Start { get; set; }
+
+    public int Id { get; set; }
+
+    public string ClusterId { get; set; } = RaftKvClient.DefaultClusterId;
+
+    public Dictionary<string, string> Members { get; } = [];
+
+    public string? ListenAddress { get; set; }
+
+    public string DataDirectory { get; set; } = "";
+
+    public string CaFile { get; set; } = "";
+
+    public string CertFile { get; set; } = "";
+
+    public string KeyFile { get; set; } = "";
+
+    public string ClientCaFile { get; set; } = "";
+
+    public bool AllowPlaintext { get; set; }
+
+    public int ElectionTimeoutMs { get; set; } = 300;
+
+    public int HeartbeatIntervalMs { get; set; } = 75;
+
+    public int SnapshotEveryEntries { get; set; } = 10_000;
+
+    /// <summary>The files for TLS; <see langword="null"/> if nothing is encrypted.</summary>
+    public TlsOptions? Tls() => $"{CaFile}{CertFile}{KeyFile}{ClientCaFile}".Length == 0
+        ? null
+        : new TlsOptions { CaFile = CaFile, CertFile = CertFile, KeyFile = KeyFile, ClientCaFile = ClientCaFile };
+
+    public Configuration Founders() => new(Members.Select(
+        member => new Member(IdOf(member.Key), member.Value, MemberRole.Voter)));
+
+    /// <summary>Checks the options, and converts them to those of the library.</summary>
+    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
+    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    public KvServerOptions ToServerOptions(IHostedClass hosted)
+    {
+        foreach (var member in Founders().Members)
+            HostPort.ParseRemote(member.Address);
+        if (!Members.TryGetValue($"{Id}", out var address))
+            throw new ArgumentException($"Id {Id} is not among Members ({string.Join(", ", Members.Keys)}).");
+        if (DataDirectory.Length == 0)
+            throw new ArgumentException("DataDirectory is not set.");
+        Tls()?.Validate();
+        if (Tls() is null && !AllowPlaintext && !IsLocal(ListenAddress ?? address))
+            throw new ArgumentException(
+                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could call "
+                + "every method. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
+        var server = new KvServerOptions
+        {
+            ClusterId = ClusterId,
+            Address = address,
+            ListenAddress = ListenAddress,
+            Replica = new ReplicaOptions
+            {
+                Raft = new RaftOptions
+                {
+                    Id = new NodeId(Id),
+                    ElectionTimeout = TimeSpan.FromMilliseconds(ElectionTimeoutMs),
+                    HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatIntervalMs),
+                },
+                SnapshotEveryEntries = SnapshotEveryEntries,
+                FirstStart = Start == ClassStart.Join ? FirstStart.Joins : FirstStart.Refused,
+            },
+            KeyValue = new KvOptions { Class = hosted },
+        };
+        server.Validate();
+        return server;
+    }
+
+    private static NodeId IdOf(string key) => int.TryParse(key, CultureInfo.InvariantCulture, out var id) && id > 0
+        ? new NodeId(id)
+        : throw new ArgumentException($"'{key}' in Members is no id; ids are numbers from 1 on.");
+
+    private static bool IsLocal(string address) => HostPort.Parse(address).Host is var host
+        && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)));
+}

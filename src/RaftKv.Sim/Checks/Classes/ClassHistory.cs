@@ -1,0 +1,128 @@
+using RaftKv.KeyValue;
+using RaftKv.Linearizability;
+using RaftKv.Sim.Workload;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>
+/// The calls of all clients, which the checker judges with one instance of the class as the model. The state of the
+/// model is the number of commands that this instance has run.
+/// </summary>
+/// <remarks>
+/// Any command may conflict with any other, so a free search would be exponential. So the commands must take effect in
+/// the order in which they first occur in the log. That is stricter, and leaves the checker to place the queries.
+/// </remarks>
+internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IModel<int, ClassHistory.Call, KvResult>
+{
+    private readonly HistoryClock _clock = new(run.World.Scheduler);
+    private readonly List<Call> _calls = [];
+    private readonly Dictionary<(ClientId, RequestId), Call> _sent = [];
+    private readonly List<Call> _logged = [];
+
+    // The snapshot of the model after each number of commands, and its answers there.
+    private readonly List<byte[]> _states = [];
+    private readonly Dictionary<(int State, Call Call), KvResult> _answers = [];
+
+    public int Initial => 0;
+
+    public IReadOnlyList<Call> Calls => _calls;
+
+    public static bool AreEqual(in KvResult one, in KvResult other) =>
+        one.Status == other.Status && one.Succeeded == other.Succeeded
+        && one.Value.GetValueOrDefault().Span.SequenceEqual(other.Value.GetValueOrDefault().Span);
+
+    public Call Begin(int client, KvRequest request)
+    {
+        var text = $"c{client}.{_calls.Count + 1} {tested.Describe(request)}";
+        _calls.Add(new Call(client, request, text, _clock.Call()));
+        return _calls[^1];
+    }
+
+    public void Return(Call call, in KvResult result)
+    {
+        call.Result = result;
+        call.ReturnedAt = _clock.Return();
+    }
+
+    /// <summary>Notes the ids under which a Clerk sends a command.</summary>
+    public void Sending(KvCommand command) => _sent[(command.ClientId, command.RequestId)] =
+        _calls.FindLast(call => ReferenceEquals(call.Request, command.Request))!;
+
+    /// <summary>Notes the place of a command in the log. Call it for each entry that a server applies.</summary>
+    public void Applied(KvCommand command, in KvResult result)
+    {
+        if (command.Operation != KvOperation.Call || result.Status != KvStatus.Ok)
+            return;
+        var call = _sent[(command.ClientId, command.RequestId)];
+        if (call.Position is not null)
+            return;
+        call.Position = _logged.Count;
+        _logged.Add(call);
+    }
+
+    /// <param name="latest">The last state of the servers.</param>
+    public void Judge(InstanceState? latest)
+    {
+        if (_logged.Find(call => call.HasFailed) is { } denied)
+            run.Fail("a failed call is not applied", $"{denied} is in the log, but its client was told otherwise");
+        var model = tested.Class.Create();
+        _states.Add(model.Save());
+        foreach (var (position, call) in _logged.Index())
+        {
+            _answers.Add((position, call), model.Run(call.Request));
+            _states.Add(model.Save());
+        }
+
+        if (latest?.DifferenceFrom(new InstanceState(model)) is { } difference)
+            run.Fail("a command is applied once", $"the servers and one instance differ in {difference}");
+        Operation<Call, KvResult>[] history =
+            [.. _calls.Where(call => call.Result is not null || call.Position is not null).Select(OperationOf)];
+        var verdict = Checker.Check(this, history, HistoryBudget.Budget).Verdict;
+        if (verdict == Verdict.Unknown)
+            run.Undecided = HistoryBudget.Exceeded;
+        if (verdict == Verdict.Illegal)
+            run.Fail("linearizability", $"{Checker.Explain(this, history, HistoryBudget.Budget)?.Sentence}");
+    }
+
+    public bool Step(int state, Call input, Outcome<KvResult> outcome, out int next)
+    {
+        next = input.Request.IsReadOnly ? state : state + 1;
+        if (!input.Request.IsReadOnly && input.Position != state)
+            return false;
+        if (!_answers.ContainsKey((state, input)))
+            _answers.Add((state, input), tested.Class.Load(_states[state]).Run(input.Request));
+        return !outcome.IsKnown || AreEqual(_answers[(state, input)], outcome.Value);
+    }
+
+    public bool IsReadOnly(Call input, Outcome<KvResult> outcome) => input.Request.IsReadOnly;
+
+    public string Describe(Call input, Outcome<KvResult> outcome) =>
+        tested.Describe(input.Request) + (outcome.IsKnown ? $" = {tested.Describe(input.Request, outcome.Value)}" : "");
+
+    private static Operation<Call, KvResult> OperationOf(Call call) => call.Result is { } result
+        ? new(call.Client, call, result, call.CalledAt, call.ReturnedAt)
+        : new(call.Client, call, call.CalledAt);
+
+    /// <summary>One call of a client, with all its attempts.</summary>
+    internal sealed class Call(int client, KvRequest request, string text, long calledAt)
+    {
+        public int Client => client;
+
+        public KvRequest Request => request;
+
+        public long CalledAt => calledAt;
+
+        public long ReturnedAt { get; set; }
+
+        /// <summary>The answer; null if the client has got none.</summary>
+        public KvResult? Result { get; set; }
+
+        /// <summary>Whether the client was told that the call was not applied.</summary>
+        public bool HasFailed { get; set; }
+
+        /// <summary>The number of commands before it in the log; null if it is not there.</summary>
+        public int? Position { get; set; }
+
+        public override string ToString() => text;
+    }
+}

@@ -1,0 +1,126 @@
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Workload;
+
+/// <summary>A host whose Clerk calls a replicated class at random times, so that calls overlap.</summary>
+internal sealed class ClassClient : RepeatingFaults
+{
+    private readonly SimCluster _cluster;
+    private readonly WorkloadSettings _settings;
+    private readonly ClassUnderTest _tested;
+    private readonly ClassHistory _history;
+    private readonly int _number;
+    private readonly SimNode _host;
+    private readonly List<ClassHistory.Call> _open = [];
+    private Clerk? _clerk;
+
+    public ClassClient(
+        SimWorld world, SimCluster cluster, WorkloadSettings settings, ClassUnderTest tested, ClassHistory history,
+        int number)
+        : base(world, settings.ThinkTime / settings.CallersPerClerk, Concern.Workload, number * 10)
+    {
+        _cluster = cluster;
+        _settings = settings;
+        _tested = tested;
+        _history = history;
+        _number = number;
+        _host = world.AddNode($"c{number}", platform => _clerk = new Clerk(platform, Options()));
+    }
+
+    public IEnumerable<string> Waiting => _open.Select(call => $"{call}");
+
+    public bool IsClosed { get; private set; }
+
+    public override void Start()
+    {
+        _host.Start();
+        base.Start();
+    }
+
+    /// <summary>Disposes the Clerk when its calls have ended. Otherwise its session would make the log grow.</summary>
+    public void Close()
+    {
+        Stop();
+        _host.Post(async () =>
+        {
+            while (_open.Count > 0)
+                await Task.Delay(_settings.AttemptTimeout / 4, _host.Platform!.Time);
+            await _clerk!.DisposeAsync();
+            IsClosed = true;
+        });
+    }
+
+    /// <summary>Makes each of the test's calls once, instead of <see cref="Start"/>.</summary>
+    public void Visit()
+    {
+        _host.Start();
+        _host.Post(async () =>
+        {
+            foreach (var draw in _tested.Calls)
+                await CallAsync(draw(Choose), ReadOptions.Default, incident: null);
+            Close();
+        });
+    }
+
+    protected override void Strike()
+    {
+        var incident = World.Trace.Incident;
+        var request = _tested.Calls[Choose.Choose("call", _tested.Calls.Count)](Choose);
+        var reads = DrawReads();
+        if (_open.Count < _settings.CallersPerClerk)
+            _host.Post(async () => await CallAsync(request, reads, incident));
+    }
+
+    private ReadOptions DrawReads()
+    {
+        if (Choose.Choose("through the log", 100) < _settings.LogReadPercent)
+            return new ReadOptions { Consistency = ReadConsistency.Log };
+        return new ReadOptions
+        {
+            Consistency = Swarm.Often(Choose, "by lease") ? ReadConsistency.Lease : ReadConsistency.ReadIndex,
+        };
+    }
+
+    private ClerkOptions Options() => new()
+    {
+        Endpoints = _cluster.Addresses,
+        ClusterId = SimCluster.ClusterId,
+        AttemptTimeout = _settings.AttemptTimeout,
+        OperationTimeout =
+            _settings.OperationTimeout > TimeSpan.Zero ? _settings.OperationTimeout : Timeout.InfiniteTimeSpan,
+        Sending = _history.Sending,
+    };
+
+    private async Task CallAsync(KvRequest request, ReadOptions reads, Incident? incident)
+    {
+        var call = _history.Begin(_number, request);
+        _open.Add(call);
+        World.Trace.Incident = incident;
+        Record(0, $"calls {call}");
+        World.Trace.Incident = null;
+        try
+        {
+            var result = await (request.IsReadOnly ? _clerk!.ReadAsync(request, reads) : _clerk!.ExecuteAsync(request));
+            _history.Return(call, result);
+            Record(1, $"done  {call} = {_tested.Describe(request, result)}");
+        }
+        catch (ClerkOutcomeUnknownException unknown)
+        {
+            Record(2, $"lost  {call}: {unknown.Message}");
+        }
+        catch (ClerkUnavailableException failure)
+        {
+            call.HasFailed = true;
+            Record(3, $"fails {call}: {failure.Message}");
+        }
+
+        _open.Remove(call);
+    }
+
+    private void Record(int step, string text) =>
+        World.Scheduler.Record(World.Scheduler.Current, TraceKind.Client, _number, step, $"{text}");
+}

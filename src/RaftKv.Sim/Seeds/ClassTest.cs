@@ -1,0 +1,85 @@
+using System.Linq.Expressions;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>
+/// Runs a replicated class on simulated clusters under random faults. Servers must agree after each call, a state must
+/// survive its snapshot, and one instance of the class must explain all answers. Each method returns a new test.
+/// </summary>
+/// <typeparam name="T">The class.</typeparam>
+public sealed class ClassTest<T>
+    where T : class, new()
+{
+    private readonly ClassUnderTest _tested;
+
+    /// <summary>Creates a test without calls.</summary>
+    /// <exception cref="NotSupportedException">A host would refuse the class; the message names the member.</exception>
+    public ClassTest()
+        : this(new ClassUnderTest(typeof(T)))
+    {
+    }
+
+    private ClassTest(ClassUnderTest tested) => _tested = tested;
+
+    private ClusterScenario Scenario => _tested.Calls.Count > 0
+        ? new ClusterScenario(_tested)
+        : throw new InvalidOperationException($"The test has no calls. Add one with {nameof(Call)}.");
+
+    /// <summary>Adds a command or a query that clients call. All calls are equally likely.</summary>
+    /// <param name="call">
+    /// One call of a public method, such as <c>(shop, draw) => shop.Buy(draw.Choose("item", 5))</c>. Draw from few
+    /// values, so that calls meet.
+    /// </param>
+    /// <exception cref="ArgumentException">The expression has another form.</exception>
+    public ClassTest<T> Call(Expression<Action<T, IDecisions>> call)
+    {
+        ArgumentNullException.ThrowIfNull(call);
+        return new(_tested.WithCall(call));
+    }
+
+    /// <summary>Adds an invariant, which must hold after each command.</summary>
+    /// <param name="name">The name in the message of a failure, such as "no seat is sold twice".</param>
+    /// <param name="holds">Gets a copy of the state.</param>
+    public ClassTest<T> Always(string name, Func<T, bool> holds)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(holds);
+        return new(_tested with { Invariants = [.. _tested.Invariants, (name, state => holds((T)state))] });
+    }
+
+    /// <summary>Runs seeds one after the other on the current thread, until one fails.</summary>
+    /// <exception cref="ClassTestException">A seed has failed, or the class uses the clock or chance.</exception>
+    public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
+        var scenario = Scenario;
+        using var escapes = new EscapeDetector();
+        for (var done = 0UL; done <= lastSeed - firstSeed; done++)
+        {
+            var result = scenario.ScheduleOf(firstSeed + done).Run(escapes: escapes);
+            if (result.Verdict != SeedVerdict.Passed)
+                throw new ClassTestException(result.Seed, $"seed {result.Seed} failed: {result.Violation}");
+        }
+
+        foreach (var scan in _tested.AllScans)
+        {
+            if ((ClassMistakes.OfMachine(scan) ?? ClassMistakes.OfProcess(scan)) is var (property, advice))
+                throw new ClassTestException(null, $"{property}: no seed shows a difference, but {advice}");
+        }
+    }
+
+    /// <inheritdoc cref="Sim.Scenario.RunCommandLine"/>
+    public int RunCommandLine(string[] arguments, TextWriter? output = null, TextWriter? error = null) =>
+        Scenario.RunCommandLine(arguments, output, error);
+}
+
+/// <summary>A <see cref="ClassTest{T}"/> has failed.</summary>
+/// <param name="seed">The seed that failed, if one did.</param>
+/// <param name="message">The violated property, the call after which it was violated, and the likely cause.</param>
+public sealed class ClassTestException(ulong? seed, string message) : Exception(message)
+{
+    /// <summary>The seed; null if the mistake was found in the code alone.</summary>
+    public ulong? Seed { get; } = seed;
+}
