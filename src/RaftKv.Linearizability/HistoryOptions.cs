@@ -4,8 +4,8 @@ namespace RaftKv.Linearizability;
 public sealed record HistoryOptions
 {
     /// <summary>
-    /// The model: cas-register, multi-register, list-append, set, counter, versioned-register, mutex or kv. Null: the
-    /// reader recognises it from the operations.
+    /// The model: cas-register, multi-register, list-append, set, counter, versioned-register, mutex, kv, fifo-queue or
+    /// unordered-queue. Null: the reader recognises it from the operations.
     /// </summary>
     public string? Model { get; init; }
 

@@ -55,6 +55,10 @@ public sealed partial class HistoryRecorder<TInput, TOutput>
         return history.ToArray();
     }
 
+    /// <summary>The calls that <see cref="Discard"/> has removed.</summary>
+    internal IReadOnlyList<Operation<TInput, TOutput>> Discarded() =>
+        [.. _operations.Where(each => each.Phase == Phase.Discarded).Select(each => each.Operation)];
+
     private void Close(int index, Operation<TInput, TOutput> operation, Phase phase)
     {
         _operations[index] = (operation, phase);

@@ -20,6 +20,12 @@ public sealed partial class KvModel(string? initial = null)
     /// <summary>The names of the clients that a file does not give a number.</summary>
     internal IReadOnlyDictionary<int, string>? ClientNames { get; init; }
 
+    /// <summary>
+    /// The calls that were reported as failed, without outcomes. They are not in the history and change no verdict. An
+    /// explanation names one if it has taken effect.
+    /// </summary>
+    internal IReadOnlyList<Operation<KvInput, KvOutput>> Failed { get; set; } = [];
+
     /// <summary>The name or the number of a client.</summary>
     internal string NameOf(int client) => ClientNames?.GetValueOrDefault(client) ?? $"{client}";
 

@@ -13,10 +13,12 @@ public sealed partial class RecordedHistory
         string kind,
         IReadOnlyList<Operation<KvInput, KvOutput>> operations,
         string? initial = null,
-        IReadOnlyDictionary<int, string>? clientNames = null)
+        IReadOnlyDictionary<int, string>? clientNames = null,
+        IReadOnlyList<Operation<KvInput, KvOutput>>? failed = null)
     {
         (Kind, Title, Operations, Initial) = (kind, kind, operations, initial);
         Model = ModelWith(initial, clientNames);
+        Model.Failed = failed ?? [];
     }
 
     /// <summary>The initial value of every key; null: absent.</summary>
@@ -82,6 +84,7 @@ public sealed partial class RecordedHistory
         return this;
     }
 
-    private static bool Reads(KvInput input) =>
-        input.Transaction?.Then.Any(Reads) ?? input.Kind is KvKind.Get or KvKind.CompareAndSwap;
+    private bool Reads(KvInput input) => Workloads.IsQueue(Kind)
+        ? input.Kind == KvKind.Delete
+        : input.Transaction?.Then.Any(Reads) ?? input.Kind is KvKind.Get or KvKind.CompareAndSwap;
 }

@@ -44,10 +44,25 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
         core = Shrink(core);
         core.Sort();
         var sentence = new Sentence<TState, TInput, TOutput>(model, printTime ?? Print);
+        Operation<TInput, TOutput>[] operations = [.. core.Select(operation => _operations[operation])];
         return new Explanation(
             [.. core.Select(operation => refuted.Part.Source[operation])],
             _isMinimal,
-            sentence.Of([.. core.Select(operation => _operations[operation])], _isMinimal, _operations));
+            FailedWriteBehind(core, operations) is { } write
+                ? sentence.OfFailedWrite(operations, write)
+                : sentence.Of(operations, _isMinimal, _operations));
+    }
+
+    /// <summary>A write that was reported as failed, and with which the core is no contradiction.</summary>
+    private Operation<TInput, TOutput>? FailedWriteBehind(List<int> core, Operation<TInput, TOutput>[] operations)
+    {
+        foreach (var write in FailedWrites.SeenBy(model, operations))
+        {
+            if (Checker.Decide(model, [.. Relaxed(core), write], meter.Share(AttemptSteps)) == Verdict.Linearizable)
+                return write;
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -106,6 +121,12 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
             return false;
         }
 
+        return IsIllegal(Relaxed(core));
+    }
+
+    /// <summary>The core, and the other writes until its end without their answers.</summary>
+    private List<Operation<TInput, TOutput>> Relaxed(List<int> core)
+    {
         var isInCore = new bool[_operations.Length];
         foreach (var operation in core)
             isInCore[operation] = true;
@@ -119,7 +140,7 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
                 relaxed.Add(_operations[i].WithoutAnswer);
         }
 
-        return IsIllegal(relaxed);
+        return relaxed;
     }
 
     /// <summary>The last return of the shortest prefix that is illegal.</summary>

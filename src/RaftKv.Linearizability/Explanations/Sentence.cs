@@ -17,6 +17,12 @@ internal sealed class Sentence<TState, TInput, TOutput>(IModel<TState, TInput, T
     public string Of(Operation<TInput, TOutput>[] core, bool isMinimal, Operation<TInput, TOutput>[] operations) =>
         Of(core) + Remark(core, operations) + (isMinimal ? "" : " (the search for a smaller explanation was stopped)");
 
+    /// <summary>Describes a core that a write explains, although it was reported as failed.</summary>
+    public string OfFailedWrite(Operation<TInput, TOutput>[] core, Operation<TInput, TOutput> write) =>
+        $"a write that was reported as failed took effect: client {NameOf(write.Client)} "
+        + $"{model.Describe(write.Input, write.Outcome)}, called at {at(write.Call)}; "
+        + string.Join("; ", core.TakeLast(ListedMax).Select(Phrase));
+
     private string Remark(Array core, Array operations) =>
         (model as KvModel)?.DataType?.Remark(
             (Operation<KvInput, KvOutput>[])core, (Operation<KvInput, KvOutput>[])operations) is { } remark

@@ -14,6 +14,9 @@ internal sealed class EventLog(LineReader lines)
     private const int Crashed = -2;
     private const int IgnoredFieldsMax = 16;
 
+    /// <summary>The process of transactions that name none, as in Elle's examples.</summary>
+    private static readonly Datum _anonymous = new(DatumKind.Symbol, "anonymous", []);
+
     private readonly Dictionary<(long Number, string? Name), int> _processes = [];
 
     // For each process, its open exchange, or why it has none.
@@ -21,6 +24,7 @@ internal sealed class EventLog(LineReader lines)
     private readonly (double Time, int Line)[] _latest = [(double.MinValue, 0), (double.MinValue, 0)];
     private long? _index;
     private int _position;
+    private bool _hasAnonymous;
 
     public List<Exchange> Exchanges { get; } = [];
 
@@ -65,6 +69,12 @@ internal sealed class EventLog(LineReader lines)
                 case "time": Take(ref time, i); break;
                 default: others++; break;
             }
+        }
+
+        if (process is null && (_hasAnonymous || Workloads.IsTransaction(value)))
+        {
+            process = _anonymous;
+            _hasAnonymous = true;
         }
 
         if (IsNemesis(process ?? throw Malformed($"without :process{Fields()}")))
@@ -121,6 +131,14 @@ internal sealed class EventLog(LineReader lines)
         var open = _open[number];
         if (type == EventType.Invoke)
         {
+            if (open >= 0 && process == _anonymous)
+            {
+                throw lines.Malformed(
+                    $"a call without :process overlaps the one on line {Exchanges[open].Line}, so their results "
+                    + "cannot be told apart; give each client a :process",
+                    line);
+            }
+
             _open[number] = open == Idle ? Exchanges.Count : throw Malformed(open == Crashed
                 ? "continues after an operation of unknown outcome: give it a new number, as Jepsen does"
                 : $"already has an open operation, from line {Exchanges[open].Line}");
@@ -137,7 +155,7 @@ internal sealed class EventLog(LineReader lines)
         (exchange.End, exchange.EndLine, exchange.HasError) = (type, line, hasError);
         (exchange.Answer, exchange.Return) = (type == EventType.Ok ? value : null, _position);
         _position += type == EventType.Info ? 0 : 1;
-        _open[number] = type == EventType.Info ? Crashed : Idle;
+        _open[number] = type == EventType.Info && process != _anonymous ? Crashed : Idle;
         return true;
 
         MalformedHistoryException Malformed(string what) => lines.Malformed($"process {process} {what}", line);

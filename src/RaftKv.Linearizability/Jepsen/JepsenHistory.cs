@@ -21,6 +21,7 @@ internal sealed class JepsenHistory
     private readonly Translator _translator;
     private readonly List<Operation<KvInput, KvOutput>> _operations;
     private readonly List<Operation<KvInput, KvOutput>> _nilReads = [];
+    private readonly List<Operation<KvInput, KvOutput>> _failed = [];
     private readonly List<int> _callLines = [];
 
     private JepsenHistory(LineReader lines, EventLog log, HistoryOptions options)
@@ -38,11 +39,15 @@ internal sealed class JepsenHistory
             _ => _model is Workloads.Counter or Workloads.Versioned,
         };
         _initial = Initial(options);
-        _translator = new(_model, _hasPairs, _ignoresNil, all.Exists(one => one.Function == "append"));
+        _translator = new(_model, _hasPairs, _ignoresNil, all.Exists(one => one.Function == "append"))
+        {
+            AbsentIsEmpty = _initial == "",
+        };
         _operations = new(all.Count);
     }
 
-    private bool HasInitial => _model is not (Workloads.Lists or Workloads.Set or Workloads.Mutex);
+    private bool HasInitial =>
+        _model is not (Workloads.Lists or Workloads.Set or Workloads.Mutex) && !Workloads.IsQueue(_model);
 
     public static RecordedHistory Read(LineReader lines, EventLog log, HistoryOptions options) =>
         new JepsenHistory(lines, log, options).Read();
@@ -56,7 +61,7 @@ internal sealed class JepsenHistory
             {
                 Workloads.Counter => "0",
                 Workloads.Register or Workloads.MultiRegister when options.StartsAsZero && _ignoresNil => "0",
-                Workloads.Kv when !_log.Exchanges.Exists(one => one.Answer is { IsNil: true }) => "",
+                Workloads.Kv when StartsEmpty() => "",
                 _ => null,
             };
         }
@@ -71,6 +76,16 @@ internal sealed class JepsenHistory
         return text == "nil" ? null
             : HasInitial ? text
             : throw _lines.Malformed($"the model {_model} has no initial value to choose", line: 1);
+    }
+
+    /// <summary>Whether absent keys read as "". In Porcupine's logs they do, and these have no delete.</summary>
+    private bool StartsEmpty()
+    {
+        var all = _log.Exchanges;
+        if (all.Exists(one => one is { Function: not "delete", Answer.IsNil: true }))
+            return false;
+        return !all.Exists(one => one.Function == "delete")
+            || all.Exists(one => one is { Function: "get", Answer: { Kind: DatumKind.String, Text: "" } });
     }
 
     private RecordedHistory Read()
@@ -96,7 +111,7 @@ internal sealed class JepsenHistory
         }
 
         var isIndependent = _hasPairs || (_hasKeys && _model != Workloads.Kv);
-        return new(_model, _operations.ToArray(), _initial, names)
+        return new(_model, _operations.ToArray(), _initial, names, _failed)
         {
             Title = isIndependent ? $"independent {_model}" : _model,
             HasInitial = HasInitial,
@@ -142,6 +157,7 @@ internal sealed class JepsenHistory
         else
         {
             _log.LeaveOut("of operations that failed", events: 2);
+            _failed.Add(new(client, request, one.Call));
         }
     }
 

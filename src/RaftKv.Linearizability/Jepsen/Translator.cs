@@ -25,6 +25,9 @@ internal sealed class Translator(string model, bool hasPairs, bool ignoresNil, b
     /// <summary>The number of reads of nil in transactions that were ignored.</summary>
     public int IgnoredSteps { get; private set; }
 
+    /// <summary>Whether an absent key reads as "", as in the logs of Porcupine.</summary>
+    public bool AbsentIsEmpty { get; init; }
+
     /// <summary>The request in the value of a call or of a result.</summary>
     public KvInput Request(in Exchange one, Datum? value)
     {
@@ -38,6 +41,10 @@ internal sealed class Translator(string model, bool hasPairs, bool ignoresNil, b
         {
             case "read" or "get":
                 return KvInput.Get(key);
+            case "delete" when AbsentIsEmpty:
+                return KvInput.Put(key, "");
+            case "delete" or "dequeue":
+                return KvInput.Delete(key);
             case "acquire":
                 return KvInput.CompareAndSwap(key, null, EdnWriter.Taken);
             case "release":
@@ -48,6 +55,8 @@ internal sealed class Translator(string model, bool hasPairs, bool ignoresNil, b
         return one.Function switch
         {
             "add" when model == Workloads.Set => KvInput.Append(key, Elements.Of(value.Canonical())),
+            "enqueue" when value.IsNil => throw new FormatException("the :value of an :enqueue must not be nil"),
+            "enqueue" => KvInput.Append(key, Elements.Of(value.Canonical())),
             "add" => KvInput.Append(key, Whole(value, "the :value of an :add to a counter")),
             "append" => KvInput.Append(key, Value(value) ?? throw new FormatException("':append' needs a string")),
             "cas" when value.IsPair => KvInput.CompareAndSwap(key, Value(value.Items[0]), Value(value.Items[1])),
@@ -69,6 +78,8 @@ internal sealed class Translator(string model, bool hasPairs, bool ignoresNil, b
             return KvOutput.Transacted(succeeded: true, answers);
         }
 
+        if (one.Function == "dequeue")
+            return KvOutput.Read(Present(one, value).IsNil ? null : Elements.Of(value!.Canonical()));
         var isRead = request.Kind == KvKind.Get;
         if (model == Workloads.Versioned)
         {

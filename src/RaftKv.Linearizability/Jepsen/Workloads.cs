@@ -14,8 +14,13 @@ internal static class Workloads
     public const string Versioned = "versioned-register";
     public const string Mutex = "mutex";
     public const string Kv = "kv";
+    public const string FifoQueue = "fifo-queue";
+    public const string UnorderedQueue = "unordered-queue";
 
-    public static readonly string[] All = [Register, MultiRegister, Lists, Set, Counter, Versioned, Mutex, Kv];
+    public static readonly string[] All =
+        [Register, MultiRegister, Lists, Set, Counter, Versioned, Mutex, Kv, FifoQueue, UnorderedQueue];
+
+    public static bool IsQueue(string model) => model is FifoQueue or UnorderedQueue;
 
     /// <summary>The model with a name, also with the name that Knossos or Elle has for it; null if none.</summary>
     public static string? Named(string name) => name switch
@@ -32,6 +37,7 @@ internal static class Workloads
         Set => new GrowingSet(),
         Counter => new DataTypes.Counter(initial),
         Versioned => new VersionedRegister(initial),
+        FifoQueue or UnorderedQueue => new ElementQueue(model),
         _ => null,
     };
 
@@ -83,6 +89,8 @@ internal static class Workloads
         _ when IsTransaction(all[0].Asked) => MultiRegister,
         "acquire" or "release" => Mutex,
         "get" or "put" or "append" => Kv,
+        "delete" when !all.Exists(one => one.Function is "read" or "write" or "cas") => Kv,
+        "enqueue" or "dequeue" => FifoQueue,
         _ => all.Exists(one => one.Function == "add") ? Set : Register,
     };
 
@@ -111,13 +119,15 @@ internal static class Workloads
     private static bool Supports(string model, in Exchange one) => model switch
     {
         MultiRegister or Lists => one.Function is "txn" or "" || IsTransaction(one.Asked),
-        Register or Versioned => one.Function is "read" or "write" or "cas",
+        Register => one.Function is "read" or "write" or "cas" or "delete",
+        Versioned => one.Function is "read" or "write" or "cas",
+        FifoQueue or UnorderedQueue => one.Function is "enqueue" or "dequeue",
         Set or Counter => one.Function is "read" or "add",
         Mutex => one.Function is "acquire" or "release",
-        _ => one.Function is "get" or "put" or "append",
+        _ => one.Function is "get" or "put" or "append" or "delete",
     };
 
-    private static bool IsTransaction(Datum? value) => IsSteps(value) || IsSteps(Inner(value, hasPairs: true));
+    public static bool IsTransaction(Datum? value) => IsSteps(value) || IsSteps(Inner(value, hasPairs: true));
 
     private static bool IsSteps(Datum? value) => value is { Kind: DatumKind.Vector, Items.Length: > 0 }
         && Array.TrueForAll(

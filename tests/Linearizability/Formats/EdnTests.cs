@@ -146,7 +146,7 @@ public sealed class EdnTests
     [InlineData("[{:process 1, :type :invoke}]", "without :f")]
     [InlineData("[{:process 1, :type :invoke, :f :write}]", "has no :value")]
     [InlineData("[{:process 1, :type :invoke, :f :cas, :value [1]}]", "[expected new]")]
-    [InlineData("[{:process 1, :type :invoke, :f :enqueue, :value 1}]", "a queue")]
+    [InlineData("[{:process 1, :type :invoke, :f :drain, :value 1}]", "a queue")]
     [InlineData("[{:process 1, :type :ok, :f :read, :value 1}]", "no open operation")]
     [InlineData("[5]", "expected a map")]
     [InlineData("[\"unended]", "inside the string that began on line 1")]

@@ -58,6 +58,16 @@ public sealed class WorkloadTests
             _ => (($"{Number(state.A) + 1}", $"{ask.Steps[0].Value}"), $"[{Number(state.A) + 1} {Argument(ask)}]"),
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Agrees_on_FIFO_queues(bool repeats) => Agrees(
+        "fifo-queue",
+        (random, i) => random.Next(2) == 0 ? new("dequeue", []) : new("enqueue", [new(0, repeats ? i % 3 : i)]),
+        (state, ask) => ask.Steps is [var enqueue] ? (($"{state.A}{enqueue.Value}", ""), $"{enqueue.Value}")
+            : state.A == "" ? (state, "nil")
+            : ((state.A[1..], ""), state.A[..1]));
+
     private static void Agrees(string name, Func<Random, int, Ask> ask, Rule rule)
     {
         var (model, random, legal) = (new Model(rule), new Random(Cases.Seed), 0);
@@ -128,7 +138,7 @@ public sealed class WorkloadTests
     private static string Invocation(string name, Ask ask) => name switch
     {
         "versioned-register" => $"[nil {Argument(ask)}]",
-        "set" or "counter" => Argument(ask),
+        "set" or "counter" or "fifo-queue" => Argument(ask),
         _ => Transaction(("", ""), ask, name == "list-append" ? ":append" : ":w", (_, _) => "", _ => "nil").Answer,
     };
 
@@ -171,6 +181,7 @@ public sealed class WorkloadTests
             return !outcome.IsKnown || outcome.Value == answer;
         }
 
-        public bool IsReadOnly(Ask input, Outcome<string> outcome) => input.Steps.All(step => step.Value is null);
+        public bool IsReadOnly(Ask input, Outcome<string> outcome) =>
+            input.F != "dequeue" && input.Steps.All(step => step.Value is null);
     }
 }
