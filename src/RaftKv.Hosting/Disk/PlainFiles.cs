@@ -11,6 +11,9 @@ namespace RaftKv.Hosting.Disk;
 /// <param name="isReadOnly">Whether to open files for reading only. They must exist.</param>
 internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
 {
+    /// <summary>Gets the size of each read of the files that are opened afterwards.</summary>
+    public Action<int>? BytesRead { get; set; }
+
     /// <summary>Opens the directory of an existing file for reading.</summary>
     public static PlainFiles Of(string path, out string name)
     {
@@ -27,7 +30,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
         var path = Path.Combine(directory, name);
-        return new(new PlainFile(path, isReadOnly
+        return new(new PlainFile(path, BytesRead, isReadOnly
             ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
             : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete)));
     }
@@ -53,7 +56,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
         return ValueTask.CompletedTask;
     }
 
-    private sealed class PlainFile(string path, SafeFileHandle handle) : IDiskFile
+    private sealed class PlainFile(string path, Action<int>? bytesRead, SafeFileHandle handle) : IDiskFile
     {
         public long Length => RandomAccess.GetLength(handle);
 
@@ -62,6 +65,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
             var total = 0;
             for (var read = -1; read != 0 && total < destination.Length; total += read)
                 read = RandomAccess.Read(handle, destination.Span[total..], offset + total);
+            bytesRead?.Invoke(total);
             return new(total);
         }
 

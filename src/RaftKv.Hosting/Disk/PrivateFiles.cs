@@ -13,13 +13,22 @@ internal static partial class PrivateFiles
     private const UnixFileMode OfDirectory = OfFile | UnixFileMode.UserExecute;
     private const uint AllOfGroupAndOthers = 0b111_111;
 
+    private static uint? _inheritedMask;
+
     /// <summary>
     /// Makes every new file of this process private, including logs and histories that libraries write.
     /// </summary>
     public static void ForWholeProcess()
     {
         if (!OperatingSystem.IsWindows())
-            _ = SetMask(AllOfGroupAndOthers);
+            _inheritedMask = SetMask(AllOfGroupAndOthers);
+    }
+
+    /// <summary>Undoes <see cref="ForWholeProcess"/>, before this process starts a program of the user.</summary>
+    public static void EndForWholeProcess()
+    {
+        if (_inheritedMask is { } mask && !OperatingSystem.IsWindows())
+            _ = SetMask(mask);
     }
 
     /// <summary>Opens a file for reading and writing, without a buffer. Creates it if it is absent.</summary>

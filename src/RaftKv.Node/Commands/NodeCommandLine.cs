@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftKv.Client;
 using RaftKv.Node.Startup;
+using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 
@@ -16,10 +17,19 @@ internal static class NodeCommandLine
         string[] arguments, TextWriter output, TextWriter error, CancellationToken cancellationToken = default)
     {
         var root = CreateRoot();
-        CommandHelp.Replace(root);
+        CommandHelp.Replace(root, NodeExamples.All);
         // A value may begin with @. Do not treat it as a file with more arguments.
-        var parsed = root.Parse(
-            EtcdCommand.Shield(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null };
+        var parsed = root.Parse(EtcdCommand.Shield(CommandHelp.Translate(arguments)), syntax);
+        if (WrongUsage.LacksCommand(parsed))
+        {
+            var help = root.Parse([.. arguments, "--help"], syntax);
+            await help.InvokeAsync(new InvocationConfiguration { Output = output }, cancellationToken);
+            // A script gets the error that it knows, too.
+            if (Screen.IsInteractive(output))
+                return ExitCode.Usage;
+        }
+
         if (WrongUsage.Describe(parsed).ToArray() is [_, ..] mistakes)
             return await RefuseAsync(parsed, mistakes, error);
 
@@ -81,6 +91,7 @@ internal static class NodeCommandLine
             SnapshotCommand.Create(options),
             InspectCommand.Create(),
             BenchCommand.Create(options),
+            CompletionCommand.Create("raftkv"),
         };
     }
 

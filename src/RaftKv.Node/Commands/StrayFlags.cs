@@ -42,7 +42,7 @@ internal static partial class StrayFlags
 
     private static string? OfEtcdctl(string command) => command switch
     {
-        "put" => "ignore-lease ignore-value lease prev-kv",
+        "put" => "ignore-lease ignore-value prev-kv",
         "get" or "scan" => "consistency count-only from-key keys-only limit order prefix print-value-only rev sort-by",
         "delete" => "from-key prefix prev-kv",
         _ => null,

@@ -37,6 +37,10 @@ internal static class WrongUsage
             : parsed.Errors.Select(problem => problem.Message);
     }
 
+    /// <summary>Whether the line is empty, or only names a group of commands such as <c>client</c>.</summary>
+    public static bool LacksCommand(ParseResult parsed) =>
+        parsed.CommandResult.Command.Action is null && parsed.Tokens.All(token => token.Type == TokenType.Command);
+
     /// <summary>Says how to get help about the command that was used.</summary>
     public static string HowToGetHelp(ParseResult parsed) => Path(parsed.CommandResult.Command) switch
     {

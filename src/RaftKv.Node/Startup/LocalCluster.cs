@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using RaftKv.Client;
@@ -5,13 +6,24 @@ using RaftKv.Client;
 namespace RaftKv.Node.Startup;
 
 /// <summary>Node processes on this machine, each with its own directory.</summary>
-internal sealed class LocalCluster(string clusterId, ClusterDirectory directory, TextWriter output) : IDisposable
+/// <param name="clusterId">The cluster's name.</param>
+/// <param name="directory">The directory of all nodes.</param>
+/// <param name="plainOutput">Receives messages and the nodes' logs if there is no screen.</param>
+/// <param name="screen">The live table; null: none.</param>
+internal sealed class LocalCluster(
+    string clusterId, ClusterDirectory directory, TextWriter plainOutput, ClusterScreen? screen = null) : IDisposable
 {
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly SortedDictionary<int, (NodeOptions Options, NodeProcess Process)> _nodes = [];
+    private readonly ConcurrentDictionary<int, LaunchedNode> _nodes = [];
+    private readonly SemaphoreSlim _control = new(1);
     private readonly TaskCompletionSource _allEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _running;
+
+    /// <summary>The nodes, ordered by id.</summary>
+    public List<LaunchedNode> Nodes => [.. _nodes.Values.OrderBy(node => node.Id)];
+
+    private TextWriter Output => screen ?? plainOutput;
 
     /// <summary>Runs the cluster until it is told to stop or all nodes have ended.</summary>
     /// <returns><see langword="true"/> if it was told to stop.</returns>
@@ -22,32 +34,64 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
         CancellationToken cancellationToken)
     {
         var members = await directory.PrepareAsync(nodes, firstPort, firstHttpPort, firstEtcdPort, shards, tls);
-        output.WriteLine($"cluster {clusterId} in {directory.FullPath}");
+        Output.WriteLine($"cluster {clusterId} in {directory.FullPath}");
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         foreach (var node in members)
             Start(node, ended.Token);
         foreach (var (id, address) in members[0].Members.Where(each => members.All(node => $"{node.Id}" != each.Key)))
-            output.WriteLine(
+            Output.WriteLine(
                 $"node{id}  {address}  is a member without a directory here. Start it yourself, or replace it if it "
                 + "is lost.");
         var control = LauncherControl.ServeAsync(
             directory.FullPath, request => AnswerAsync(request, ended.Token), ended.Token);
         var ready = SayWhenReadyAsync([.. members.Select(Address)], ended.Token);
-        await Task.WhenAny(_allEnded.Task, Task.Delay(Timeout.Infinite, cancellationToken));
+        var user = screen?.RunAsync(this, ClusterDirectory.Find(directory.FullPath), ended.Token)
+            ?? Task.Delay(Timeout.Infinite, ended.Token);
+        var isStopped = await Task.WhenAny(_allEnded.Task, user) == user || cancellationToken.IsCancellationRequested;
         await ended.CancelAsync();
         await ready;
         await control;
-        if (!cancellationToken.IsCancellationRequested)
+        if (screen is not null)
         {
-            output.WriteLine("all nodes that this launcher started have ended");
+            await user;
+            screen.Finish(showsLog: !isStopped);
+        }
+
+        if (!isStopped)
+        {
+            plainOutput.WriteLine("all nodes that this launcher started have ended");
             return false;
         }
 
-        output.WriteLine("stopping");
+        plainOutput.WriteLine("stopping");
         foreach (var (_, process) in _nodes.Values)
             process.RequestStop();
-        await Task.WhenAny(_allEnded.Task, Task.Delay(_stopTimeout, CancellationToken.None));
+        var stopped = Task.WhenAll(_nodes.Values.Select(node => node.Process.WaitAsync()));
+        await Task.WhenAny(stopped, Task.Delay(_stopTimeout, CancellationToken.None));
         return true;
+    }
+
+    /// <summary>Lets the launcher go on when all nodes have ended, because the user can restart them.</summary>
+    public void OutliveNodes() => Interlocked.Increment(ref _running);
+
+    /// <summary>Kills a node if it runs, and on request starts it again.</summary>
+    public async Task KillAsync(int id, bool restarts, CancellationToken stopping)
+    {
+        // A key and another command must not start the same node twice.
+        await _control.WaitAsync(CancellationToken.None);
+        // A cluster of one node does not end when this node restarts.
+        Interlocked.Increment(ref _running);
+        try
+        {
+            await _nodes[id].Process.KillAsync();
+            if (restarts)
+                Start(_nodes[id].Options, stopping);
+        }
+        finally
+        {
+            CountEnd();
+            _control.Release();
+        }
     }
 
     /// <summary>Kills the processes that still run.</summary>
@@ -55,41 +99,35 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
     {
         foreach (var (_, process) in _nodes.Values)
             process.Dispose();
+        _control.Dispose();
     }
 
     private static string Address(NodeOptions node) => node.Members[$"{node.Id}"];
 
     private void Start(NodeOptions node, CancellationToken stopping)
     {
-        var process = NodeProcess.Start(
-            directory.ConfigFile(node.Id), line => output.WriteLine($"node{node.Id} | {line}"));
-        _nodes[node.Id] = (node, process);
+        Action<string> log = screen is null ? plainOutput.WriteLine : screen.AddLog;
+        var process = NodeProcess.Start(directory.ConfigFile(node.Id), line => log($"node{node.Id} | {line}"));
+        _nodes[node.Id] = new(node, process);
         Interlocked.Increment(ref _running);
         var http = node.HttpEndPoint() is { } endPoint ? $"  http://{endPoint}" : "";
         var etcd = node.Etcd() is { } served ? $"  etcd {served.EndPoint}" : "";
-        output.WriteLine(
+        Output.WriteLine(
             $"node{node.Id}  {Address(node)}{http}{etcd}  {directory.NodeDirectory(node.Id)}  process {process.Id}");
         _ = WatchAsync(node.Id, process, stopping);
     }
 
     /// <summary>Kills or restarts a node for another command.</summary>
-    /// <param name="request">The verb and the node's address or etcd endpoint.</param>
+    /// <param name="request">The verb and the node's id, address or etcd endpoint.</param>
     /// <param name="stopping">Ends when the launcher stops.</param>
     /// <returns>Why it was not done; empty if it was.</returns>
     private async Task<string> AnswerAsync(string request, CancellationToken stopping)
     {
         if (request.Split(' ') is not [var verb and ("kill" or "restart"), var endpoint])
             return $"'{request}' is no request.";
-        var (node, process) = _nodes.Values.FirstOrDefault(
-            node => endpoint == Address(node.Options) || endpoint == $"{node.Options.Etcd()?.EndPoint}");
-        if (process is null)
-            return $"No node serves {endpoint}.";
-        // A cluster of one node does not end when this node restarts.
-        Interlocked.Increment(ref _running);
-        await process.KillAsync();
-        if (verb == "restart")
-            Start(node, stopping);
-        CountEnd();
+        if (Nodes.Find(each => each.HasName(endpoint)) is not { } node)
+            return $"No node serves {endpoint}. The ids are {string.Join(", ", Nodes.Select(each => each.Id))}.";
+        await KillAsync(node.Id, restarts: verb == "restart", stopping);
         return "";
     }
 
@@ -102,10 +140,14 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
     private async Task WatchAsync(int id, NodeProcess process, CancellationToken stopping)
     {
         var end = await process.WaitAsync();
-        if (!stopping.IsCancellationRequested)
+        if (screen is not null && !stopping.IsCancellationRequested)
         {
-            output.WriteLine($"node{id} (process {process.Id}) {end}. To start it again, in another terminal:");
-            output.WriteLine($"  {CommandLine("serve", "--config", directory.ConfigFile(id))}");
+            screen.WriteLine($"node{id} (process {process.Id}) {end}.");
+        }
+        else if (!stopping.IsCancellationRequested)
+        {
+            Output.WriteLine($"node{id} (process {process.Id}) {end}. To start it again, in another terminal:");
+            Output.WriteLine($"  {CommandLine("serve", "--config", directory.ConfigFile(id))}");
         }
 
         // After the last node, the launcher ends.
@@ -175,14 +217,14 @@ internal sealed class LocalCluster(string clusterId, ClusterDirectory directory,
         }
         catch (Exception exception) when (exception is ClerkException or UsageException)
         {
-            output.WriteLine(exception.Message);
+            Output.WriteLine(exception.Message);
             return;
         }
 
         var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
-        output.WriteLine($"ready after {seconds} s; Ctrl+C stops all nodes. In another terminal:");
+        Output.WriteLine($"ready after {seconds} s; Ctrl+C stops all nodes. In another terminal:");
         foreach (var operation in (string[][])[["put", "greeting", "hello"], ["get", "greeting"], ["demo"]])
-            output.WriteLine($"  {CommandLine(["client", "--data", directory.FullPath, .. operation])}");
+            Output.WriteLine($"  {CommandLine(["client", "--data", directory.FullPath, .. operation])}");
     }
 
     private static string CommandLine(params string[] arguments)

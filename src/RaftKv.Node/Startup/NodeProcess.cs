@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace RaftKv.Node.Startup;
 
@@ -6,11 +7,17 @@ namespace RaftKv.Node.Startup;
 /// A node in its own process, started as <c>serve</c> of this program. This process holds the node's standard input
 /// open. The node stops when that ends, so it never outlives its launcher.
 /// </summary>
-internal sealed class NodeProcess : IDisposable
+internal sealed partial class NodeProcess : IDisposable
 {
     private readonly Process _process;
+    private bool _isPaused;
 
     private NodeProcess(Process process) => _process = process;
+
+    public bool HasEnded => _process.HasExited;
+
+    /// <summary>Whether <see cref="SetPaused"/> has frozen the process.</summary>
+    public bool IsPaused => _isPaused && !HasEnded;
 
     /// <summary>The process id.</summary>
     public int Id => _process.Id;
@@ -80,7 +87,20 @@ internal sealed class NodeProcess : IDisposable
     }
 
     /// <summary>Asks the node to stop in order.</summary>
-    public void RequestStop() => _process.StandardInput.Close();
+    public void RequestStop()
+    {
+        if (IsPaused)
+            SetPaused(false);
+        _process.StandardInput.Close();
+    }
+
+    /// <summary>Freezes the process with SIGSTOP, or lets it go on with SIGCONT. Windows has neither.</summary>
+    public void SetPaused(bool isPaused)
+    {
+        var (stop, resume) = OperatingSystem.IsLinux() ? (19, 18) : (17, 19);
+        if (!HasEnded && SendSignal(Id, isPaused ? stop : resume) == 0)
+            _isPaused = isPaused;
+    }
 
     /// <summary>Kills the process if it still runs, and waits until its port and its directory are free.</summary>
     public Task KillAsync()
@@ -100,4 +120,7 @@ internal sealed class NodeProcess : IDisposable
 
         _process.Dispose();
     }
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int SendSignal(int process, int signal);
 }

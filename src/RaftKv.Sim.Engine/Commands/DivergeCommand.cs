@@ -33,8 +33,15 @@ internal static class DivergeCommand
         {
             RedirectStandardOutput = true,
         })!;
+        // Older builds print their settings first. Each begins with a capital, and no event does.
+        var hasBegun = false;
         while (process.StandardOutput.ReadLine() is { } line)
-            yield return line;
+        {
+            hasBegun |= line is not [>= 'A' and <= 'Z', ..];
+            if (hasBegun)
+                yield return line;
+        }
+
         process.WaitForExit();
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.World;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -25,11 +26,12 @@ internal static class MinimizeCommand
         }
 
         output.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
-        output.WriteLine($"{minimizer.Smallest.Plan!.Count} incidents at first");
+        var total = minimizer.Smallest.Plan!.Count;
+        output.WriteLine($"{total} incidents at first");
         using (var interruption = new Interruption())
-            minimizer.Run(ScenarioCommandLine.IsTerminal(output) ? Progress : null, () => interruption.HasOccurred);
-        Progress(minimizer);
-        output.WriteLine();
+        using (new ProgressBar(output, _ => ProgressOf(minimizer, total)))
+            minimizer.Run(mustStop: () => interruption.HasOccurred);
+        output.WriteLine($"\r{minimizer.Smallest.Plan!.Count} incidents left after {minimizer.Runs} runs ");
         if (minimizer.WasStopped)
             output.WriteLine(
                 $"Interrupted, so some incidents may be needless. "
@@ -43,8 +45,13 @@ internal static class MinimizeCommand
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{incident.At,10:F4} s  {incident.What}"));
         output.WriteLine($"Run it again: {schedule.Scenario.Command} replay {argument}");
         return ExitCode.Violation;
+    }
 
-        void Progress(Minimizer running) =>
-            output.Write($"\r{running.Smallest.Plan!.Count} incidents left after {running.Runs} runs ");
+    /// <summary>Nobody knows beforehand how many incidents the failure needs, so there is no forecast.</summary>
+    private static Progress ProgressOf(Minimizer minimizer, int total)
+    {
+        var left = minimizer.Smallest.Plan!.Count;
+        var share = 1 - ((double)left / Math.Max(total, 1));
+        return new(share, $"{left} of {total} incidents left, {minimizer.Runs} runs") { Forecast = Forecast.None };
     }
 }

@@ -13,16 +13,21 @@ internal static class ReplayCommand
         var run = ScheduleArgument.Create(scenario);
         var until = ScheduleArgument.CreateUntil();
         var trace = new Option<bool>("--trace") { Description = "Print the trace: one line for each event." };
+        var settings = new Option<bool>("--settings") { Description = "First print the settings that the seed drew." };
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        var command = new Command("replay", "Run one seed or schedule again.") { run, until, trace, json };
+        var command = new Command("replay", "Run one seed or schedule again.") { run, until, trace, settings, json };
         command.SetAction(parsed =>
         {
             using var escapes = new EscapeDetector();
             var output = parsed.InvocationConfiguration.Output;
-            var result = ScheduleArgument.Of(parsed, run, until).Run(parsed.GetValue(trace) ? output : null, escapes);
+            var schedule = ScheduleArgument.Of(parsed, run, until);
+            foreach (var line in parsed.GetValue(settings) ? schedule.Settings.Describe() : [])
+                output.WriteLine(line);
+            var result = schedule.Run(parsed.GetValue(trace) ? output : null, escapes);
             if (result.Exception is { } exception)
                 parsed.InvocationConfiguration.Error.WriteLine(exception);
-            output.WriteLine($"seed {result.Seed} {result.Verdict.ToString().ToLowerInvariant()}"
+            var verdict = ScenarioCommandLine.Paint(output, $"{result.Verdict}".ToLowerInvariant(), result.Verdict);
+            output.WriteLine($"seed {result.Seed} {verdict}"
                 + (result.Violation is null ? "" : $": {result.Violation}"));
             output.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{result.SimulatedTime.TotalSeconds:F3} simulated seconds, {result.Events} events, "

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.World;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -32,13 +33,18 @@ internal static class ReportCommand
             var page = parsed.GetValue(output) ?? FailureReport.PageOf(schedule.Seed);
             using var escapes = new EscapeDetector();
             using var interruption = new Interruption();
-            var isWritten = FailureReport.Write(
-                schedule, page, escapes, TimeSpan.FromSeconds(parsed.GetValue(timeLimit)),
-                () => interruption.HasOccurred);
+            var limit = TimeSpan.FromSeconds(parsed.GetValue(timeLimit));
+            bool isWritten;
+            using (ShowProgress(parsed.InvocationConfiguration.Output, schedule.Seed, limit))
+                isWritten = FailureReport.Write(schedule, page, escapes, limit, () => interruption.HasOccurred);
             parsed.InvocationConfiguration.Output.WriteLine(
                 isWritten ? $"wrote {page}" : $"Seed {schedule.Seed} passes; there is nothing to report.");
             return isWritten ? ExitCode.Violation : ExitCode.Good;
         });
         return command;
     }
+
+    /// <summary>Shows a bar while the report of a seed is written.</summary>
+    public static ProgressBar ShowProgress(TextWriter output, ulong seed, TimeSpan limit) =>
+        new(output, elapsed => Progress.OfSearch($"explaining seed {seed}", elapsed, limit));
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using RaftKv.Sim.Programs;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -36,7 +37,7 @@ internal static class ScenarioCommandLine
     {
         error ??= Console.Error;
         var configuration = new ParserConfiguration { ResponseFileTokenReplacer = null };
-        var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : arguments, configuration);
+        var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : CommandHelp.Translate(arguments), configuration);
         if (parsed.Action is not ParseErrorAction)
             return Invoke(parsed, output ?? Console.Out, error);
         foreach (var problem in parsed.Errors)
@@ -45,8 +46,14 @@ internal static class ScenarioCommandLine
         return ExitCode.WrongUsage;
     }
 
-    /// <summary>Whether a line of progress can overwrite itself.</summary>
-    public static bool IsTerminal(TextWriter output) => output == Console.Out && !Console.IsOutputRedirected;
+    /// <summary>Returns the word for a verdict, in its colour on a terminal.</summary>
+    public static string Paint(TextWriter output, string word, SeedVerdict verdict) =>
+        Screen.Paint(output, word, verdict switch
+        {
+            SeedVerdict.Passed => Tone.Good,
+            SeedVerdict.Failed => Tone.Bad,
+            _ => Tone.Undecided,
+        });
 
     private static int Invoke(ParseResult parsed, TextWriter output, TextWriter error)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -21,6 +22,9 @@ internal sealed class Sweep(
     int stopAfter = int.MaxValue,
     Shard? shard = null)
 {
+    /// <summary>The most failed seeds that a line of progress names.</summary>
+    private const int NamedSeeds = 5;
+
     private readonly Shard _shard = shard ?? Shard.Whole;
     private readonly Lock _lock = new();
     private readonly long _started = Stopwatch.GetTimestamp();
@@ -29,6 +33,7 @@ internal sealed class Sweep(
     private readonly OrderedDictionary<string, int> _situations = [];
     private readonly SortedDictionary<string, int> _assertions = new(StringComparer.Ordinal);
     private ulong _begun;
+    private ulong _ended;
     private TimeSpan _cpuElsewhere;
     private ExceptionDispatchInfo? _problem;
 
@@ -81,6 +86,31 @@ internal sealed class Sweep(
         ],
     };
 
+    /// <summary>The first few failed seeds in brackets; empty if there is none.</summary>
+    public string FailedSeeds
+    {
+        get
+        {
+            var seeds = NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).Select(result => result.Seed);
+            return Failed == 0 ? "" : $" ({string.Join(' ', seeds.Take(NamedSeeds))})";
+        }
+    }
+
+    /// <summary>How near the sweep is to its last seed, or to its time limit. Any thread may ask.</summary>
+    public Progress ReadProgress()
+    {
+        lock (_lock)
+        {
+            var failures = $"{Failed} failed{FailedSeeds}";
+            double? time = timeLimit == TimeSpan.MaxValue ? null : Wall / timeLimit;
+            if (range.IsEndless)
+                return new(time, $"{SweepReport.Count(Finished, "seed")}, {failures}");
+            var total = _shard.SeedsIn(range);
+            var share = Math.Max(time ?? 0, (double)_ended / Math.Max(total, 1));
+            return new(share, $"{_ended} of {SweepReport.Count(total, "seed")}, {failures}");
+        }
+    }
+
     /// <summary>Runs all seeds, and calls <paramref name="progress"/> a few times a second.</summary>
     public void Run(Action<Sweep>? progress)
     {
@@ -113,11 +143,13 @@ internal sealed class Sweep(
             using var runner = createRunner();
             while (TakeSeed() is { } seed)
             {
-                if (!Includes(seed))
-                    continue;
-                var result = Run(seed, runner);
+                var result = Includes(seed) ? Run(seed, runner) : null;
                 lock (_lock)
-                    Add(result);
+                {
+                    _ended++;
+                    if (result is not null)
+                        Add(result);
+                }
             }
         }
         catch (Exception problem)

@@ -3,6 +3,7 @@ using System.Globalization;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.World;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -10,9 +11,6 @@ namespace RaftKv.Sim.Commands;
 internal static class SweepCommand
 {
     private const ulong DefaultSeeds = 1000;
-
-    /// <summary>The most failed seeds that a line of progress names.</summary>
-    private const int NamedSeeds = 5;
 
     /// <param name="scenario">The scenario.</param>
     /// <param name="findProgram">
@@ -54,7 +52,7 @@ internal static class SweepCommand
         };
         var reports = new Option<int>("--reports")
         {
-            Description = "Explain the first N failures in failures/seed-SEED.html. Default: 1.",
+            Description = "Explain the first N failures in failures/seed-SEED.html.",
             HelpName = "N",
             DefaultValueFactory = _ => 1,
             CustomParser = NumberOption.Parser("--reports", 0, 1000),
@@ -153,11 +151,9 @@ internal static class SweepCommand
     public static int Run(
         Sweep sweep, Func<ulong, Schedule> scheduleOf, int reports, bool json, TextWriter output, bool replaysFromFiles)
     {
-        var isTerminal = ScenarioCommandLine.IsTerminal(output);
         using (new Interruption(sweep.Stop))
-            sweep.Run(isTerminal ? ShowProgress : ReportProgress(output));
-        if (isTerminal)
-            Console.Write("\r\u001b[K");
+        using (new ProgressBar(output, _ => sweep.ReadProgress()))
+            sweep.Run(Screen.IsInteractive(output) ? null : ReportProgress(output));
         if (replaysFromFiles)
         {
             foreach (var result in sweep.NotPassed)
@@ -176,7 +172,10 @@ internal static class SweepCommand
             {
                 var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
                 using var escapes = new EscapeDetector();
-                output.WriteLine(FailureReport.Write(schedule, page, escapes, FailureReport.AutomaticTimeLimit)
+                bool isWritten;
+                using (ReportCommand.ShowProgress(output, result.Seed, FailureReport.AutomaticTimeLimit))
+                    isWritten = FailureReport.Write(schedule, page, escapes, FailureReport.AutomaticTimeLimit);
+                output.WriteLine(isWritten
                     ? $"{page} explains seed {result.Seed}."
                     : $"Seed {result.Seed} passes when it runs again, so it has no report. Look for state that seeds "
                         + "share, such as a static field, and for real time or random numbers.");
@@ -186,8 +185,6 @@ internal static class SweepCommand
 
     /// <summary>The file for the schedule of a failing seed.</summary>
     private static string FileOf(ulong seed) => Path.ChangeExtension(FailureReport.PageOf(seed), ".json");
-
-    private static void ShowProgress(Sweep sweep) => Console.Write($"\r{Progress(sweep)}\u001b[K");
 
     /// <summary>Prints a line every half a minute, for logs.</summary>
     private static Action<Sweep> ReportProgress(TextWriter output)
@@ -204,13 +201,6 @@ internal static class SweepCommand
 
     private static string Progress(Sweep sweep) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{SweepReport.Count(sweep.Finished, "seed")}, {sweep.Failed} failed{Names(sweep)}, "
+        $"{SweepReport.Count(sweep.Finished, "seed")}, {sweep.Failed} failed{sweep.FailedSeeds}, "
             + $"{sweep.SimulatedTime.TotalSeconds:F0} simulated seconds, {sweep.Wall.TotalSeconds:F0} s");
-
-    private static string Names(Sweep sweep)
-    {
-        var failed = sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed)
-            .Select(result => result.Seed);
-        return sweep.Failed == 0 ? "" : $" ({string.Join(' ', failed.Take(NamedSeeds))})";
-    }
 }

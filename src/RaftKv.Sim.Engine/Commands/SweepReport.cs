@@ -14,7 +14,7 @@ internal static partial class SweepReport
     {
         foreach (var finding in result.Findings)
         {
-            var verdict = finding.Verdict.ToString().ToLowerInvariant();
+            var verdict = ScenarioCommandLine.Paint(output, $"{finding.Verdict}".ToLowerInvariant(), finding.Verdict);
             output.WriteLine($"seed {finding.Seed} {verdict}: {finding.Violation}");
             output.WriteLine($"  {replayCommand(finding.Seed)}");
         }
@@ -29,7 +29,8 @@ internal static partial class SweepReport
             output.WriteLine($"The report could not be written: {problem.Message}");
         }
 
-        output.WriteLine(Paragraph(result));
+        var paragraph = Paragraph(result).Split(':', 2);
+        output.WriteLine($"{ScenarioCommandLine.Paint(output, paragraph[0], result.Verdict)}:{paragraph[1]}");
         if (result.Verdict == SeedVerdict.Passed && listsUnreached
             && NeverReached(result) is { Length: > 0 } situations)
             output.WriteLine($"No seed reached these situations: {string.Join(", ", situations)}.");

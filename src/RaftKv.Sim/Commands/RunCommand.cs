@@ -26,14 +26,14 @@ internal static class RunCommand
         };
         var nodes = new Option<int>("--nodes")
         {
-            Description = "The number of hosts that run it: node1, node2, … Default: 3.",
+            Description = "The number of hosts that run it: node1, node2, …",
             HelpName = "N",
             DefaultValueFactory = _ => 3,
             CustomParser = NumberOption.Parser("--nodes", 1, 100),
         };
         var seeds = new Option<string>("--seeds")
         {
-            Description = "The first and the last seed. Default: 1..100.",
+            Description = "The first and the last seed.",
             HelpName = "A..B",
             DefaultValueFactory = _ => "1..100",
         };
@@ -83,7 +83,7 @@ internal static class RunCommand
         };
         var duration = new Option<double>("--duration")
         {
-            Description = "The simulated time for which faults occur. Default: 20.",
+            Description = "The simulated time for which faults occur.",
             HelpName = "SECONDS",
             DefaultValueFactory = _ => 20,
             CustomParser = NumberOption.Parser("--duration", 0.001, 1e6, "a number of seconds"),
@@ -175,6 +175,8 @@ internal static class RunCommand
                 return ExitCode.WrongUsage;
             }
 
+            foreach (var warning in ArgumentText.Warnings(options))
+                error.WriteLine(warning);
             if (options.MaxLatency is not null && !HasCalmSeed(options, range))
                 error.WriteLine("--max-latency checks nothing, because all these seeds have faults. Run more seeds.");
             try

@@ -43,6 +43,7 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
             if (piece.Data.IsEmpty || (piece.Offset != next && piece.Offset != 0))
                 throw new ClerkUnavailableException($"{server} sent an unexpected piece: {piece}.");
             next = piece.Offset + piece.Data.Length;
+            options.SnapshotProgress?.Invoke(next, piece.TotalBytes);
             yield return piece;
         }
         while (next < piece.TotalBytes);

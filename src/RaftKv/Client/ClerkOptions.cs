@@ -26,6 +26,9 @@ public sealed record ClerkOptions
     /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
     internal Action<KeyValue.KvCommand>? Sending { get; init; }
 
+    /// <summary>Gets the received and the total bytes of a snapshot that the Clerk reads, after each piece.</summary>
+    internal Action<long, long>? SnapshotProgress { get; init; }
+
     /// <summary>Whether this is the Clerk of a member's etcd API.</summary>
     internal bool IsEtcdApi { get; init; }
 

@@ -15,11 +15,11 @@ public sealed class WrongUsageTests
     [InlineData("cas k --absent --expct=1", "Did you mean --expect?")]
     [InlineData("scan --prefix=gr", "Give PREFIX without a flag.")]
     [InlineData("put k --value=1", "Give VALUE without a flag.")]
-    [InlineData("put --lease 5", "--lease is not an option of `client put`. It is a flag of etcdctl")]
+    [InlineData("put --ignore-lease 5", "--ignore-lease is not an option of `client put`. It is a flag of etcdctl")]
     [InlineData("get --prefix gr", "--prefix is not an option of `client get`. It is a flag of etcdctl")]
     [InlineData("delete --prev-kv", "It is a flag of etcdctl")]
     [InlineData("scan --write-out=json", "It is a flag of etcdctl")]
-    [InlineData("put --lease -- --lease", "It is a flag of etcdctl")]
+    [InlineData("put --prev-kv -- --prev-kv", "It is a flag of etcdctl")]
     public async Task A_word_that_is_meant_as_a_flag_is_not_taken_for_data(string line, string advice)
     {
         var error = await RefusedAsync(Client + line);

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Globalization;
 using RaftKv.Linearizability;
 using RaftKv.Linearizability.Explanations;
@@ -21,7 +20,8 @@ internal static class CheckCommand
         {
             Description = "find evidence for each verdict and verify it with separate, simpler code",
         };
-        var command = new Command("check", "Prints the verdict of each file.") { files, verify };
+        var json = Printer.JsonOption();
+        var command = new Command("check", "Prints the verdict of each file.") { files, verify, json };
         var model = new ModelOptions();
         model.AddTo(command);
         budget.AddTo(command);
@@ -30,43 +30,36 @@ internal static class CheckCommand
             model.From(result),
             budget.From(result),
             result.GetValue(verify),
-            result.InvocationConfiguration));
+            new Printer(result, json)));
         return command;
     }
 
-    private static int Run(
-        string[] files, HistoryOptions options, Budget budget, bool verify, InvocationConfiguration streams)
+    private static int Run(string[] files, HistoryOptions options, Budget budget, bool verify, Printer printer)
     {
         var bad = 0;
         var verdicts = new List<Verdict>();
-        foreach (var file in files.SelectMany(StoreFolder.Expand))
+        string[] all = [.. files.SelectMany(StoreFolder.Expand)];
+        foreach (var (index, file) in all.Index())
         {
-            if (HistoryFile.Open(file, options, streams.Error) is not { } history)
+            if (HistoryFile.Open(file, options, printer) is not { } history)
             {
                 bad++;
+                printer.Json(new() { ["file"] = file, ["verdict"] = "unreadable" });
                 continue;
             }
 
-            HistoryFile.WarmUp(history);
-            var watch = Stopwatch.StartNew();
-            var result = Checker.Check(history.Model, history.Operations, budget);
-            streams.Output.WriteLine(Describe(file, history, result, watch.Elapsed));
-            var rest = budget with { Time = budget.Time - watch.Elapsed };
-            var explanation = result.Verdict == Verdict.Illegal
-                ? Checker.Explain(history.Model, history.Operations, rest)
-                : null;
+            var check = new FileCheck(file, history, budget, printer, $"file {index + 1} of {all.Length}");
+            printer.Line(Describe(check, printer));
+            var explanation = check.Explain();
             if (explanation is not null)
-                streams.Output.WriteLine($"  {Terminal.Escape(explanation.Sentence)}");
-            if (verify && result.Verdict != Verdict.Unknown)
-            {
-                var order = result.Verdict == Verdict.Linearizable
-                    ? Checker.Linearize(history.Model, history.Operations, rest)
-                    : null;
-                streams.Output.WriteLine($"  {Verified(history, order, explanation)}");
-            }
-
-            HistoryFile.WriteNotes(history, result.Verdict, explanation, rest, streams.Output);
-            verdicts.Add(result.Verdict);
+                printer.Line($"  {Terminal.Escape(explanation.Sentence)}");
+            var evidence = verify && check.Verdict != Verdict.Unknown
+                ? Verified(history, check.Linearize(), explanation)
+                : null;
+            if (evidence is not null)
+                printer.Line($"  {evidence}");
+            check.PrintDetails(explanation, evidence);
+            verdicts.Add(check.Verdict);
         }
 
         return bad > 0 ? ExitCode.BadInput
@@ -100,11 +93,12 @@ internal static class CheckCommand
 
     private static string Operations(int count) => count == 1 ? "1 operation" : $"{count} operations";
 
-    private static string Describe(string file, RecordedHistory history, CheckResult result, TimeSpan elapsed)
+    private static string Describe(FileCheck check, Printer printer)
     {
+        var history = check.History;
         var unknownCount = history.Operations.Count(operation => !operation.Outcome.IsKnown);
         var unknown = unknownCount == 0 ? "" : $", {unknownCount} of unknown outcome";
-        var proved = result.ProvedUntil switch
+        var proved = check.Result.ProvedUntil switch
         {
             null => "",
             long.MinValue => ", nothing proved yet",
@@ -113,7 +107,7 @@ internal static class CheckCommand
         };
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{file}: {HistoryFile.Name(result.Verdict)} ({history.Title}, {Operations(history.Operations.Count)}" +
-            $"{unknown}; {elapsed.TotalMilliseconds:0.0} ms){proved}{HistoryFile.Meaning(history)}");
+            $"{check.File}: {printer.Name(check.Verdict)} ({history.Title}, {Operations(history.Operations.Count)}" +
+            $"{unknown}; {check.Elapsed.TotalMilliseconds:0.0} ms){proved}{HistoryFile.Meaning(history)}");
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using RaftKv.Terminals;
 
 namespace RaftKv.HistoryChecker.Commands;
 
@@ -8,10 +9,23 @@ internal static class CommandLine
 {
     private const string Name = "historychecker";
 
+    /// <summary>The examples of the help.</summary>
+    public const string Examples = """
+        historychecker check history.edn
+        historychecker check store/ --budget 30s --json
+        historychecker explain history.edn -o page.html
+        historychecker generate bad.jsonl --operations 500 --fault Stale
+        historychecker convert history.edn history.jsonl.gz
+        historychecker score histories/expected.tsv
+        historychecker check queue.edn --model unordered-queue --verify
+        historychecker completion bash > ~/.historychecker.bash
+        """;
+
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
         var root = CreateRoot();
-        var command = root.Parse(arguments);
+        CommandHelp.Replace(root, Examples);
+        var command = root.Parse(CommandHelp.Translate(arguments));
         if (arguments.Length > 0 && Mistake(command) is { } mistake)
         {
             var asked = command.CommandResult.Command;
@@ -33,6 +47,7 @@ internal static class CommandLine
             ScoreCommand.Create(),
             ConvertCommand.Create(),
             GenerateCommand.Create(),
+            CompletionCommand.Create(Name),
         };
     }
 

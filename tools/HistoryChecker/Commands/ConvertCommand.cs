@@ -14,18 +14,20 @@ internal static class ConvertCommand
         {
             Description = "output file: Jepsen's EDN if it ends in .edn, else kv-history-1; add .gz to compress",
         };
-        var command = new Command("convert", "Converts a history to another format.") { from, to };
+        var json = Printer.JsonOption();
+        var command = new Command("convert", "Converts a history to another format.") { from, to, json };
         var model = new ModelOptions();
         model.AddTo(command);
         command.SetAction(result => Run(
-            result.GetValue(from)!, result.GetValue(to)!, model.From(result), result.InvocationConfiguration.Error));
+            result.GetValue(from)!, result.GetValue(to)!, model.From(result), new Printer(result, json)));
         return command;
     }
 
-    private static int Run(string from, string to, HistoryOptions options, TextWriter error)
+    private static int Run(string from, string to, HistoryOptions options, Printer printer)
     {
+        var error = printer.Error;
         if (StoreFolder.One(from, error) is not { } file
-            || HistoryFile.Open(file, options, error, mayBeEmpty: true) is not { } history)
+            || HistoryFile.Open(file, options, printer, mayBeEmpty: true) is not { } history)
             return ExitCode.BadInput;
 
         // Only kv-history-1 keeps everything when it is converted.
@@ -39,6 +41,7 @@ internal static class ConvertCommand
                 HistoryFile.Create(to, content => EdnWriter.Write(history, content));
             else
                 HistoryFile.Create(to, content => KvHistoryWriter.Write(history, content));
+            printer.Json(new() { ["file"] = to, ["model"] = history.Title, ["operations"] = history.Operations.Count });
             return ExitCode.Linearizable;
         }
         catch (Exception exception)

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using RaftKv.HistoryChecker.Pages;
 using RaftKv.Linearizability;
 
@@ -15,11 +14,12 @@ internal static class ExplainCommand
         {
             Description = "also write an HTML page that shows the operations on a time line",
         };
+        var json = Printer.JsonOption();
         var budget = new BudgetOptions();
         var command = new Command(
             "explain", "Explains why a history is illegal, with the few operations that prove it.")
         {
-            file, page,
+            file, page, json,
         };
         var model = new ModelOptions();
         model.AddTo(command);
@@ -29,38 +29,33 @@ internal static class ExplainCommand
             result.GetValue(page),
             model.From(result),
             budget.From(result),
-            result.InvocationConfiguration));
+            new Printer(result, json)));
         return command;
     }
 
-    private static int Run(
-        string path, string? page, HistoryOptions options, Budget budget, InvocationConfiguration streams)
+    private static int Run(string path, string? page, HistoryOptions options, Budget budget, Printer printer)
     {
-        if (StoreFolder.One(path, streams.Error) is not { } file
-            || HistoryFile.Open(file, options, streams.Error) is not { } history
-            || (page is not null && HistoryFile.WouldOverwrite(file, page, streams.Error)))
+        if (StoreFolder.One(path, printer.Error) is not { } file
+            || HistoryFile.Open(file, options, printer) is not { } history
+            || (page is not null && HistoryFile.WouldOverwrite(file, page, printer.Error)))
             return ExitCode.BadInput;
-        HistoryFile.WarmUp(history);
-        var watch = Stopwatch.StartNew();
-        var verdict = Checker.Check(history.Model, history.Operations, budget).Verdict;
-        var rest = budget with { Time = budget.Time - watch.Elapsed };
-        var explanation = verdict == Verdict.Illegal
-            ? Checker.Explain(history.Model, history.Operations, rest)
-            : null;
-        streams.Output.WriteLine($"{file}: {HistoryFile.Name(verdict)}{HistoryFile.Meaning(history)}");
+        var check = new FileCheck(file, history, budget, printer, "file 1 of 1");
+        var verdict = check.Verdict;
+        var explanation = check.Explain();
+        printer.Line($"{file}: {printer.Name(verdict)}{HistoryFile.Meaning(history)}");
         if (explanation is not null)
-            streams.Output.WriteLine(Terminal.Escape(explanation.Sentence));
+            printer.Line(Terminal.Escape(explanation.Sentence));
         foreach (var index in explanation?.Core ?? [])
         {
             var operation = history.Operations[index];
             var @return = operation.Outcome.IsKnown ? $"{operation.Return}" : "unknown";
             var what = history.Model.Describe(operation.Input, operation.Outcome);
             var client = history.Model.NameOf(operation.Client);
-            streams.Output.WriteLine(Terminal.Escape($"  [{operation.Call}, {@return}] client {client} {what}"));
+            printer.Line(Terminal.Escape($"  [{operation.Call}, {@return}] client {client} {what}"));
         }
 
-        streams.Output.WriteLine($"model {history.Title}");
-        HistoryFile.WriteNotes(history, verdict, explanation, rest, streams.Output);
+        printer.Line($"model {history.Title}");
+        check.PrintDetails(explanation);
         try
         {
             if (page is not null)
@@ -69,7 +64,7 @@ internal static class ExplainCommand
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            streams.Error.WriteLine($"{page}: {exception.Message}");
+            printer.Error.WriteLine($"{page}: {exception.Message}");
             return ExitCode.BadInput;
         }
 

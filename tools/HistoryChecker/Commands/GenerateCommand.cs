@@ -48,9 +48,10 @@ internal static class GenerateCommand
         {
             Description = "output file in kv-history-1 (mutex and list-append: Jepsen's EDN); add .gz to compress",
         };
+        var json = Printer.JsonOption();
         var command = new Command("generate", "Writes a random history. It is linearizable unless --fault is given.")
         {
-            operations, clients, keys, unknown, mix, repeats, tick, fault, seed, output,
+            operations, clients, keys, unknown, mix, repeats, tick, fault, seed, output, json,
         };
         command.SetAction(result => Run(
             new Workload
@@ -66,7 +67,7 @@ internal static class GenerateCommand
                 Seed = result.GetValue(seed),
             },
             result.GetValue(output)!,
-            result.InvocationConfiguration.Error));
+            new Printer(result, json)));
         return command;
     }
 
@@ -95,7 +96,7 @@ internal static class GenerateCommand
         return Fault.None;
     }
 
-    private static int Run(Workload workload, string file, TextWriter error)
+    private static int Run(Workload workload, string file, Printer printer)
     {
         try
         {
@@ -117,13 +118,14 @@ internal static class GenerateCommand
                 HistoryFile.Create(file, to => KvHistoryWriter.Write(history, to, workload.Seed, injected));
             }
 
+            printer.Json(new() { ["file"] = file, ["seed"] = workload.Seed, ["fault"] = $"{workload.Fault}" });
             return ExitCode.Linearizable;
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or InvalidOperationException
                 or ArgumentException)
         {
-            error.WriteLine($"{file}: {exception.Message}");
+            printer.Error.WriteLine($"{file}: {exception.Message}");
             return ExitCode.BadInput;
         }
     }

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using RaftKv.Linearizability;
 using RaftKv.Linearizability.Jepsen;
+using RaftKv.Terminals;
 
 namespace RaftKv.HistoryChecker.Commands;
 
@@ -9,18 +10,15 @@ internal static class HistoryFile
 {
     private const int WarmUpOperations = 1_000;
     private const int WarmUpSteps = 20_000;
-    private const int LinesMax = 20;
     private const int LinksMax = 40;
 
     /// <summary>Reads a history. On failure, writes the reason to the error stream and returns null.</summary>
-    public static RecordedHistory? Open(string path, HistoryOptions options, TextWriter error, bool mayBeEmpty = false)
+    public static RecordedHistory? Open(string path, HistoryOptions options, Printer printer, bool mayBeEmpty = false)
     {
+        var error = printer.Error;
         try
         {
-            using var content = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
-            var history = mayBeEmpty
-                ? HistoryReader.ReadEvenIfEmpty(content, path, options)
-                : HistoryReader.Read(content, path, options);
+            var history = Read(path, options, printer, mayBeEmpty);
             foreach (var warning in history.Warnings)
                 error.WriteLine($"{path}: warning: {Terminal.Escape(warning)}");
             return history;
@@ -43,6 +41,17 @@ internal static class HistoryFile
         }
 
         return null;
+    }
+
+    private static RecordedHistory Read(string path, HistoryOptions options, Printer printer, bool mayBeEmpty)
+    {
+        using var content = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+        var task = $"reading {Terminal.Escape(path)}";
+        using var bar = printer.ShowProgress(
+            _ => content.CanSeek ? Progress.OfBytes(task, content.Position, content.Length) : new(null, task));
+        return mayBeEmpty
+            ? HistoryReader.ReadEvenIfEmpty(content, path, options)
+            : HistoryReader.Read(content, path, options);
     }
 
     /// <summary>
@@ -106,23 +115,6 @@ internal static class HistoryFile
     /// <summary>The meaning of a verdict on a history of transactions; empty for other histories.</summary>
     public static string Meaning(RecordedHistory history) =>
         history.Kind is Workloads.MultiRegister or Workloads.Lists ? ", checked as strict serializability" : "";
-
-    /// <summary>Says how the file was read, and whether another reading changes the verdict.</summary>
-    public static void WriteNotes(
-        RecordedHistory history, Verdict verdict, Explanation? explanation, Budget budget, TextWriter output)
-    {
-        if (explanation is { Core.Count: > 0 } && history.Lines.Count > 0)
-        {
-            var lines = explanation.Core.Select(index => history.Lines[index]).Distinct().Order().ToList();
-            output.WriteLine($"  called on {(lines.Count == 1 ? "line" : "lines")} "
-                + string.Join(", ", lines.Take(LinesMax)) + (lines.Count > LinesMax ? ", ..." : ""));
-        }
-
-        foreach (var note in history.Notes)
-            output.WriteLine($"  {Terminal.Escape(note)}");
-        if (OtherReadings.Find(history, verdict, explanation, budget) is { } other)
-            output.WriteLine($"  note: {Terminal.Escape(other)}");
-    }
 
     /// <summary>The name of a verdict in output and in tables of expected verdicts.</summary>
     public static string Name(Verdict verdict) => verdict switch

@@ -24,6 +24,14 @@ internal static class OtherReadings
                 : null;
         }
 
+        if (verdict == Verdict.Illegal && history.Kind == Workloads.FifoQueue)
+        {
+            var unordered = new KvModel { DataType = new ElementQueue(Workloads.UnorderedQueue) };
+            return Check(unordered, operations) == Verdict.Linearizable
+                ? $"with --model {Workloads.UnorderedQueue}, the history is linearizable"
+                : null;
+        }
+
         if (verdict != Verdict.Illegal || !history.HasInitial)
             return null;
         var candidates = history.Kind == Workloads.Counter

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using RaftKv.HistoryChecker.Compatibility;
 using RaftKv.Linearizability;
 
@@ -29,12 +30,13 @@ internal static class ScoreCommand
             Description = "measure CPU time instead of elapsed time, for a busy machine",
         };
         var online = OnlineScore.Option();
+        var json = Printer.JsonOption();
         var budget = new BudgetOptions(hasDefaults: true);
         var command = new Command(
             "score",
             $"Compares verdicts with expected ones. Times are the median of {Runs} checks, without reading the file.")
         {
-            tables, explain, cpu, online,
+            tables, explain, cpu, online, json,
         };
         var model = new ModelOptions(startsAsZero: true);
         model.AddTo(command);
@@ -44,36 +46,36 @@ internal static class ScoreCommand
             new Measures(result.GetValue(explain), result.GetValue(cpu), result.GetValue(online)),
             model.From(result),
             budget.From(result),
-            result.InvocationConfiguration));
+            new Printer(result, json)));
         return command;
     }
 
-    private static int Run(
-        string[] tables, Measures measures, HistoryOptions options, Budget budget, InvocationConfiguration streams)
+    private static int Run(string[] tables, Measures measures, HistoryOptions options, Budget budget, Printer printer)
     {
         int right = 0, wrong = 0, undecided = 0;
         var bad = false;
         var more = (measures.Explains ? "\texplain_ms\tcore" : "") + (measures.IsOnline ? OnlineScore.Header : "");
-        streams.Output.WriteLine($"file\tverdict\texpected\tms\tpeak_mib{more}");
+        var header = $"file\tverdict\texpected\tms\tpeak_mib{more}";
+        printer.Line(header);
         foreach (var table in tables)
         {
-            if (ExpectedVerdicts.Read(table, streams.Error) is not { } rows)
+            if (ExpectedVerdicts.Read(table, printer.Error) is not { } rows)
                 return ExitCode.BadInput;
             foreach (var (file, expected) in rows)
             {
                 var path = Path.Combine(Path.GetDirectoryName(table) ?? "", file);
-                if (Score(path, measures, options, budget, streams.Error) is not { } score)
+                if (Score(path, measures, options, budget, printer) is not { } score)
                 {
                     bad = true;
                     undecided++;
-                    streams.Output.WriteLine($"{file}\tunreadable\t{expected}\t\t{measures.EmptyCells}");
+                    PrintRow(printer, header, $"{file}\tunreadable\t{expected}\t\t{measures.EmptyCells}");
                     continue;
                 }
 
                 var verdict = HistoryFile.Name(score.Verdict);
                 var figures = string.Create(
                     CultureInfo.InvariantCulture, $"{score.MedianMs:0.000}\t{score.PeakMiB:0.0}");
-                streams.Output.WriteLine($"{file}\t{verdict}\t{expected}\t{figures}{score.More}");
+                PrintRow(printer, header, $"{file}\t{verdict}\t{expected}\t{figures}{score.More}");
                 if (score.Verdict == Verdict.Unknown)
                     undecided++;
                 else if (verdict == expected)
@@ -83,18 +85,35 @@ internal static class ScoreCommand
             }
         }
 
-        streams.Output.WriteLine($"{right} right, {wrong} wrong, {undecided} undecided");
+        printer.Line($"{right} right, {wrong} wrong, {undecided} undecided");
+        printer.Json(new() { ["right"] = right, ["wrong"] = wrong, ["undecided"] = undecided });
         return bad ? ExitCode.BadInput
             : wrong > 0 ? ExitCode.Illegal
             : undecided > 0 ? ExitCode.Undecided
             : ExitCode.Linearizable;
     }
 
+    /// <summary>Prints a row of the table. As JSON, it has a field for each cell that is not empty.</summary>
+    private static void PrintRow(Printer printer, string header, string row)
+    {
+        printer.Line(row);
+        var fields = new JsonObject();
+        foreach (var (column, cell) in header.Split('\t').Zip(row.Split('\t')).Where(each => each.Second.Length > 0))
+        {
+            if (column != "file" && double.TryParse(cell, CultureInfo.InvariantCulture, out var number))
+                fields[column] = number;
+            else
+                fields[column] = cell;
+        }
+
+        printer.Json(fields);
+    }
+
     private static (Verdict Verdict, double MedianMs, double PeakMiB, string More)? Score(
-        string path, Measures measures, HistoryOptions options, Budget budget, TextWriter error)
+        string path, Measures measures, HistoryOptions options, Budget budget, Printer printer)
     {
         PeakMemory.Reset();
-        if (HistoryFile.Open(path, options, error, mayBeEmpty: true) is not { } history)
+        if (HistoryFile.Open(path, options, printer, mayBeEmpty: true) is not { } history)
             return null;
 
         // Free the memory that the parser used: the figures are about the check.

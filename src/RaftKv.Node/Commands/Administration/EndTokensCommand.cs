@@ -15,7 +15,8 @@ internal static class EndTokensCommand
         {
             await using var clerk = options.Connect(parsed);
             var hasEnded = await TokenSecret.ReplaceAsync(clerk, new OsEntropy(), cancellationToken);
-            await parsed.InvocationConfiguration.Output.WriteLineAsync(
+            JsonOutput.Print(
+                parsed, new() { ["ended"] = hasEnded },
                 hasEnded ? "All tokens have ended." : "Authentication is off, so there are no tokens.");
             return ExitCode.Good;
         });

@@ -14,7 +14,7 @@ internal static class MemberCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            await PrintAsync(await clerk.GetMembersAsync(cancellationToken), parsed);
+            Print(await clerk.GetMembersAsync(cancellationToken), parsed);
             return ExitCode.Good;
         });
         return command;
@@ -47,12 +47,15 @@ internal static class MemberCommand
     }
 
     /// <summary>Prints one line per member, with the same words for roles as <c>client status</c>.</summary>
-    public static async Task PrintAsync(ClusterMembers members, ParseResult parsed)
+    public static void Print(ClusterMembers members, ParseResult parsed)
     {
         foreach (var (id, address, role) in members.Configuration.Members)
-            await parsed.InvocationConfiguration.Output.WriteLineAsync(
-                $"{id.Value}  {address}  "
-                + (role == MemberRole.Learner ? "learner" : id == members.Leader ? "leader" : "follower"));
+        {
+            var name = role == MemberRole.Learner ? "learner" : id == members.Leader ? "leader" : "follower";
+            JsonOutput.Print(
+                parsed, new() { ["id"] = id.Value, ["address"] = address, ["role"] = name },
+                $"{id.Value}  {address}  {name}");
+        }
     }
 
     private static AdministrationCommand CreateChange(
@@ -76,7 +79,7 @@ internal static class MemberCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            await PrintAsync(await MakeAsync(clerk, change(parsed), options, parsed, cancellationToken), parsed);
+            Print(await MakeAsync(clerk, change(parsed), options, parsed, cancellationToken), parsed);
             return ExitCode.Good;
         });
         return command;

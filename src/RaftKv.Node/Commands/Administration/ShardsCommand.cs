@@ -1,7 +1,9 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using RaftKv.Client;
 using RaftKv.Maintenance;
 using RaftKv.Sharding;
+using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 
@@ -77,19 +79,30 @@ internal static class ShardsCommand
     private static async Task<bool> PrintAsync(
         ShardAdministrator shards, ShardMap map, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var output = parsed.InvocationConfiguration.Output;
-        await output.WriteLineAsync($"{"NODE",-6}{"ADDRESS",-23}SHARDS");
+        List<string> lines = [$"{"NODE",-6}{"ADDRESS",-23}SHARDS"];
         foreach (var node in map.Nodes)
         {
-            var own = Enumerable.Range(1, map.Shards.Count).Where(shard => map.Shards[shard - 1].Contains(node.Id));
-            await output.WriteLineAsync(
-                $"{node.Id,-6}{node.Address,-23}{string.Join(' ', own)}{(node.IsLeaving ? " (leaving)" : "")}");
+            var own = string.Join(' ', ShardsOf(node));
+            lines.Add($"{node.Id,-6}{node.Address,-23}{own}{(node.IsLeaving ? " (leaving)" : "")}");
         }
 
         var problems = (await Task.WhenAll(Enumerable.Range(1, map.Shards.Count)
             .Select(shard => shards.ProblemAsync(map, shard, cancellationToken)))).OfType<string>().ToArray();
-        foreach (var problem in problems)
-            await output.WriteLineAsync(problem);
+        var json = new JsonObject
+        {
+            ["nodes"] = JsonLine.ArrayOf(map.Nodes, node => new JsonObject
+            {
+                ["id"] = node.Id,
+                ["address"] = node.Address,
+                ["shards"] = JsonLine.ArrayOf(ShardsOf(node), shard => shard),
+                ["leaving"] = node.IsLeaving,
+            }),
+            ["problems"] = JsonLine.ArrayOf(problems, problem => problem),
+        };
+        JsonOutput.Print(parsed, json, [.. lines, .. problems]);
         return problems.Length == 0;
+
+        IEnumerable<int> ShardsOf(ShardNode node) =>
+            Enumerable.Range(1, map.Shards.Count).Where(shard => map.Shards[shard - 1].Contains(node.Id));
     }
 }

@@ -11,14 +11,12 @@ internal static class StatusCommand
         var command = new AdministrationCommand(
             "status",
             "Print a line for each node. Exit with 1 without a majority and a leader, or if a node has a fault.");
-        var json = new Option<bool>("--json") { Description = "Print one JSON object instead of the table." };
-        command.Add(json);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var report = new StatusReport();
             await report.AskAsync(
                 options.Addresses(parsed), servers => options.ConnectOnce(parsed, servers), cancellationToken);
-            var lines = parsed.GetValue(json) ? [report.ToJson()] : report.Lines().Concat(report.Remarks());
+            var lines = JsonOutput.IsWanted(parsed) ? [report.ToJson()] : report.Lines().Concat(report.Remarks());
             foreach (var line in lines)
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
             if (report.AllRefuse)

@@ -14,6 +14,7 @@ internal static class TransferCommand
         {
             await using var clerk = options.Connect(parsed);
             await clerk.TransferLeadershipAsync(parsed.GetValue(node) is > 0 and var id ? id : null, cancellationToken);
+            JsonOutput.Print(parsed, new() { ["transferred"] = true });
             return ExitCode.Good;
         });
         return command;

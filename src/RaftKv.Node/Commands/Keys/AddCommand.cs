@@ -34,7 +34,7 @@ internal static class AddCommand
                 members = members with { Configuration = promoted };
             }
 
-            await MemberCommand.PrintAsync(members, parsed);
+            MemberCommand.Print(members, parsed);
             return ExitCode.Good;
         });
         return command;

@@ -13,7 +13,9 @@ internal static class DeleteCommand
         {
             await using var clerk = options.Connect(parsed);
             var result = await clerk.DeleteAsync(parsed.GetValue(key)!, cancellationToken);
-            await parsed.InvocationConfiguration.Output.WriteLineAsync(result.Existed ? "deleted" : "was absent");
+            JsonOutput.Print(
+                parsed, new() { ["deleted"] = result.Existed, ["revision"] = result.Revision },
+                result.Existed ? "deleted" : "was absent");
             return ExitCode.Good;
         });
         return command;

@@ -15,7 +15,9 @@ internal static class GetCommand
         {
             var name = parsed.GetValue(key)!;
             await using var clerk = options.Connect(parsed);
-            if (await clerk.GetAsync(name, cancellationToken) is { } value)
+            var found = await clerk.GetAsync(name, cancellationToken);
+            JsonOutput.Print(parsed, JsonOutput.Pair(name, found));
+            if (found is { } value)
                 return await printer.PrintAsync(name, value, parsed, cancellationToken)
                     ? ExitCode.Good : ExitCode.Failed;
             await parsed.InvocationConfiguration.Error.WriteLineAsync($"The key '{name}' is absent.");

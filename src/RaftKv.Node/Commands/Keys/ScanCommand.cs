@@ -25,7 +25,6 @@ internal static class ScanCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            var output = parsed.InvocationConfiguration.Output;
             var left = parsed.GetValue(limit);
             var range = new KvScan
             {
@@ -37,7 +36,11 @@ internal static class ScanCommand
             {
                 var page = await clerk.ScanAsync(range with { Limit = left ?? 0 }, cancellationToken);
                 foreach (var (key, value) in page.Items)
-                    await output.WriteLineAsync($"{EscapedText.Of(key.Bytes.Span)}\t{EscapedText.Of(value.Span)}");
+                {
+                    var line = $"{EscapedText.Of(key.Bytes.Span)}\t{EscapedText.Of(value.Span)}";
+                    JsonOutput.Print(parsed, JsonOutput.Pair(key, value), line);
+                }
+
                 left -= page.Items.Count;
                 if (page.Next is null)
                     break;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using System.Text.Json.Nodes;
 
 namespace RaftKv.Node.Commands;
 
@@ -38,6 +39,8 @@ internal static class SwapCommand
             var after = await value.ReadAsync(parsed, cancellationToken);
             await using var clerk = options.Connect(parsed);
             var swap = await clerk.CompareAndSwapAsync(name, before, after, cancellationToken);
+            var json = new JsonObject { ["swapped"] = swap.Swapped, ["revision"] = swap.Revision };
+            JsonOutput.Print(parsed, swap.Swapped ? json : json.WithBytes("value", swap.Present));
             if (swap.Swapped)
                 return ExitCode.Good;
             if (swap.Present is { } present)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace RaftKv.Node.Commands;
 
@@ -24,15 +25,18 @@ internal static class TransactionCommand
             await using var clerk = options.Connect(parsed);
             var result = await clerk.TransactAsync(transaction, cancellationToken);
             var operations = result.Succeeded ? transaction.Then : transaction.Else;
-            for (var i = 0; i < operations.Count; i++)
+            var reads = new JsonArray();
+            var lines = new List<string>();
+            foreach (var (operation, answer) in operations.Zip(result.Results).Where(step => step.First.IsReadOnly))
             {
-                if (operations[i].IsReadOnly)
-                    await parsed.InvocationConfiguration.Output.WriteLineAsync(
-                        EscapedText.Of(operations[i].Key.Bytes.Span) + (result.Results[i].Value is { } value
-                            ? $"\t{EscapedText.Of(value.Span)}"
-                            : " is absent"));
+                reads.Add((JsonNode)JsonOutput.Pair(operation.Key, answer.Value));
+                var key = EscapedText.Of(operation.Key.Bytes.Span);
+                lines.Add(answer.Value is { } value ? $"{key}\t{EscapedText.Of(value.Span)}" : $"{key} is absent");
             }
 
+            var json = new JsonObject { ["succeeded"] = result.Succeeded, ["revision"] = result.Revision };
+            json["reads"] = reads;
+            JsonOutput.Print(parsed, json, lines);
             return result.Succeeded ? ExitCode.Good : ExitCode.Failed;
         });
         return command;

@@ -12,12 +12,23 @@ internal sealed class ValuePrinter
         Description = "Print the value's bytes without a line end.",
     };
 
-    public void AddTo(Command command) => command.Add(_raw);
+    public void AddTo(Command command)
+    {
+        command.Add(_raw);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(_raw) && result.GetValue<bool>(JsonOutput.Flag))
+                result.AddError("Give either --raw or --json.");
+        });
+    }
 
     /// <returns><see langword="false"/> if the value is not text and <c>--raw</c> is missing.</returns>
     public async Task<bool> PrintAsync(
         string key, ReadOnlyMemory<byte> value, ParseResult parsed, CancellationToken cancellationToken)
     {
+        // The JSON of the command has the value already.
+        if (JsonOutput.IsWanted(parsed))
+            return true;
         var configuration = parsed.InvocationConfiguration;
         if (parsed.GetValue(_raw))
         {

@@ -1,14 +1,31 @@
 using System.CommandLine;
-using RaftKv.Client;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Node.Commands;
 
 /// <summary><c>client put</c> and <c>client append</c>.</summary>
 internal static class WriteCommand
 {
-    public delegate ValueTask<long> Write(Clerk clerk, string key, byte[] value, CancellationToken cancellationToken);
+    public static Command CreatePut(ClientOptions options)
+    {
+        var lease = new Option<long>("--lease")
+        {
+            Description = "Delete the key when this lease ends.",
+            HelpName = "ID",
+            CustomParser = LeaseCommand.ParseId,
+        };
+        var command = Create(
+            options, "put", "Set a key's value.",
+            (key, value, parsed) => KvRequest.Put(key, value) with { Lease = parsed.GetValue(lease) });
+        command.Add(lease);
+        return command;
+    }
 
-    public static Command Create(ClientOptions options, string name, string description, Write write)
+    public static Command CreateAppend(ClientOptions options) =>
+        Create(options, "append", "Add to the end of a key's value.", (key, value, _) => KvRequest.Append(key, value));
+
+    private static Command Create(
+        ClientOptions options, string name, string description, Func<string, byte[], ParseResult, KvRequest> request)
     {
         var key = ClientOptions.Key();
         var value = new ValueSource();
@@ -18,7 +35,8 @@ internal static class WriteCommand
         {
             var bytes = await value.ReadAsync(parsed, cancellationToken);
             await using var clerk = options.Connect(parsed);
-            await write(clerk, parsed.GetValue(key)!, bytes, cancellationToken);
+            var result = await clerk.ExecuteAsync(request(parsed.GetValue(key)!, bytes, parsed), cancellationToken);
+            JsonOutput.Print(parsed, new() { ["revision"] = result.Revision });
             return ExitCode.Good;
         });
         return command;

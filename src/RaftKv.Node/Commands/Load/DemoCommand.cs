@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Runtime.ExceptionServices;
 using RaftKv.Client;
 using RaftKv.Hosting.Disk;
@@ -32,7 +31,7 @@ internal static class DemoCommand
         {
             await using var file = parsed.GetValue(history) is { } path ? Open(path) : null;
             var recorded = file is null ? null : new ClerkHistory();
-            var output = TextWriter.Synchronized(parsed.InvocationConfiguration.Output);
+            var output = TextWriter.Synchronized(JsonOutput.TextStream(parsed));
             // No one else writes this key, so a single client must read what it has put.
             var key = $"demo-{Environment.ProcessId}";
             var alone = parsed.GetValue(clients) == 1;
@@ -56,8 +55,7 @@ internal static class DemoCommand
                 // This time-out covers only the first response. After that, the demo waits for ever.
                 var patience = TimeSpan.FromSeconds(parsed.GetValue(options.Timeout));
                 return await RunAsync(
-                    some, parsed.GetValue(count) ?? long.MaxValue, patience, output,
-                    parsed.InvocationConfiguration.Error, cancellationToken);
+                    some, parsed.GetValue(count) ?? long.MaxValue, patience, parsed, cancellationToken);
             }
             finally
             {
@@ -77,9 +75,10 @@ internal static class DemoCommand
     }
 
     private static async Task<int> RunAsync(
-        List<DemoClient> clients, long count, TimeSpan patience, TextWriter output, TextWriter error,
+        List<DemoClient> clients, long count, TimeSpan patience, ParseResult parsed,
         CancellationToken cancellationToken)
     {
+        var error = parsed.InvocationConfiguration.Error;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         stop.CancelAfter(patience);
         var isGood = true;
@@ -127,10 +126,11 @@ internal static class DemoCommand
         }
 
         var readBack = clients.Count == 1 ? "each read back" : "with a read after each";
-        await output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{clients.Sum(client => client.Rounds)} writes, {readBack}; the longest wait was "
-            + $"{clients.Max(client => client.Longest).TotalMilliseconds:0} ms"));
+        var writes = clients.Sum(client => client.Rounds);
+        var longestMs = Math.Round(clients.Max(client => client.Longest).TotalMilliseconds);
+        JsonOutput.Print(
+            parsed, new() { ["passed"] = isGood, ["writes"] = writes, ["longestWaitMs"] = longestMs },
+            $"{writes} writes, {readBack}; the longest wait was {longestMs} ms");
         return isGood ? ExitCode.Good : ExitCode.Failed;
     }
 

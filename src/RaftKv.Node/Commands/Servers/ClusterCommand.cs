@@ -55,9 +55,11 @@ internal static class ClusterCommand
             if (firstEtcd + ClusterDirectory.MaxNodes - 1 > IPEndPoint.MaxPort)
                 throw new UsageException($"--etcd-port: the nodes' ports may go beyond {IPEndPoint.MaxPort}.");
             var clusterId = parsed.GetValue(options.Cluster)!;
-            var output = TextWriter.Synchronized(parsed.InvocationConfiguration.Output);
+            var output = parsed.InvocationConfiguration.Output;
+            await using var screen = ClusterScreen.IsPossible(output) ? new ClusterScreen(output) : null;
             using var cluster = new LocalCluster(
-                clusterId, new ClusterDirectory(clusterId, parsed.GetValue(data)!), output);
+                clusterId, new ClusterDirectory(clusterId, parsed.GetValue(data)!), TextWriter.Synchronized(output),
+                screen);
             return await cluster.RunAsync(
                 count, first, firstHttp, firstEtcd, parsed.GetValue(shards), parsed.GetValue(tls), cancellationToken)
                 ? ExitCode.Good
@@ -68,17 +70,30 @@ internal static class ClusterCommand
 
     private static Command CreateControl(string verb, string description, Option<string> data)
     {
-        var endpoint = new Argument<string>("ENDPOINT")
+        var endpoint = new Argument<string>("NODE")
         {
-            Description = "The node's address or its etcd endpoint, as 'cluster' printed it.",
+            Description = "The node's id, its address, its etcd endpoint, or 'leader', whose id is then printed.",
         };
         var command = new Command(verb, description) { endpoint, data };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var problem = await LauncherControl.AskAsync(
-                parsed.GetValue(data)!, $"{verb} {parsed.GetValue(endpoint)}", cancellationToken);
-            return problem.Length == 0 ? ExitCode.Good : throw new UsageException(problem);
+            var directory = parsed.GetValue(data)!;
+            var isLeader = parsed.GetValue(endpoint) == "leader";
+            var node = isLeader ? await FindLeaderAsync(directory, cancellationToken) : parsed.GetValue(endpoint);
+            var problem = await LauncherControl.AskAsync(directory, $"{verb} {node}", cancellationToken);
+            if (problem.Length > 0)
+                throw new UsageException(problem);
+            if (isLeader)
+                await parsed.InvocationConfiguration.Output.WriteLineAsync(node);
+            return ExitCode.Good;
         });
         return command;
+    }
+
+    private static async Task<string> FindLeaderAsync(string directory, CancellationToken cancellationToken)
+    {
+        await using var clerk = RaftKvClient.Connect(ClusterDirectory.Find(directory));
+        var members = await clerk.GetMembersAsync(cancellationToken);
+        return $"{members.Leader.Value}";
     }
 }

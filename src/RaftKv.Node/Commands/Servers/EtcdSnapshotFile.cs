@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
@@ -24,7 +25,19 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
     }
 
     /// <summary>Reads the whole file, and describes it.</summary>
-    public Task VerifyAsync() => LoadAsync(NodeMemory.ForReading(), (_, _) => Task.CompletedTask);
+    /// <returns>The description for <c>--json</c>.</returns>
+    public async Task<JsonObject> VerifyAsync()
+    {
+        var json = new JsonObject { ["file"] = path, ["format"] = "etcd" };
+        await LoadAsync(NodeMemory.ForReading(), (store, _) =>
+        {
+            json["keys"] = KeysOf(store);
+            json["revision"] = store.Revision;
+            json["leases"] = store.LeaseCount;
+            return Task.CompletedTask;
+        });
+        return json;
+    }
 
     /// <summary>Makes a node's data directory. It reads the whole file before it writes.</summary>
     public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump, bool disablesAuth) =>
@@ -45,11 +58,10 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
 
     private async Task LoadAsync(KvOptions options, Func<KvStateMachine, byte[], Task> use)
     {
-        using var file = await OpenAsync(path);
         var store = new KvStateMachine(options);
         try
         {
-            var hash = await SnapshotImport.ReadAsync(file, store, options.Limits, skipHashCheck);
+            var hash = await ReadAsync(store, options);
             await output.WriteLineAsync(Describe(store));
             await use(store, hash);
         }
@@ -63,9 +75,18 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
         }
     }
 
+    private async Task<byte[]> ReadAsync(KvStateMachine store, KvOptions options)
+    {
+        using var progress = new BackupProgress(output, "reading");
+        using var file = await progress.Reading(path, out var name).OpenAsync(name);
+        return await SnapshotImport.ReadAsync(file, store, options.Limits, skipHashCheck);
+    }
+
+    private static long KeysOf(KvStateMachine store) => store.KeyCount - (store.Read(UserRules.Key) is null ? 0 : 1);
+
     private string Describe(KvStateMachine store)
     {
-        var keys = store.KeyCount - (store.Read(UserRules.Key) is null ? 0 : 1);
+        var keys = KeysOf(store);
         return string.Create(CultureInfo.InvariantCulture, $"""
             {path} is a snapshot of etcd:
               content   {keys} keys at revision {store.Revision}, {store.LeaseCount} leases

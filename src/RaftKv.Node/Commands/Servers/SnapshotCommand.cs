@@ -6,6 +6,7 @@ using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
+using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 
@@ -14,6 +15,7 @@ internal static class SnapshotCommand
 {
     public static Command Create(ClientOptions options) => new("snapshot", "Back up a running cluster, and restore it.")
     {
+        JsonOutput.Option(),
         CreateSave(options),
         CreateVerify(),
         CreateRestore(),
@@ -68,11 +70,11 @@ internal static class SnapshotCommand
         };
         command.SetAction(async (parsed, _) =>
         {
-            var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
-            if (await EtcdSnapshotFile.RecognizesAsync(backup))
-                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).VerifyAsync();
-            else
-                await DescribeAsync(backup, output);
+            var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
+            var json = await EtcdSnapshotFile.RecognizesAsync(backup)
+                ? await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).VerifyAsync()
+                : BackupJson.OfVerified(backup, await DescribeAsync(backup, output));
+            JsonOutput.Print(parsed, json);
             return ExitCode.Good;
         });
         return command;
@@ -92,7 +94,7 @@ internal static class SnapshotCommand
         flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofEtcd.All]);
         command.SetAction(async (parsed, _) =>
         {
-            var (backup, output) = (Existing(parsed.GetValue(file)!), parsed.InvocationConfiguration.Output);
+            var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
             var (options, founders) = ofEtcd.Load(parsed, flags);
             var isOfEtcd = await EtcdSnapshotFile.RecognizesAsync(backup);
             // A move from etcd loses no write, so its clients go on at their revisions.
@@ -109,9 +111,10 @@ internal static class SnapshotCommand
             else
             {
                 RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
+                using var progress = new BackupProgress(output, "restoring");
                 await DataDirectory.CreateAsync(
                     options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) => StoreBackup.RestoreAsync(
-                        PlainFiles.Of(backup, out var name), name,
+                        progress.Reading(backup, out var name), name,
                         options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
                         disablesAuth ? RestoredUsers.DisableAuthentication : null));
             }
@@ -120,6 +123,12 @@ internal static class SnapshotCommand
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");
             await output.WriteLineAsync(DescribeNewCluster(options, founders));
+            JsonOutput.Print(parsed, new()
+            {
+                ["dataDirectory"] = options.DataDirectory,
+                ["id"] = options.Id,
+                ["members"] = BackupJson.Members(founders),
+            });
             return ExitCode.Good;
         });
         return command;
@@ -170,26 +179,40 @@ internal static class SnapshotCommand
         ClientOptions options, ParseResult parsed, string directory, string name, CancellationToken cancellationToken)
     {
         var streams = parsed.InvocationConfiguration;
-        await using var clerk = options.Connect(parsed);
-        var parts = await StoreBackup.SaveAsync(
-            clerk, new PlainFiles(directory, isReadOnly: false), name,
-            (server, failure) => streams.Error.WriteLine(
-                $"{server} gives no backup, so the next node is asked. {failure.Message}"),
-            cancellationToken);
+        IReadOnlyList<SavedPart> parts;
+        using (var progress = new BackupProgress(streams.Output, "saving"))
+        {
+            await using var clerk = options.Connect(parsed, usual => usual with
+            {
+                OperationTimeout = TimeSpan.FromSeconds(parsed.GetValue(options.Timeout)),
+                SnapshotProgress = progress.Set,
+            });
+            parts = await StoreBackup.SaveAsync(
+                clerk, new PlainFiles(directory, isReadOnly: false), name,
+                (server, failure) => streams.Error.WriteLine(
+                    $"{server} gives no backup, so the next node is asked. {failure.Message}"),
+                cancellationToken);
+        }
+
         var content = parts is [{ Shard: 0 } only]
             ? $"up to entry {only.Snapshot.Index}, from {only.Server}"
             : $"{parts.Count} shards";
-        await streams.Output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Path.Combine(directory, name)}: {parts.Sum(part => part.Bytes)} bytes, {content}"));
+        var path = Path.Combine(directory, name);
+        JsonOutput.Print(
+            parsed, BackupJson.OfSaved(path, parts), $"{path}: {parts.Sum(part => part.Bytes)} bytes, {content}");
     }
 
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
     {
         var users = new List<string>();
-        var disk = PlainFiles.Of(path, out var name);
-        var parts = await StoreBackup.VerifyAsync(disk, name, NoteUsers, NodeMemory.ForReading());
-        await output.WriteLineAsync($"{path} is whole:");
+        IReadOnlyList<VerifiedPart> parts;
+        using (var progress = new BackupProgress(output, "verifying"))
+        {
+            var disk = progress.Reading(path, out var name);
+            parts = await StoreBackup.VerifyAsync(disk, name, NoteUsers, NodeMemory.ForReading());
+        }
+
+        await output.WriteLineAsync($"{path} {Screen.Paint(output, "is whole", Tone.Good)}:");
         foreach (var part in parts)
             await output.WriteLineAsync(Describe(part));
         foreach (var line in users)

@@ -102,14 +102,12 @@ internal sealed record ServiceOptions
     /// <summary>Returns the words of a command line for one copy.</summary>
     public string[] Split(string arguments, int copy) =>
     [
-        .. Words(Fill(arguments, copy)),
-        .. Words(Fill(FixedArguments, copy).Replace("{port}", $"{Port}", StringComparison.Ordinal))
+        .. ArgumentText.Words(Fill(arguments, copy)),
+        .. ArgumentText.Words(Fill(FixedArguments, copy).Replace("{port}", $"{Port}", StringComparison.Ordinal))
             .SelectMany(word => !word.Contains("{host}", StringComparison.Ordinal) ? [word] : Hosts.Select(
                 (host, index) => word.Replace("{host}", host, StringComparison.Ordinal)
                     .Replace("{k}", $"{index + 1}", StringComparison.Ordinal))),
     ];
-
-    private static string[] Words(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static bool IsHostName(string name) => name.Length is > 0 and <= 60 && char.IsAsciiLetter(name[0])
         && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.')

@@ -60,7 +60,7 @@ internal sealed class SystemFile(string path, IReadOnlyDictionary<string, Func<s
             options = options with
             {
                 Client = PathOf(client, "client") ?? throw Wrong("client needs a \"program\"."),
-                ClientArguments = Text(client, "client", "arguments"),
+                ClientArguments = Arguments(client, "client", "arguments"),
             };
         }
 
@@ -94,12 +94,12 @@ internal sealed class SystemFile(string path, IReadOnlyDictionary<string, Func<s
         {
             Program = program ?? service.Program,
             Copies = Number(fields, where, "copies") ?? service.Copies,
-            Arguments = Text(fields, where, "arguments") ?? service.Arguments,
+            Arguments = Arguments(fields, where, "arguments") ?? service.Arguments,
             Environment = fields.TryGetValue("environment", out var variables)
                 ? VariablesOf(variables, $"{where}.environment")
                 : service.Environment,
             Port = Number(fields, where, "port") ?? service.Port,
-            Setup = Text(fields, where, "setup") ?? service.Setup,
+            Setup = Arguments(fields, where, "setup") ?? service.Setup,
             Restarts = Flag(fields, where, "restarts") ?? service.Restarts,
         };
     }
@@ -138,6 +138,26 @@ internal sealed class SystemFile(string path, IReadOnlyDictionary<string, Func<s
                 throw Mismatch(fields["program"], $"{where}.program", "the path of a .dll file"),
             var text => Path.GetFullPath(text.Replace('\\', '/'), Path.GetDirectoryName(Path.GetFullPath(path))!),
         };
+
+    /// <summary>Reads a list of arguments, or a text with blanks between them.</summary>
+    private string? Arguments(Dictionary<string, JsonElement> fields, string where, string name)
+    {
+        if (!fields.TryGetValue(name, out var value))
+            return null;
+        var place = $"{where}.{name}";
+        return value.ValueKind switch
+        {
+            JsonValueKind.String => Argument(value, place),
+            JsonValueKind.Array =>
+                ArgumentText.Of(value.EnumerateArray().Select((item, index) => Argument(item, $"{place}[{index}]"))),
+            _ => throw Mismatch(value, place, "a list of texts, or one text in quotes"),
+        };
+    }
+
+    private string Argument(JsonElement value, string where) =>
+        value.ValueKind == JsonValueKind.String && !value.GetString()!.Contains('\0', StringComparison.Ordinal)
+            ? value.GetString()!
+            : throw Mismatch(value, where, "a text in quotes, without the character NUL");
 
     private string? Text(Dictionary<string, JsonElement> fields, string where, string name) =>
         !fields.TryGetValue(name, out var value) ? null

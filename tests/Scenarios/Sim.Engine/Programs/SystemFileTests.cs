@@ -39,7 +39,8 @@ public sealed class SystemFileTests : IDisposable
     public void A_saved_schedule_has_the_whole_system()
     {
         var options = Read("""
-            { "services": [ { "name": "web", "program": "A.dll", "setup": "x", "environment": { "MyName": "v" } } ] }
+            { "services": [ { "name": "web", "program": "A.dll", "setup": "x", "environment": { "MyName": "v" },
+                              "arguments": ["x y"] } ] }
             """) with { Date = Rules.DefaultDate };
         var path = _directory.File("failures/seed.json");
         ScheduleFile.Of(options.ScheduleOf(1), SeedResult.Broken(1, "failed"), []).Write(path);
@@ -47,7 +48,28 @@ public sealed class SystemFileTests : IDisposable
         Assert.Equivalent(options, ScheduleFile.Read(path, new ProgramScenario(options)).Programs, strict: true);
     }
 
+    [Fact]
+    public void A_list_keeps_each_argument_whole_and_a_text_that_is_split_inside_quotes_gets_a_warning()
+    {
+        var options = Read("""
+            { "services": [
+                { "name": "a", "program": "A.dll", "arguments": ["--name", "'node {i}'", ""],
+                  "setup": "{\"k\":1} \"b\"" },
+                { "name": "b", "program": "A.dll", "arguments": "--name 'x y'", "setup": [] }
+              ],
+              "client": { "program": "A.dll", "arguments": ["c d"] } }
+            """);
+        var (listed, client) = (options.Services[0], options.ClientService);
+
+        Assert.Equal(["--name", "'node 2'", ""], listed.Split(listed.Arguments, 2));
+        Assert.Equal(["{\"k\":1}", "\"b\""], listed.Split(listed.Setup!, 2));
+        Assert.Empty(listed.Split(options.Services[1].Setup!, 2));
+        Assert.Equal(["c d"], client.Split(client.Arguments, 0));
+        Assert.Contains("inside quotes: --name 'x y'", Assert.Single(ArgumentText.Warnings(options)));
+    }
+
     [Theory]
+    [InlineData("""{ "name": "a", "program": "A.dll", "arguments": [1] }""", "arguments[0] must be a text in quotes")]
     [InlineData("""{ "name": "a", "programm": "A.dll" }""", "services[0] has the unknown field \"programm\"")]
     [InlineData("""{ "name": "a" }""", "services[0] needs a \"program\" or a \"kind\"")]
     [InlineData("""{ "program": "A.dll" }""", "services[0] needs a \"name\"")]

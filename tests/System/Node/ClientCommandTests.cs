@@ -1,0 +1,147 @@
+using System.Text.Json.Nodes;
+using RaftKv.KeyValue;
+using RaftKv.Node.Commands;
+using Xunit;
+
+namespace RaftKv.Scenarios.Node;
+
+/// <summary><c>watch</c>, <c>lease</c>, <c>lock</c> and <c>--json</c>, against one real node.</summary>
+[Collection(nameof(RealProcesses))]
+public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode>, IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task Reads_and_writes_print_JSON_and_keep_their_exit_codes()
+    {
+        var revision = (long)(await JsonAsync(0, "put", "j/a", "grün\n"))["revision"]!;
+        await node.Clerk.PutAsync("j/b", new byte[] { 0xff });
+
+        Assert.Equal((0, """{"key":"j/a","value":"grün\n"}""" + "\n"), await RunAsync("get", "j/a", "--json"));
+        Assert.Equal((1, """{"key":"j/c","value":null}""" + "\n"), await RunAsync("get", "j/c", "--json"));
+        Assert.EndsWith("""{"key":"j/b","valueBase64":"/w=="}""" + "\n", (await RunAsync("scan", "j/", "--json")).Text);
+        Assert.Equal("grün\n", (string?)(await JsonAsync(1, "cas", "j/a", "x", "--absent"))["value"]);
+        Assert.True((bool)(await JsonAsync(0, "cas", "j/c", "x", "--absent"))["swapped"]!);
+        Assert.Equal("x", (string?)(await JsonAsync(1, "txn", "if", "!j/c", "else", "get:j/c"))["reads"]![0]!["value"]);
+        Assert.True((long)(await JsonAsync(0, "append", "j/c", "y"))["revision"]! > revision);
+        Assert.True((bool)(await JsonAsync(0, "delete", "j/c"))["deleted"]!);
+        Assert.Equal("leader", (string?)(await JsonAsync(0, "members"))["role"]);
+        Assert.Equal(1, (int)(await JsonAsync(0, "status"))["leader"]!);
+        Assert.Equal(2, (int)(await JsonAsync(0, "demo", "--count", "2"))["writes"]!);
+        Assert.Equal((2, ""), await RunAsync("get", "j/a", "--raw", "--json"));
+    }
+
+    [Fact]
+    public async Task A_backup_is_described_as_JSON()
+    {
+        var file = _directory.File("backup");
+
+        var saved = await SnapshotAsync("save", file, "--endpoints", node.Address, "--timeout", "120");
+        var verified = await SnapshotAsync("verify", file);
+        var restored = await SnapshotAsync(
+            "restore", file, "--id", "5", "--member", "5=127.0.0.1:1", "--data-directory", _directory.File("new"));
+
+        Assert.Equal(file, (string?)saved["file"]);
+        Assert.Equal((long)saved["parts"]![0]!["index"]!, (long)verified["parts"]![0]!["index"]!);
+        Assert.Equal("127.0.0.1:1", (string?)restored["members"]![0]!["address"]);
+
+        static async Task<JsonNode> SnapshotAsync(params string[] words)
+        {
+            using var output = new StringWriter();
+            Assert.Equal(0, await NodeCommandLine.RunAsync(["snapshot", .. words, "--json"], output, TextWriter.Null));
+            return JsonNode.Parse($"{output}")!;
+        }
+    }
+
+    [Fact]
+    public async Task A_watch_prints_the_changes_of_its_key_or_prefix()
+    {
+        var first = await node.Clerk.PutAsync("w", "a\tb");
+        var second = await node.Clerk.PutAsync("w/2", "c");
+        var third = (await node.Clerk.DeleteAsync("w")).Revision;
+
+        Assert.Equal(
+            (0, $"{first}\tput\tw\ta\\tb\n{third}\tdelete\tw\n"),
+            await RunAsync("watch", "w", "--rev", $"{first}", "--count", "2"));
+        Assert.Equal(
+            (0, $$"""{"key":"w/2","value":"c","type":"put","revision":{{second}}}""" + "\n"),
+            await RunAsync("watch", "w", "--prefix", "--rev", $"{second}", "--count", "1", "--json"));
+        Assert.Equal((2, ""), await RunAsync("watch", ""));
+    }
+
+    [Fact]
+    public async Task A_revoked_lease_takes_its_keys_with_it()
+    {
+        var id = (await RunAsync("lease", "grant", "3000")).Text.Trim();
+        Assert.Equal((0, ""), await RunAsync("put", "leased", "1", "--lease", id));
+
+        Assert.Matches($@"^{id} has [\d.]+ of 3000 s left\nleased\n$", (await RunAsync("lease", "show", id)).Text);
+        Assert.Contains(id, (await RunAsync("lease", "list")).Text.Split('\n'));
+        using (var keeper = Start("lease", "keep-alive", id))
+        {
+            await keeper.PrintsAsync($"{id} is renewed for 3000 s");
+            Assert.Equal(0, await keeper.EndAsync());
+        }
+
+        Assert.Equal((0, ""), await RunAsync("lease", "revoke", id));
+        Assert.Null(await node.Clerk.GetAsync("leased"));
+        Assert.Equal((1, ""), await RunAsync("lease", "keep-alive", id));
+        Assert.Equal((2, ""), await RunAsync("put", "leased", "1", "--lease", id));
+        Assert.Equal((2, ""), await RunAsync("lease", "show", "xyz"));
+    }
+
+    [UnixFact]
+    public async Task A_lock_runs_one_program_at_a_time_and_returns_its_exit_code()
+    {
+        var token = _directory.File("token");
+        string[] locked = ["lock", "job", "--ttl", "600", "--wait", "0", "--"];
+        string[] program = ["sh", "-c", "echo $FENCING_TOKEN >\"$0\"; exit 7", token];
+        long earlier;
+        await using (var held = await node.Clerk.LockAsync("job", TimeSpan.FromMinutes(10)))
+        {
+            earlier = held.Token;
+            Assert.Equal((1, ""), await RunAsync([.. locked, .. program]));
+            Assert.False(File.Exists(token));
+        }
+
+        Assert.Equal((2, ""), await RunAsync([.. locked, _directory.File("no-such-program")]));
+        Assert.Equal((7, ""), await RunAsync([.. locked, .. program]));
+        Assert.True((long)JsonNode.Parse(await File.ReadAllTextAsync(token))! > earlier);
+        Assert.Empty((await node.Clerk.ScanAsync(new KvScan { Prefix = "job/" })).Items);
+    }
+
+    [UnixFact]
+    public async Task A_program_is_killed_when_its_lock_is_lost()
+    {
+        using var holder = Start("lock", "lost", "--ttl", "9", "--", "sh", "-c", "echo pid $$.; exec sleep 600");
+        await holder.PrintsAsync(".");
+        var program = (int)JsonNode.Parse(holder.Output.Split(' ', '.')[1])!;
+
+        var owner = Assert.Single((await node.Clerk.ScanAsync(new KvScan { Prefix = "lost/" })).Items);
+        await node.Clerk.RevokeLeaseAsync(owner.Lease);
+
+        Assert.Equal(1, await holder.ExitCodeAsync());
+        Assert.Contains("The lock 'lost' is lost", holder.Output, StringComparison.Ordinal);
+        Assert.False(ProgramProcess.IsRunning(program));
+    }
+
+    private ProgramProcess Start(params string[] words) =>
+        new(["client", "--endpoints", node.Address, "--timeout", "120", .. words]);
+
+    private async Task<JsonNode> JsonAsync(int exitCode, params string[] words)
+    {
+        var result = await RunAsync([.. words, "--json"]);
+        Assert.Equal(exitCode, result.ExitCode);
+        return JsonNode.Parse(result.Text)!;
+    }
+
+    private async Task<(int ExitCode, string Text)> RunAsync(params string[] words)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        var exitCode = await NodeCommandLine.RunAsync(
+            ["client", "--endpoints", node.Address, "--timeout", "120", .. words], output, TextWriter.Null);
+        return (exitCode, $"{output}");
+    }
+}

@@ -1,0 +1,113 @@
+using System.Diagnostics;
+using RaftKv.Node.Commands;
+using RaftKv.Node.Startup;
+using Xunit;
+
+namespace RaftKv.Scenarios.Node;
+
+/// <summary>The programs at a terminal: bars, colours, the live table of a cluster, and completion.</summary>
+[Collection(nameof(RealProcesses))]
+public sealed class TerminalTests : IDisposable
+{
+    private static readonly string[] _simulator = ["dotnet", typeof(RaftKv.Sim.Simulation).Assembly.Location];
+    private static readonly string[] _checker =
+        ["dotnet", typeof(HistoryChecker.Commands.CommandLine).Assembly.Location];
+
+    private readonly TemporaryDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    [TerminalFact]
+    public async Task A_sweep_shows_its_total_and_a_green_verdict()
+    {
+        var output = await RunAsync("", [.. _simulator, "sweep", "--seeds", "7..7"]);
+
+        Assert.Matches("[█░]{20} .* of 1 seed, 0 failed", output);
+        Assert.Contains("\e[K\e[1;32mPASSED\e[0m: 1 seed", output, StringComparison.Ordinal);
+    }
+
+    [TerminalFact]
+    public async Task The_simulator_prints_its_help_without_arguments() =>
+        Assert.Contains("Examples:", await RunAsync("", _simulator), StringComparison.Ordinal);
+
+    [TerminalFact]
+    public async Task A_check_has_a_bar_and_a_colour_unless_NO_COLOR_is_set()
+    {
+        var file = _directory.File("bad.jsonl");
+        HistoryChecker.Commands.CommandLine.Run(["generate", file, "--fault", "Stale"], TextWriter.Null, Console.Error);
+
+        var coloured = await RunAsync("", [.. _checker, "check", file], exitCode: 1);
+        var plain = await RunAsync("1", [.. _checker, "check", file], exitCode: 1);
+
+        Assert.Contains("checking 1000 operations, file 1 of 1", coloured, StringComparison.Ordinal);
+        Assert.Contains("\e[1;31millegal\e[0m", coloured, StringComparison.Ordinal);
+        Assert.Contains($"{file}: illegal (kv", plain, StringComparison.Ordinal);
+        Assert.DoesNotMatch(@"\e\[[0-9;]*[mK]|checking", plain);
+    }
+
+    [TerminalFact]
+    public async Task Keys_and_commands_kill_pause_and_restart_the_nodes_of_a_live_cluster()
+    {
+        string[] data = ["--data", _directory.File("cluster")];
+        using var terminal = new PseudoTerminal(
+            "", [.. NodeProcess.Program, "cluster", .. data, "--port", $"{LoopbackPorts.First(3)}"]);
+        await terminal.ShowsAsync("ready after");
+        var backup = await RunAsync(
+            "", [.. NodeProcess.Program, "snapshot", "save", _directory.File("backup"), .. data, "--timeout", "120"]);
+        Assert.Matches(@"[█░]{20} .*saving: \d+ of \d+ kB", backup);
+
+        var leader = (await CommandAsync(["cluster", "kill", "leader", .. data])).Trim();
+        await terminal.ShowsAsync(Row(leader, "down"));
+        terminal.Type("");
+        Assert.Equal("", await CommandAsync(["cluster", "restart", leader, .. data]));
+        await terminal.ShowsAsync(Row(leader, "(follower|leader)"));
+
+        terminal.Type("2p");
+        await terminal.ShowsAsync(Row("2", "paused"));
+        terminal.Type("p");
+        await terminal.ShowsAsync(Row("2", "(follower|leader)"));
+        terminal.Type("k\e[Ak3k");
+        await terminal.ShowsAsync($@"{Row("1", "down")}.*\s+{Row("2", "down")}.*\s+{Row("3", "down")}");
+        terminal.Type("r2r");
+        await terminal.ShowsAsync(Row("[23]", "leader"));
+        terminal.Type("pq");
+        Assert.Equal(0, await terminal.ExitCodeAsync());
+        Assert.Contains("stopping", terminal.Output, StringComparison.Ordinal);
+
+        static string Row(string node, string state) => $@"│ [> ] {node} +│ \S+ +│ {state} ";
+    }
+
+    [LinuxFact]
+    public async Task Bash_completes_commands_and_options()
+    {
+        var program = string.Join(' ', NodeProcess.Program.Select(word => $"'{word}'"));
+        var script = $$"""
+            {{await CommandAsync(["completion", "bash"])}}
+            raftkv() { {{program}} "$@"; }
+            try() { COMP_LINE=$1; COMP_POINT=${#1}; _raftkv raftkv "${1##* }"; echo "${COMPREPLY[*]}"; }
+            try 'raftkv cl'
+            try 'raftkv client lease '
+            try 'raftkv client watch k --pre'
+            """;
+
+        using var bash = Process.Start(new ProcessStartInfo("bash", ["-c", script]) { RedirectStandardOutput = true })!;
+
+        Assert.Matches(
+            "^client cluster\n.*--json.* grant keep-alive .*\n--prefix\n$", await bash.StandardOutput.ReadToEndAsync());
+    }
+
+    private static async Task<string> CommandAsync(string[] arguments)
+    {
+        using var output = new StringWriter();
+        var exitCode = await NodeCommandLine.RunAsync(arguments, output, output);
+        Assert.True(exitCode == 0, $"{output}");
+        return $"{output}";
+    }
+
+    private static async Task<string> RunAsync(string noColor, string[] command, int exitCode = 0)
+    {
+        using var terminal = new PseudoTerminal(noColor, command);
+        Assert.True(await terminal.ExitCodeAsync() == exitCode, terminal.Output);
+        return terminal.Output;
+    }
+}
