@@ -94,8 +94,6 @@ public abstract class Scenario
 
         if (trace is not null)
         {
-            foreach (var line in schedule.Settings.Describe())
-                trace.WriteLine(line);
             trace.WriteLine(Vocabulary.TraceLegend);
             run.World.Trace.WriteTo(trace);
         }

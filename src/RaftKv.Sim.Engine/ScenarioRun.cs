@@ -208,6 +208,7 @@ public sealed class ScenarioRun
             FailedAtTicks = failure?.AtTicks,
             TraceHash = World.Trace.Hash.Value,
             Trace = World.Trace.Lines,
+            LaterLines = [.. World.Trace.CutLines.Where(line => line.Incident is not null)],
             States = World.Trace.States ?? [],
             Servers = [.. Servers.Select(server => server.Name)],
             Vocabulary = _schedule.Scenario.Vocabulary,

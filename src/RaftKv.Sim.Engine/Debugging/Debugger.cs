@@ -85,9 +85,12 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
     {
         foreach (var node in world.Nodes)
         {
-            var state = world.Trace.Lines.LastOrDefault(line => line.Kind == TraceKind.State && line.Node == node.Name);
+            // The trace has no line for most changes of a log, so its last state may be old.
+            var states = (world.Trace.States ?? []).Where(change => change.Node == node.Name)
+                .GroupBy(change => change.Part).OrderBy(part => part.Key)
+                .Select(part => $"{(part.Key == 0 ? "" : $"group {part.Key}: ")}{part.Last().State}");
             var how = node.IsPaused ? "paused" : node.IsRunning ? "runs" : "down";
-            output.WriteLine($"{node.Name,-6} {how,-7} {state.Text}".TrimEnd());
+            output.WriteLine($"{node.Name,-6} {how,-7} {string.Join("; ", states)}".TrimEnd());
         }
     }
 

@@ -53,8 +53,10 @@ internal abstract class FaultInjector(SimWorld world, Concern concern, int lane 
     private void With(Incident? incident, IDecisions choose, Action action)
     {
         var (outer, outerChoose) = (_current, Choose);
+        // This may run in the middle of an incident of another kind, whose further lines are still its own.
+        var traced = World.Trace.Incident;
         (_current, Choose, World.Trace.Incident) = (incident, choose, incident);
         action();
-        (_current, Choose, World.Trace.Incident) = (outer, outerChoose, outer);
+        (_current, Choose, World.Trace.Incident) = (outer, outerChoose, traced);
     }
 }

@@ -19,7 +19,6 @@ internal sealed class Minimizer
 
     private readonly EscapeDetector? _escapes;
     private readonly Func<SeedResult, bool> _isFailure;
-    private Action<Minimizer>? _progress;
     private Func<bool>? _mustStop;
 
     private Minimizer(
@@ -65,11 +64,11 @@ internal sealed class Minimizer
     }
 
     /// <summary>Removes everything that the failure does not need.</summary>
-    /// <param name="progress">Called after every step that made the schedule smaller.</param>
     /// <param name="mustStop">Asked before every run. After an early stop, <see cref="Smallest"/> still fails.</param>
-    public void Run(Action<Minimizer>? progress = null, Func<bool>? mustStop = null)
+    public void Run(Func<bool>? mustStop = null)
     {
-        (_progress, _mustStop, WasStopped) = (progress, mustStop, false);
+        _mustStop = mustStop;
+        WasStopped = false;
         int before;
         do
         {
@@ -177,7 +176,6 @@ internal sealed class Minimizer
             return false;
         // Drop the incidents after the failure.
         (Smallest, Failure) = (candidate with { Plan = result.Incidents }, result);
-        _progress?.Invoke(this);
         return true;
     }
 

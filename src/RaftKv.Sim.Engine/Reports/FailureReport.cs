@@ -54,6 +54,7 @@ internal static class FailureReport
         [
             .. Demand(failure),
             .. timeline.Sections,
+            .. NamedEntry.SectionOf(timeline),
             Incidents(file, minimizer.WasStopped),
             .. Operations(failure),
             new("The last events", "", [.. LastSteps.Of(failure.Trace, failure.Vocabulary)]),
@@ -63,7 +64,7 @@ internal static class FailureReport
         WritePage([], isComplete: false);
         var settings = Settings(minimizer, time.BeginStep(1.0 / 3), out var hasSettings);
         var likely = Likely(finder, time.BeginStep(1), out var hasCause);
-        WritePage([.. settings, likely], hasSettings && hasCause);
+        WritePage([.. settings, .. likely], hasSettings && hasCause);
 
         void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(
             timeline with
@@ -123,7 +124,7 @@ internal static class FailureReport
         return text.Length == 0 ? [] : [new("Settings that the failure needs", text.TrimEnd(), settings)];
     }
 
-    private static Timeline.Section Likely(CauseFinder finder, Func<bool> mustStop, out bool isComplete)
+    private static Timeline.Section[] Likely(CauseFinder finder, Func<bool> mustStop, out bool isComplete)
     {
         const string Title = "When it became likely";
         const string OutOfTime = "The time ran out before the search for the deciding event was complete.";
@@ -137,13 +138,16 @@ internal static class FailureReport
         });
         // The end of the run is always a point of the curve.
         if (!isComplete && finder.Shares.Count < 2)
-            return new(Title, OutOfTime, []);
+            return [new(Title, OutOfTime, [])];
         var text = "The curve shows how often the run still fails if all random choices after a moment are drawn "
             + "again. " + (found is not null
                 ? "The marked event brought the servers into the situation in which they fail. The mistake itself may "
                     + "be in what they did before or after it."
                 : isComplete ? CauseText.NoDecidingEvent : OutOfTime);
-        return new(Title, text, lines) { Picture = CauseCurve.Of(finder, found) };
+        var curve = new Timeline.Section(Title, text, []) { Picture = CauseCurve.Of(finder, found) };
+        return lines is [var summary, ..]
+            ? [new("The cause", summary, lines[1..]) { IsAbovePicture = true }, curve]
+            : [curve];
     }
 
     /// <returns>False if the search has run out of time.</returns>

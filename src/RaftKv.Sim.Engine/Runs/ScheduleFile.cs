@@ -61,7 +61,8 @@ internal sealed record ScheduleFile
     /// <summary>Creates the file for a schedule and its failure.</summary>
     public static ScheduleFile Of(Schedule schedule, SeedResult failure, IEnumerable<TraceLine> trace)
     {
-        var told = trace.Where(line => line.Incident is not null).ToLookup(line => line.Incident!.Value);
+        var told = trace.Concat(failure.LaterLines).Where(line => line.Incident is not null)
+            .ToLookup(line => line.Incident!.Value);
         return new ScheduleFile
         {
             Format = ThisFormat,

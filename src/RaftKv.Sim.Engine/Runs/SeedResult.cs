@@ -63,6 +63,9 @@ internal sealed record SeedResult
     /// <summary>The trace, if it was recorded.</summary>
     public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];
 
+    /// <summary>The lines of incidents after a violation that was found only when the run had ended.</summary>
+    public IReadOnlyList<TraceLine> LaterLines { get; init; } = [];
+
     /// <summary>
     /// The smallest set of operations that contradict each other, if the history is not linearizable and the trace was
     /// recorded.

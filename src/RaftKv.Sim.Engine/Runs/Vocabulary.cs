@@ -45,8 +45,10 @@ internal partial class Vocabulary
     public virtual bool SaysWhyServerStops(in TraceLine line) => false;
 
     /// <summary>Describes an incident that has no line in the trace.</summary>
-    public virtual string DescribeSilent(Incident incident) =>
-        $"{incident.Concern}: nothing visible, but it changes the random choices after it";
+    public virtual string DescribeSilent(Incident incident) => incident.Concern == Concern.Crash
+        // This concern also has pauses and changes of the leader, so its name would mislead.
+        ? "a fault is planned but hits no server; it only changes the random choices after it"
+        : $"{incident.Concern}: nothing visible, but it changes the random choices after it";
 
     /// <summary>Says what a violated property demands.</summary>
     public virtual string Explain(string property) => property switch

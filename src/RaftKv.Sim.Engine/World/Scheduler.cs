@@ -121,8 +121,8 @@ internal sealed class Scheduler(Trace trace)
     }
 
     /// <summary>Adds a line that only recorded traces have. It must not change the hash.</summary>
-    public void Remark(SimLoop loop, TraceKind kind, string text) =>
-        Add(loop, new TraceLine(NowTicks, loop.Name, kind, text));
+    public void Remark(SimLoop? loop, TraceKind kind, string text) =>
+        Add(loop, new TraceLine(NowTicks, loop?.Name, kind, text));
 
     /// <summary>The messages on their way, with their times of arrival.</summary>
     public IEnumerable<(long TimeTicks, Packet Packet)> PendingPackets =>

@@ -35,6 +35,9 @@ internal sealed class Trace
     /// <summary>The recorded lines, oldest first.</summary>
     public IReadOnlyCollection<TraceLine> Lines => _lines is null ? [] : _lines;
 
+    /// <summary>The lines that <see cref="CutAfter"/> has removed.</summary>
+    public IReadOnlyList<TraceLine> CutLines { get; private set; } = [];
+
     /// <summary>Writes the number of dropped lines, and the lines.</summary>
     public void WriteTo(TextWriter writer)
     {
@@ -47,6 +50,7 @@ internal sealed class Trace
     /// <summary>Removes the lines and states after a time.</summary>
     public void CutAfter(long timeTicks)
     {
+        CutLines = [.. Lines.SkipWhile(line => line.TimeTicks <= timeTicks), .. CutLines];
         _lines = _lines is null ? null : new(_lines.TakeWhile(line => line.TimeTicks <= timeTicks));
         States?.RemoveAll(change => change.TimeTicks > timeTicks);
     }

@@ -21,6 +21,8 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
         if (victim.Node is not { } node)
             return;
         var host = victim.Host;
+        World.Scheduler.Remark(
+            null, TraceKind.Fault, $"{host} is told to {(leaves ? "shut down" : "hand over its leadership")}");
         if (!leaves)
         {
             host.Post(() => _ = node.Server.Replica.TransferAsync(target));
@@ -29,23 +31,24 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
             return;
         }
 
-        var (generation, choose) = (host.Generation, Choose);
+        var generation = host.Generation;
+        var stop = InThisIncident(() =>
+        {
+            if (host.IsRunning && host.Generation == generation)
+                host.Crash(isPowerLoss: false);
+            // At the end of the faults, all stopped servers are started. This one may stop after that.
+            EvenLater(Choose.Exponential("downtime", configuration.ElectionTimeout * 2), () =>
+            {
+                if (!host.IsRunning)
+                    host.Start();
+            });
+        });
         host.Post(() => _ = LeaveAsync());
 
         async Task LeaveAsync()
         {
             await node.StopAsync();
-            World.After(TimeSpan.Zero, () =>
-            {
-                if (host.IsRunning && host.Generation == generation)
-                    host.Crash(isPowerLoss: false);
-                // At the end of the faults, all stopped servers are started. This one may stop after that.
-                World.After(choose.Exponential("downtime", configuration.ElectionTimeout * 2), () =>
-                {
-                    if (!host.IsRunning)
-                        host.Start();
-                });
-            });
+            World.After(TimeSpan.Zero, stop);
         }
     }
 

@@ -34,8 +34,8 @@ internal sealed class CheckedHistory(ScenarioRun run, Situations situations)
             return;
         var scheduler = run.World.Scheduler;
         var at = Checker.FirstImpossibleReturn(_model, history, HistoryBudget.Budget) ?? scheduler.NowTicks;
-        scheduler.FailEarlier(
-            at, new InvariantViolationException("linearizability", HistoryText.Explain(history, HistoryBudget.Steps)));
+        var reason = HistoryText.Explain(history, HistoryBudget.Steps, _history.Discarded());
+        scheduler.FailEarlier(at, new InvariantViolationException("linearizability", reason));
         if (run.IsTraced && Checker.Explain(_model, history, HistoryBudget.Budget) is { } explanation)
             Contradiction = [.. explanation.Core.Select(index => history[index])];
     }

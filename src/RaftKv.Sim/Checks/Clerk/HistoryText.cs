@@ -30,10 +30,16 @@ internal static partial class HistoryText
     /// <summary>Explains why no order of the operations gives the recorded answers.</summary>
     /// <param name="history">The operations.</param>
     /// <param name="steps">The checker's budget.</param>
-    public static string Explain(IReadOnlyList<Operation<KvInput, KvOutput>> history, long steps) =>
-        Checker.Explain(_model, history, new Budget { Steps = steps }, Seconds.Moment) is { } explanation
+    /// <param name="failed">The calls that were reported as failed, and are not in the history.</param>
+    public static string Explain(
+        IReadOnlyList<Operation<KvInput, KvOutput>> history, long steps,
+        IReadOnlyList<Operation<KvInput, KvOutput>>? failed = null)
+    {
+        var model = new KvModel { Failed = failed ?? [] };
+        return Checker.Explain(model, history, new Budget { Steps = steps }, Seconds.Moment) is { } explanation
             ? WithoutPadding(explanation.Sentence)
             : "no order of the operations explains the answers";
+    }
 
     /// <summary>Long values consist of blanks for the most part.</summary>
     private static string WithoutPadding(string text) => Blanks().Replace(text, " ");

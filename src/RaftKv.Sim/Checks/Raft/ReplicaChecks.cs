@@ -14,7 +14,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
 {
     private Raft? _raft;
     private (Role Role, Term Term, LogIndex Commit) _traced;
-    private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm)? _shape;
+    private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm, LogIndex Durable)? _shape;
     private NodeState? _shown;
 
     /// <summary>The server's group, for the trace.</summary>
@@ -102,7 +102,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         if (scheduler is not { Trace.States: { } states, Current: { } loop })
             return;
-        var shape = (raft.Role, raft.Term, raft.CommitIndex, raft.LastIndex, raft.Log.LastTerm);
+        var shape = (raft.Role, raft.Term, raft.CommitIndex, raft.LastIndex, raft.Log.LastTerm, raft.DurableIndex);
         if (shape == _shape)
             return;
         (_shape, _shown) = (shape, RaftState.Of(raft, _shown));
