@@ -1,21 +1,15 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using RaftKv.Sim.Timelines;
 
 namespace RaftKv.Sim.Reports;
 
 /// <summary>The log entry that a violation names, such as a committed entry that is lost.</summary>
-internal static partial class NamedEntry
+internal static class NamedEntry
 {
-    /// <summary>The index of the entry; null if the violation names none.</summary>
-    public static long? IndexIn(string? violation) => Entry().Match(violation ?? "") is { Success: true } match
-        ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
-        : null;
-
     /// <summary>Says what was committed at that index first, and what each server has there at the end.</summary>
     public static IEnumerable<Timeline.Section> SectionOf(Timeline timeline)
     {
-        if (IndexIn(timeline.Violation) is not { } index)
+        if (timeline.NamedEntry is not { } index)
             yield break;
         var first = timeline.States.FirstOrDefault(state => state.Commit >= index && EntryOf(state, index) is not null);
         if (first is null)
@@ -44,7 +38,4 @@ internal static partial class NamedEntry
 
     private static string Words(NodeLogEntry entry) =>
         entry.Term == 0 ? entry.Text : $"{entry.Text} (term {entry.Term})";
-
-    [GeneratedRegex(@"\bentry ([0-9]{1,18})\b")]
-    private static partial Regex Entry();
 }

@@ -16,6 +16,11 @@ internal sealed partial record Timeline
     public required string Title { get; init; }
     public string? Violation { get; init; }
 
+    /// <summary>The index of the log entry that the violation names; null if it names none.</summary>
+    public long? NamedEntry => Entry().Match(Violation ?? "") is { Success: true } match
+        ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
+        : null;
+
     /// <summary>The time of the violation, or the end of the run.</summary>
     public required long End { get; init; }
 
@@ -162,6 +167,9 @@ internal sealed partial record Timeline
     /// <summary>The size of a message, unless nothing else describes it.</summary>
     [GeneratedRegex(@"^\d+ bytes (?=.)")]
     private static partial Regex Size();
+
+    [GeneratedRegex(@"\bentry ([0-9]{1,18})\b")]
+    private static partial Regex Entry();
 
     /// <summary>A heading, a sentence and some lines.</summary>
     internal sealed record Section(string Title, string Text, IReadOnlyList<string> Lines)

@@ -66,4 +66,12 @@ function showLogs() {
       ...runsOf([...contents.values()]).map(({index, last, term, text}) => html('li', {},
         html('i', {class: `entry committed ${termClass(term)}`}),
         `${last > index ? `entries ${index} to ${last}` : `entry ${index}`}${ofTerm(term)}: ${text}`)))));
+  markNamedEntry(table);
+}
+
+// Marks the column of the entry that the violation names.
+function markNamedEntry(table) {
+  const column = [...table.rows[0].cells].findIndex(cell => cell.textContent === `${run.namedEntry}`);
+  if (column < 0) return;
+  for (const row of table.rows) row.cells[column].classList.add('named');
 }

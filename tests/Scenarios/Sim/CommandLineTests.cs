@@ -124,13 +124,14 @@ public sealed class CommandLineTests
     {
         using var trace = new StringWriter();
         // This configuration contains the lines that the test looks for.
-        Simulation.Run(Clusters.ScheduleOf(42, SeedConfiguration.HarshBenchmark, drawn => drawn with
+        var schedule = Clusters.ScheduleOf(42, SeedConfiguration.HarshBenchmark, drawn => drawn with
         {
             Faults = drawn.Faults with { PartitionEvery = TimeSpan.FromSeconds(1) },
             Workload = drawn.Workload with { Keys = 3, Mix = new WorkloadMix { Gets = 40, Appends = 40 } },
             ClusterFaults = drawn.ClusterFaults with { MembershipEvery = TimeSpan.Zero },
-        }), trace);
-        var lines = trace.ToString().Split(Environment.NewLine);
+        });
+        Simulation.Run(schedule, trace);
+        string[] lines = [.. schedule.Settings.Describe(), .. trace.ToString().Split(Environment.NewLine)];
         Assert.DoesNotContain(lines, line => line.EndsWith(' '));
         Assert.Contains(
             lines, line => line.EndsWith(
