@@ -13,7 +13,7 @@ internal static partial class Mermaid
     private const int OutlineLines = 8;
     private const int MaxText = 160;
 
-    public static string Of(Timeline timeline, int maxLines = MaxLines)
+    public static string Of(Timeline timeline)
     {
         var vocabulary = timeline.Vocabulary;
         // Other names, such as "end" or "web-1", can be Mermaid syntax.
@@ -42,7 +42,7 @@ internal static partial class Mermaid
         var lines = messages.DistinctBy(message => message.What).Concat(roles).Concat(entries).Concat(faults)
             .OrderBy(line => line.At).ToArray();
         // Keep the earlier faults and roles, because they explain the rest.
-        var earlier = lines.SkipLast(maxLines).ToArray();
+        var earlier = lines.SkipLast(MaxLines).ToArray();
         var outline = earlier.Intersect(roles.Concat(faults)).TakeLast(OutlineLines).ToArray();
         var diagram = new StringBuilder("sequenceDiagram\n");
         foreach (var (lane, name) in lanes.Zip(timeline.Lanes))
@@ -51,7 +51,7 @@ internal static partial class Mermaid
             diagram.Append(CultureInfo.InvariantCulture, $"    {line.What}\n");
         if (earlier.Length > outline.Length)
             NoteOverAll($"{earlier.Length - outline.Length} earlier lines are left out");
-        foreach (var line in lines.TakeLast(maxLines))
+        foreach (var line in lines.TakeLast(MaxLines))
             diagram.Append(CultureInfo.InvariantCulture, $"    {line.What}\n");
         if (timeline.Violation is { } violation && lanes.Length > 0)
             NoteOverAll(Text(vocabulary.InDiagram(violation) ?? violation));

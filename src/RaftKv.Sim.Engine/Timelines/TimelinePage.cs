@@ -15,7 +15,8 @@ internal static partial class TimelinePage
     /// <summary>How many states, faults and operations of each kind stay from the part without details.</summary>
     private const int OutlineMost = 400;
 
-    private static readonly string[] _scripts = ["page-data.js", "page-picture.js", "page-logs.js", "page.js"];
+    private static readonly string[] _scripts =
+        ["page-shared.js", "page-data.js", "page-picture.js", "page-logs.js", "page.js"];
 
     private static readonly JsonSerializerOptions _json = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase };
 
@@ -93,7 +94,8 @@ internal static partial class TimelinePage
         }
     }
 
-    private static string Resource(string name)
+    /// <summary>Reads one of the page's files.</summary>
+    internal static string Resource(string name)
     {
         using var stream = typeof(TimelinePage).Assembly.GetManifestResourceStream($"RaftKv.Sim.Timelines.{name}")!;
         using var reader = new StreamReader(stream);

@@ -1,34 +1,16 @@
-// The first of the four scripts of the page. They are joined into one module.
+// The run that the page shows. The scripts of the page are joined into one module.
 
-const byId = id => document.getElementById(id);
 const run = JSON.parse(byId('data').textContent);
 const svg = byId('view'), tip = byId('tip');
 const seconds = micros => (micros / 1e6).toFixed(6) + ' s';
-const roles = new Map([
-  ['Leader', 'leader'], ['Candidate', 'candidate'], ['PreCandidate', 'pre-candidate'], ['Follower', 'follower']]);
 const hasTerms = run.states.some(state => state.term > 0);
 const ofTerm = term => hasTerms ? ` of term ${term}` : '';
-const termClass = term => `term term${term && (term - 1) % 6 + 1}`;
 // The roles of a scenario are any words. Without terms, each role has a colour.
 const ownRoles = [...new Set(run.states.map(state => state.role))].filter(role => !roles.has(role));
 const bandClass = (role, term) =>
   `band ${roles.has(role) ? role : ''} ${termClass(hasTerms ? term : ownRoles.indexOf(role) + 1)}`;
 const roleText = ({role, term}) => (roles.get(role) ?? role) + (hasTerms ? `, term ${term}` : '');
 const inLane = (items, lane) => items.filter(item => item.lane === lane);
-
-function html(name, attributes, ...children) {
-  return fill(document.createElement(name), attributes, children);
-}
-
-function shape(name, attributes, ...children) {
-  return fill(document.createElementNS('http://www.w3.org/2000/svg', name), attributes, children);
-}
-
-function fill(made, attributes, children) {
-  for (const key in attributes) made.setAttribute(key, attributes[key]);
-  made.append(...children);
-  return made;
-}
 
 const ruler = document.createElement('canvas').getContext('2d');
 function widthOf(text, font = '12px') {

@@ -10,19 +10,6 @@ function logAt(lane, at) {
   return {...state, name: run.lanes[lane], entries, first, last, faults: faults.map(span => span.what)};
 }
 
-// The last indexes of every log, and those around its commit index. A null stands for indexes that are left out.
-function columnsOf(rows, most) {
-  let indexes = [];
-  for (let back = 0; back < most; back++) {
-    const more = new Set(rows.flatMap(row => [row.last - back, row.commit - back]).filter(index => index > 0));
-    const all = [...new Set([...indexes, ...more])];
-    if (back && all.length > most) break;
-    indexes = all;
-  }
-  indexes.sort((a, b) => a - b);
-  return indexes.flatMap((index, i) => index > (indexes[i - 1] ?? 0) + 1 ? [null, index] : [index]);
-}
-
 // Joins neighbouring entries with the same term and text.
 function runsOf(entries) {
   const runs = [];
@@ -39,23 +26,16 @@ function showLogs() {
   panel.hidden = !run.logs.length;
   if (chosen.at < run.detailsFrom)
     return panel.replaceChildren(html('h2', {}, `This page has no logs before ${seconds(run.detailsFrom)}`));
-  const columns = columnsOf(rows, Math.max(6, Math.min(16, Math.floor((panel.clientWidth - 180) / 32))));
+  const most = Math.max(6, Math.min(16, Math.floor((panel.clientWidth - 180) / 32)));
   const contents = new Map();
-  const box = (name, text, tip) => Object.assign(html('td', {class: `entry ${name}`}, text), {tip});
-  function cell(row, index) {
-    const entry = row.entries.get(index);
-    if (index === null || index > row.last) return html('td', {});
-    if (index < row.first || !entry) return box('compacted', '·', `entry ${index} is in a snapshot, or too far back`);
-    const text = `entry ${index}${ofTerm(entry.term)}: ${entry.text}`;
+  function box(entry) {
+    const text = `entry ${entry.index}${ofTerm(entry.term)}: ${entry.text}`;
     contents.set(text, entry);
-    return box(termClass(entry.term) + (index <= row.commit ? ' committed' : ''), hasTerms ? entry.term : '', text);
+    return Object.assign(html('td', {}, hasTerms ? entry.term : ''), {tip: text});
   }
   const status = row => row.faults.includes('down') ? 'down'
     : [roleText(row), ...row.faults].join(', ');
-  const table = html('table', {},
-    html('tr', {}, html('th', {}, 'index'), ...columns.map(index => html('th', {scope: 'col'}, index ?? '…'))),
-    ...rows.map(row => html('tr', {}, html('th', {scope: 'row'}, row.name),
-      ...columns.map(index => cell(row, index)), html('td', {class: 'status'}, status(row)))));
+  const table = logTable(rows, most, box, row => html('td', {class: 'status'}, status(row)));
   const key = (name, text) => html('span', {}, html('i', {class: `entry term ${name}`}), text);
   panel.replaceChildren(
     html('h2', {}, `The logs at ${seconds(chosen.at)}`),

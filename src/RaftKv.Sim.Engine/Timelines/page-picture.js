@@ -10,9 +10,7 @@ const lanes = run.lanes.map((name, lane) => {
   // Operations get a row of their own where they would hide the states.
   const operationsTop = top + (states.length && inLane(run.operations, lane).length ? bandHeight : 0);
   height = operationsTop + bandHeight + strips.length * stripHeight + (run.lanes.length > 8 ? 18 : 26);
-  // A band lasts while the role and the term stay the same.
-  const bands = states.filter((s, i) => !i || s.role !== states[i - 1].role || s.term !== states[i - 1].term);
-  return {name, top, operationsTop, bottom: operationsTop + bandHeight, strips, bands};
+  return {name, top, operationsTop, bottom: operationsTop + bandHeight, strips, bands: bandsOf(states)};
 });
 height -= 8;
 

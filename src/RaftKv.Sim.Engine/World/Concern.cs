@@ -35,4 +35,7 @@ internal enum Concern
 
     /// <summary>Where threads of programs change places. One lane for each host.</summary>
     Threads,
+
+    /// <summary>What a user has done in the page of <c>play</c>. It draws nothing.</summary>
+    Script,
 }

@@ -62,6 +62,9 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>Called with the receiving host and its end of the connection, just before bytes arrive.</summary>
     internal Action<int, SimConnection>? Arriving { get; set; }
 
+    /// <summary>Called for each packet that was delivered or lost, before it is reused.</summary>
+    internal Action<Packet>? Ended { get; set; }
+
     /// <summary>The number of bytes that reached a node.</summary>
     public long ByteCount { get; private set; }
 
@@ -206,7 +209,11 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
         return packet;
     }
 
-    internal void Return(Packet packet) => _packets.Push(packet);
+    internal void Return(Packet packet)
+    {
+        Ended?.Invoke(packet);
+        _packets.Push(packet);
+    }
 
     internal void CountDelivery(int bytes)
     {

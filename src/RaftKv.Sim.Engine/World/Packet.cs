@@ -32,6 +32,15 @@ internal sealed class Packet : SimEvent
     /// <summary>The time when it was sent.</summary>
     public long SentTicks { get; set; }
 
+    /// <summary>The time of its arrival; null if it was lost before it left.</summary>
+    public long? DueTicks { get; set; }
+
+    /// <summary>Whether it will be lost when it arrives, although its link works.</summary>
+    public bool IsDropped { get; set; }
+
+    /// <summary>Whether the receiving process has got it.</summary>
+    public bool IsDelivered { get; set; }
+
     public ReadOnlySpan<byte> Bytes => _buffer.AsSpan(0, _length);
 
     public void Prepare(
@@ -41,6 +50,9 @@ internal sealed class Packet : SimEvent
         Target = target;
         Sequence = sequence;
         BufferedBytes = bufferedBytes;
+        DueTicks = null;
+        IsDropped = false;
+        IsDelivered = false;
         if (_buffer.Length < bytes.Length)
             _buffer = new byte[BitOperations.RoundUpToPowerOf2((uint)bytes.Length)];
         bytes.CopyTo(_buffer);

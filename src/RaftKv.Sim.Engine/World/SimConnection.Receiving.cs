@@ -14,7 +14,7 @@ internal sealed partial class SimConnection
     /// <summary>Receives a packet, unless the link loses it.</summary>
     public void Arrive(Packet packet)
     {
-        if (packet.Sequence >= _peer._holeAt)
+        if (packet.IsDropped || packet.Sequence >= _peer._holeAt)
         {
             _peer.Lose(packet);
             return;
@@ -88,6 +88,7 @@ internal sealed partial class SimConnection
             case PacketKind.Data:
                 _peer._bufferedBytes -= packet.BufferedBytes;
                 _fabric.CountDelivery(packet.Bytes.Length);
+                packet.IsDelivered = true;
                 RecordDelivery(packet);
                 if (_fabric.Options.Mode == DeliveryMode.ByteStream)
                     HandOverPieces(packet);

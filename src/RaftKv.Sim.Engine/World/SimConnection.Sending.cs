@@ -69,6 +69,7 @@ internal sealed partial class SimConnection
         _lastArrivalTicks = Math.Max(_lastArrivalTicks, arrivalTicks);
         if (packet.Sequence == 0)
             _firstArrivalTicks = _lastArrivalTicks;
+        packet.DueTicks = _lastArrivalTicks;
         Scheduler.At(_lastArrivalTicks, _peer._owner.Loop, packet);
     }
 
@@ -91,6 +92,7 @@ internal sealed partial class SimConnection
         delay ??= _outgoing.DrawLatency()
             + _outgoing.Choose.Exponential("reorder delay", _outgoing.Conditions.ReorderDelayMean);
         var arrivalTicks = Math.Max(_firstArrivalTicks, Scheduler.NowTicks + delay.Value.Ticks);
+        packet.DueTicks = arrivalTicks;
         Scheduler.At(arrivalTicks, _peer._owner.Loop, packet);
     }
 

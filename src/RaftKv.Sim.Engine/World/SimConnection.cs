@@ -45,6 +45,9 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     /// <summary>The sending and the receiving host of arriving packets, as text.</summary>
     public string Route => $"{_peer._owner} -> {_owner}";
 
+    /// <summary>The host of this end.</summary>
+    public int Host => _outgoing.From;
+
     /// <summary>The peer's host.</summary>
     public int RemoteHost => _outgoing.To;
 

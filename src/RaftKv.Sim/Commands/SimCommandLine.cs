@@ -17,6 +17,7 @@ internal static class SimCommandLine
             ClusterScenario.Instance,
             "Simulates RaftKv clusters under random faults, and checks that they stay correct.",
             error => ServerProgram.Find(error, RealCluster.Project) is { } server ? RealCluster.Of(server) : null);
+        root.Add(PlayCommand.Create());
         root.Add(CoverageCommand.Create());
         root.Add(SteerCommand.Create());
         root.Add(BenchCommand.Create());

@@ -6,11 +6,12 @@ namespace RaftKv.Sim;
 /// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
 internal sealed class ClusterScenario : Scenario<SeedConfiguration>
 {
-    private ClusterScenario()
-    {
-    }
+    private readonly Action<SimWorld, SimCluster>? _watch;
 
-    public static ClusterScenario Instance { get; } = new();
+    /// <param name="watch">Gets each cluster before it starts. It must not change the run.</param>
+    public ClusterScenario(Action<SimWorld, SimCluster>? watch) => _watch = watch;
+
+    public static ClusterScenario Instance { get; } = new(watch: null);
 
     internal override string Name => "cluster";
 
@@ -48,7 +49,9 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     {
         try
         {
-            new Simulation(run, settings).Run();
+            var simulation = new Simulation(run, settings);
+            _watch?.Invoke(run.World, simulation.Cluster);
+            simulation.Run();
         }
         finally
         {

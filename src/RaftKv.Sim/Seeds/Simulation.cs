@@ -39,6 +39,8 @@ internal sealed class Simulation
         run.CompleteResult = Complete;
     }
 
+    public SimCluster Cluster => _cluster;
+
     /// <inheritdoc cref="Schedule.Run"/>
     public static SeedResult Run(
         Schedule schedule, TextWriter? trace = null, EscapeDetector? escapes = null, bool recordsIncidents = false,
@@ -49,6 +51,8 @@ internal sealed class Simulation
         foreach (var host in _cluster.Hosts)
             host.Start();
         _workload.Start();
+        if (_configuration.Script is { } script)
+            new ScriptedActs(_world, _cluster, _configuration, _workload).Start(script);
         if (_operator is not null)
         {
             _operator.Run();

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftKv.Consensus;
 using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Operator;
@@ -40,6 +41,10 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
 
     /// <summary>The operator, who founds the cluster and changes it; null: none.</summary>
     public OperatorSettings? Operator { get; init; }
+
+    /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<UserAction>? Script { get; init; }
 
     /// <summary>The election time-out of the servers. It also sets the length of faults.</summary>
     public TimeSpan ElectionTimeout => Faults.TimeScale;

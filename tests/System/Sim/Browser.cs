@@ -3,7 +3,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
-/// <summary>An installed Chromium without a window and without a network. It starts with the first page.</summary>
+/// <summary>An installed Chromium without a window. It starts with the first page.</summary>
 public sealed class Browser : IAsyncLifetime
 {
     private const int PatienceMs = 120_000;
@@ -16,10 +16,21 @@ public sealed class Browser : IAsyncLifetime
         from directory in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         select Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 
-    /// <summary>Shows a page.</summary>
+    /// <summary>Shows a page, without a network.</summary>
     /// <param name="html">The page.</param>
     /// <param name="problems">Receives each error of its scripts, and each address that it requests.</param>
     public async Task<IPage> ShowAsync(string html, IList<string> problems)
+    {
+        var page = await NewPageAsync(problems);
+        page.Request += (_, sent) => problems.Add($"requests {sent.Request.Url}");
+        await page.SetOfflineModeAsync(true);
+        await page.SetContentAsync(html);
+        return page;
+    }
+
+    /// <summary>Opens an empty page.</summary>
+    /// <param name="problems">Receives each error of its scripts.</param>
+    public async Task<IPage> NewPageAsync(IList<string> problems)
     {
         _browser ??= await Puppeteer.LaunchAsync(new LaunchOptions
         {
@@ -31,9 +42,6 @@ public sealed class Browser : IAsyncLifetime
         var page = await _browser.NewPageAsync();
         page.DefaultTimeout = page.DefaultNavigationTimeout = PatienceMs;
         page.PageError += (_, error) => problems.Add(error.Message);
-        page.Request += (_, sent) => problems.Add($"requests {sent.Request.Url}");
-        await page.SetOfflineModeAsync(true);
-        await page.SetContentAsync(html);
         return page;
     }
 

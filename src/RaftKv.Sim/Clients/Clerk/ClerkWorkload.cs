@@ -120,6 +120,19 @@ internal sealed class ClerkWorkload : IWorkload
         }
     }
 
+    /// <summary>Starts a client that runs only what it is told. Its answers are checked like all others.</summary>
+    public StoreClient AddGuest(string name, int number)
+    {
+        var guest = new StoreClient(_world, _cluster, _configuration, name, number)
+        {
+            Mix = _mixes[GroupId.First],
+            IsAuditor = true,
+        };
+        _clients.Add(guest);
+        guest.Start();
+        return guest;
+    }
+
     public Func<bool> Visit(string name)
     {
         var open = _mixes.Count;

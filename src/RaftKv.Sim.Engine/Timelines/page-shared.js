@@ -1,0 +1,62 @@
+// What the timeline and the page of `play` both draw: the colours of terms and roles, and the table of logs.
+
+export const byId = id => document.getElementById(id);
+
+export const roles = new Map([
+  ['Leader', 'leader'], ['Candidate', 'candidate'], ['PreCandidate', 'pre-candidate'], ['Follower', 'follower']]);
+
+export const termClass = term => `term term${term && (term - 1) % 6 + 1}`;
+
+// Children that are strings become text, never markup.
+export function html(name, attributes, ...children) {
+  return fill(document.createElement(name), attributes, children);
+}
+
+export function shape(name, attributes, ...children) {
+  return fill(document.createElementNS('http://www.w3.org/2000/svg', name), attributes, children);
+}
+
+export function fill(made, attributes, children = []) {
+  for (const key in attributes) made.setAttribute(key, attributes[key]);
+  made.append(...children);
+  return made;
+}
+
+// The states that begin a band. A band lasts while the role and the term stay the same.
+export const bandsOf = states =>
+  states.filter((state, i) => !i || state.role !== states[i - 1].role || state.term !== states[i - 1].term);
+
+// The last indexes of every log, and those around its commit index. A null stands for indexes that are left out.
+function columnsOf(rows, most) {
+  let indexes = [];
+  for (let back = 0; back < most; back++) {
+    const more = new Set(rows.flatMap(row => [row.last - back, row.commit - back]).filter(index => index > 0));
+    const all = [...new Set([...indexes, ...more])];
+    if (back && all.length > most) break;
+    indexes = all;
+  }
+  indexes.sort((a, b) => a - b);
+  return indexes.flatMap((index, i) => index > (indexes[i - 1] ?? 0) + 1 ? [null, index] : [index]);
+}
+
+// A table with a row for each log, and at most `most` columns for indexes. A row has a name, the indexes first, last
+// and commit, and its entries by index. boxOf(entry, row) makes the cell of an entry, and endOf(row) the last cell.
+export function logTable(rows, most, boxOf, endOf) {
+  const columns = columnsOf(rows, most);
+  function cell(row, index) {
+    const entry = row.entries.get(index);
+    if (index === null || index > row.last) return html('td', {});
+    if (index < row.first || !entry) {
+      const compacted = html('td', {class: 'entry compacted'}, '·');
+      compacted.tip = `entry ${index} is in a snapshot, or too far back`;
+      return compacted;
+    }
+    const box = boxOf(entry, row);
+    box.className += ` entry ${termClass(entry.term)}${index <= row.commit ? ' committed' : ''}`;
+    return box;
+  }
+  return html('table', {},
+    html('tr', {}, html('th', {}, 'index'), ...columns.map(index => html('th', {scope: 'col'}, index ?? '…'))),
+    ...rows.map(row => html('tr', {}, html('th', {scope: 'row'}, row.name),
+      ...columns.map(index => cell(row, index)), endOf(row))));
+}

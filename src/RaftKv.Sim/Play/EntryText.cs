@@ -1,0 +1,62 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Sim.Play;
+
+/// <summary>Describes an entry of a log.</summary>
+/// <param name="Label">A word or two, for its box and for sentences.</param>
+/// <param name="Text">A phrase that says what it does.</param>
+internal sealed record EntryText(string Label, string Text)
+{
+    private const int ShownBytes = 160;
+
+    /// <summary>Names an entry. Entries with the same index and term are equal in all logs.</summary>
+    public static string IdOf(long index, long term) => $"{index}@{term}";
+
+    public static EntryText Of(in LogEntry entry)
+    {
+        if (entry.Kind == EntryKind.NoOp)
+            return new("empty", "an empty one, which begins its term");
+        if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members))
+            return Of(members);
+        try
+        {
+            return Of(KvCommand.Decode(entry.Data).Request);
+        }
+        catch (InvalidDataException)
+        {
+            // The group has another state machine.
+            return new("command", $"a command of {entry.Data.Length} bytes");
+        }
+    }
+
+    /// <summary>A key with its value, such as <c>x = 1</c>.</summary>
+    public static string Assignment(KvKey key, ReadOnlyMemory<byte> value) => $"{Short(key.Bytes)} = {Short(value)}";
+
+    private static EntryText Of(Configuration members)
+    {
+        var voters = string.Join(' ', members.Voters);
+        if (members.IsJoint)
+        {
+            var old = members.Members.Where(member => member.VotesInOld).Select(member => member.Id);
+            return new("joint", $"decisions need a majority of {string.Join(' ', old)} and one of {voters}");
+        }
+
+        var learners = members.Members.Where(member => member.Role == MemberRole.Learner)
+            .Select(member => $", {member.Id} is a learner");
+        return new("voters", $"the voters are {voters}{string.Concat(learners)}");
+    }
+
+    private static EntryText Of(KvRequest request) => request.Operation switch
+    {
+        KvOperation.Put => new(Assignment(request.Key, request.Value), Assignment(request.Key, request.Value)),
+        KvOperation.OpenSession => new("session", "a client's session, which detects its retries"),
+        KvOperation.BeginHistory => new("history", "from here on, the store keeps old values"),
+        _ => new($"{request.Operation}", $"{request}"),
+    };
+
+    private static string Short(ReadOnlyMemory<byte> bytes) => bytes.Length <= ShownBytes
+        ? Encoding.UTF8.GetString(bytes.Span)
+        : $"{Encoding.UTF8.GetString(bytes.Span[..ShownBytes]).TrimEnd()}…";
+}

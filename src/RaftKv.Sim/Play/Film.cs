@@ -1,0 +1,104 @@
+using System.Text.Json.Serialization;
+
+namespace RaftKv.Sim.Play;
+
+/// <summary>
+/// Everything that the page shows of a run, in the order of time. The page moves through it by itself, so going back
+/// needs no simulation.
+/// </summary>
+internal sealed class Film
+{
+    /// <summary>The states of each server, by its name.</summary>
+    public OrderedDictionary<string, List<ServerFrame>> Servers { get; } = [];
+
+    /// <summary>The restarts of each server's election timer.</summary>
+    public OrderedDictionary<string, List<ElectionTimer>> Timers { get; } = [];
+
+    /// <summary>When each client has started.</summary>
+    public OrderedDictionary<string, TimeSpan> Clients { get; } = [];
+
+    /// <summary>The entries of all logs, by <see cref="EntryText.IdOf"/>.</summary>
+    public OrderedDictionary<string, EntryText> Entries { get; } = [];
+
+    public List<Flight> Messages { get; } = [];
+
+    public List<CutLinks> Links { get; } = [];
+
+    public List<Sentence> Sentences { get; } = [];
+
+    /// <summary>The result of the whole run.</summary>
+    [JsonIgnore]
+    public SeedResult Result { get; set; } = null!;
+}
+
+/// <summary>Whether the process of a server runs.</summary>
+internal enum ServerCondition
+{
+    Starting,
+    Running,
+    Paused,
+    Crashed,
+    WithoutPower,
+}
+
+/// <summary>The state of a server from a moment on.</summary>
+internal sealed record ServerFrame(TimeSpan At, ServerCondition Condition)
+{
+    /// <summary>The name of its role; empty while it has none.</summary>
+    public string Role { get; init; } = "";
+
+    /// <summary>The name of its role in its own configuration; empty if it is no member.</summary>
+    public string Membership { get; init; } = "";
+
+    public long Term { get; init; }
+    public string? VotedFor { get; init; }
+    public string? Leader { get; init; }
+
+    /// <summary>The index of the first of <see cref="Terms"/>.</summary>
+    public long First { get; init; } = 1;
+
+    /// <summary>The terms of the last entries of its log.</summary>
+    public IReadOnlyList<long> Terms { get; init; } = [];
+
+    public long Last => First + Terms.Count - 1;
+    public long Durable { get; init; }
+    public long Commit { get; init; }
+
+    /// <summary>The last index that its snapshot covers.</summary>
+    public long Snapshot { get; init; }
+
+    /// <summary>Its first keys with their values, such as <c>x = 1</c>.</summary>
+    public IReadOnlyList<string> Keys { get; init; } = [];
+
+    /// <summary>The term of an entry; null if the frame does not have it.</summary>
+    public long? TermAt(long index) => index >= First && index <= Last ? Terms[(int)(index - First)] : null;
+}
+
+/// <summary>An election timer that begins at one time and ends at another.</summary>
+internal sealed record ElectionTimer(TimeSpan At, TimeSpan Ends);
+
+/// <summary>The links that are down from a moment on, each as "sender receiver".</summary>
+internal sealed record CutLinks(TimeSpan At, IReadOnlyList<string> Down);
+
+/// <summary>A message between two hosts.</summary>
+/// <param name="At">When it was sent.</param>
+/// <param name="Due">When it arrives, or would have arrived.</param>
+/// <param name="From">The sender.</param>
+/// <param name="To">The receiver.</param>
+/// <param name="Kind">The name of its colour.</param>
+/// <param name="Text">Its content.</param>
+/// <param name="IsLost">Whether the receiver never gets it.</param>
+internal sealed record Flight(TimeSpan At, TimeSpan Due, string From, string To, string Kind, string Text, bool IsLost);
+
+/// <summary>What a sentence is about. The page gives each topic a colour.</summary>
+internal enum Topic
+{
+    Vote,
+    Append,
+    Snapshot,
+    Client,
+    Fault,
+}
+
+/// <summary>Says what happens at a moment, and why.</summary>
+internal sealed record Sentence(TimeSpan At, Topic Topic, string Text);

@@ -1,0 +1,139 @@
+using RaftKv.Consensus;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Play;
+
+/// <summary>Says why the state of a server has changed.</summary>
+internal sealed class Narrator(SimWorld world, Film film)
+{
+    private readonly HashSet<(Term, string)> _said = [];
+
+    public List<Sentence> Sentences { get; } = [];
+
+    /// <summary>Says something once in a term. Servers repeat their messages, and the reason stays the same.</summary>
+    public void SayOnce(Term term, Topic topic, string text)
+    {
+        if (_said.Add((term, text)))
+            Say(topic, text);
+    }
+
+    /// <summary>Explains the one thing that changes no frame: a commit that a leader must not make.</summary>
+    public void Observe(Raft raft)
+    {
+        if (raft.Role != Role.Leader || raft.CommitIndex == raft.LastIndex)
+            return;
+        var stored = new LogIndex(raft.Configuration.Reached(voter => raft.MatchIndex(voter).Value));
+        if (stored > raft.CommitIndex && raft.Log.TermAt(stored) != raft.Term)
+        {
+            SayOnce(raft.Term, Topic.Append, $"{raft.Id} knows that a majority has entry {stored}, but does not "
+                + $"commit it: it is of term {raft.Log.TermAt(stored)}, not of its own term {raft.Term}.");
+        }
+    }
+
+    public void Changed(Raft raft, ServerFrame before, ServerFrame after)
+    {
+        if (before.Role.Length == 0)
+        {
+            if (before.Last > 0)
+                Say(Topic.Fault, $"{raft.Id} runs again. It has read its term, its vote and its log from its disk.");
+            return;
+        }
+
+        ExplainRole(raft, before, after);
+        // A leader may add an entry because it has committed one. A follower commits the entries that it has added.
+        if (raft.Role == Role.Leader)
+            ExplainCommit(raft, before, after);
+        ExplainLog(raft, before, after);
+        if (raft.Role != Role.Leader)
+            ExplainApplying(raft, before, after);
+    }
+
+    private void ExplainRole(Raft raft, ServerFrame before, ServerFrame after)
+    {
+        var isNewTerm = after.Term > before.Term;
+        if (after.Role == before.Role && !isNewTerm && after.Leader == before.Leader)
+            return;
+        var text = (Enum.Parse<Role>(before.Role), raft.Role) switch
+        {
+            (_, Role.Leader) => $"is the leader of term {after.Term}: a majority has voted for it.",
+            (Role.PreCandidate, Role.Candidate) =>
+                $"stands for election in term {after.Term}: a majority would vote for it.",
+            (Role.Candidate, Role.Candidate) =>
+                $"stands for election in term {after.Term}: it has not won term {before.Term} in time.",
+            (_, Role.Candidate) when raft.Options.PreVote =>
+                $"stands for election in term {after.Term}. It votes for itself, and asks the others.",
+            (_, Role.Candidate) =>
+                $"stands for election in term {after.Term}: it has no word from a leader. It votes for itself.",
+            (_, Role.PreCandidate) => "has no word from a leader, and asks whether the others would vote for it.",
+            (Role.Leader, _) when isNewTerm => $"steps down: it has heard of term {after.Term}, so its own is over.",
+            (Role.Leader, _) when !raft.Configuration.IsVoter(raft.Id) => "steps down: it is no longer a voter.",
+            (Role.Leader, _) => "steps down: no majority has answered it in time, or its disk hangs.",
+            _ when after.Leader is { } leader => $"follows {leader}, the leader of term {after.Term}.",
+            (Role.Candidate, _) when !isNewTerm => $"gives up term {after.Term}: too many have refused their vote.",
+            _ => null,
+        };
+        if (text is not null)
+            Say(Topic.Vote, $"{raft.Id} {text}");
+    }
+
+    private void ExplainLog(Raft raft, ServerFrame before, ServerFrame after)
+    {
+        var firstNew = Math.Max(before.First, after.First);
+        while (firstNew <= before.Last && before.TermAt(firstNew) == after.TermAt(firstNew))
+            firstNew++;
+        if (firstNew <= before.Last)
+        {
+            Say(Topic.Append, $"{raft.Id} removes {Entries(before, firstNew, before.Last)}: the leader's log "
+                + "differs there, and it wins.");
+        }
+
+        for (var index = firstNew; raft.Role == Role.Leader && index <= after.Last; index++)
+            Say(Topic.Append, $"{raft.Id} adds entry {index} to its log: {EntryOf(after, index).Text}.");
+
+        if (after.Snapshot > Math.Max(before.Snapshot, before.Commit))
+        {
+            Say(Topic.Snapshot, $"{raft.Id} installs the snapshot: it has the keys as they were after entry "
+                + $"{after.Snapshot}, and needs none of the entries before.");
+        }
+        else if (after.Snapshot > before.Snapshot)
+        {
+            Say(Topic.Snapshot, $"{raft.Id} has saved its keys as a snapshot, so it no longer needs the entries up to "
+                + $"{after.Snapshot}.");
+        }
+        else if (raft.Role != Role.Leader && after.Durable > before.Durable && after.Durable >= after.First)
+        {
+            var stored = Entries(after, Math.Max(before.Durable + 1, after.First), after.Durable);
+            Say(Topic.Append, $"{raft.Id} has {stored} on its disk. Only now does it tell the leader.");
+        }
+    }
+
+    private void ExplainCommit(Raft raft, ServerFrame before, ServerFrame after)
+    {
+        if (NewlyCommitted(before, after) is not { } entries)
+            return;
+        var holders = raft.Configuration.Members.Select(member => member.Id)
+            .Where(id => raft.Configuration.IsVoter(id) && raft.MatchIndex(id) >= raft.CommitIndex);
+        Say(Topic.Append, $"{raft.Id} commits {entries}: stored by a majority, {string.Join(' ', holders)}.");
+    }
+
+    private void ExplainApplying(Raft raft, ServerFrame before, ServerFrame after)
+    {
+        if (NewlyCommitted(before, after) is { } entries)
+            Say(Topic.Append, $"{raft.Id} applies {entries}: the leader has announced the commit.");
+    }
+
+    private string? NewlyCommitted(ServerFrame before, ServerFrame after)
+    {
+        var first = Math.Max(before.Commit + 1, after.First);
+        return first <= after.Commit ? Entries(after, first, after.Commit) : null;
+    }
+
+    private string Entries(ServerFrame log, long first, long last) => first < last
+        ? $"entries {first} to {last}"
+        : $"entry {last} ({EntryOf(log, last).Label})";
+
+    private EntryText EntryOf(ServerFrame log, long index) =>
+        film.Entries[EntryText.IdOf(index, log.TermAt(index)!.Value)];
+
+    private void Say(Topic topic, string text) => Sentences.Add(new Sentence(world.Now, topic, text));
+}

@@ -1,0 +1,50 @@
+// The buttons with which the user acts on the cluster.
+
+import {byId} from './page-shared.js';
+import {isDown} from './film.js';
+import {setText} from './panels.js';
+
+// Gives each button its words and its action for the chosen server. A button without an action is disabled.
+export function drawActions(scene, user) {
+  const server = scene.servers.find(each => each.name === user.chosen);
+  const host = server.name;
+  const others = scene.servers.filter(each => each !== server);
+  const isCutOff = others.length > 0 && others.every(other => scene.isCut(host, other.name));
+  const isPaused = server.condition === 'Paused';
+  const hasTimer = server.condition === 'Running' && server.role !== 'Leader';
+  const isMember = server.membership !== '';
+
+  function offer(id, words, kind, details = {host}) {
+    const button = byId(id);
+    setText(id, words);
+    // A disabled button would lose the focus.
+    button.setAttribute('aria-disabled', !kind);
+    button.onclick = () => kind && user.act({kind, ...details});
+  }
+
+  setText('chosen', `Server ${host}`);
+  offer('cut-off', isCutOff ? 'Reconnect' : 'Cut off', isCutOff ? 'Reconnect' : 'CutOff');
+  offer('crash', isDown(server) ? 'Start' : 'Crash', isDown(server) ? 'Start' : 'Crash');
+  offer('cut-power', 'Cut power', !isDown(server) && 'CutPower');
+  offer('pause', isPaused ? 'Resume' : 'Pause', !isDown(server) && (isPaused ? 'Resume' : 'Pause'));
+  offer('time-out', 'Time out', hasTimer && 'TimeOut');
+  if (isMember) offer('membership', 'Promote', scene.leader && server.membership === 'Learner' && 'Promote');
+  else offer('membership', 'Add', scene.leader && 'Add');
+  offer('remove', 'Remove', scene.leader && isMember && 'Remove');
+  offer('add', 'Add a server', scene.leader && 'Add', {});
+  offer('heal', 'Mend all links', scene.hasCutLinks && 'Heal', {});
+  setText('read-there', `Read from ${host}`);
+}
+
+export function connectClient(user) {
+  const key = byId('key');
+  const value = byId('value');
+  byId('client').onsubmit = event => {
+    event.preventDefault();
+    user.act({kind: 'Write', key: key.value, value: value.value});
+    // Different values show which write a server has.
+    if (/^\d{1,9}$/.test(value.value)) value.value = Number(value.value) + 1;
+  };
+  byId('read').onclick = () => user.act({kind: 'Read', key: key.value});
+  byId('read-there').onclick = () => user.act({kind: 'Read', key: key.value, host: user.chosen});
+}

@@ -1,0 +1,125 @@
+using PuppeteerSharp;
+using RaftKv.Sim;
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.Play;
+
+namespace RaftKv.Scenarios.Sim;
+
+/// <summary>The page of <c>play</c> in a browser, with its server. It opens paused.</summary>
+internal sealed class PlayPage : IAsyncDisposable
+{
+    private const int MostSteps = 2000;
+
+    private readonly PlayServer _server;
+    private readonly Task _serving;
+
+    private PlayPage(IPage page, PlayServer server)
+    {
+        Page = page;
+        _server = server;
+        _serving = Task.Run(server.ServeAsync);
+    }
+
+    public IPage Page { get; }
+
+    /// <param name="browser">The browser.</param>
+    /// <param name="problems">Receives each error of the scripts, and each request to another server.</param>
+    /// <param name="schedule">The run of the command line; null: none.</param>
+    /// <param name="isDark">Whether the user prefers dark pages.</param>
+    public static async Task<PlayPage> OpenAsync(
+        Browser browser, IList<string> problems, Schedule? schedule = null, bool isDark = false)
+    {
+        var page = await browser.NewPageAsync(problems);
+        var play = new PlayPage(page, PlayServer.Listen(new PlayApi(schedule ?? Playground.Empty), port: 0));
+        var address = play._server.Address;
+        page.Request += (_, sent) =>
+        {
+            if (sent.Request.Url.StartsWith("http", StringComparison.Ordinal)
+                && !sent.Request.Url.StartsWith(address, StringComparison.Ordinal))
+                problems.Add($"requests {sent.Request.Url}");
+        };
+        await page.SetViewportAsync(new ViewPortOptions { Width = 1180, Height = 760 });
+        await page.EmulateMediaFeaturesAsync(
+        [
+            new() { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" },
+            new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" },
+        ]);
+        await page.GoToAsync(address);
+        await play.SettleAsync();
+        return play;
+    }
+
+    /// <summary>Waits until the page has the answers to all its requests.</summary>
+    public async Task SettleAsync() => await Page.WaitForSelectorAsync("body[aria-busy=false]");
+
+    public async Task ClickAsync(string selector)
+    {
+        await Page.ClickAsync(selector);
+        await SettleAsync();
+    }
+
+    /// <summary>Gives an element the focus, and presses Enter.</summary>
+    public async Task EnterAsync(string selector)
+    {
+        await Page.EvaluateFunctionAsync("selector => document.querySelector(selector).focus()", selector);
+        await Page.Keyboard.PressAsync("Enter");
+        await SettleAsync();
+    }
+
+    public Task<string[]> TextsAsync(string selector) => Page.EvaluateFunctionAsync<string[]>(
+        "selector => [...document.querySelectorAll(selector)].map(each => each.textContent)", selector);
+
+    public async Task<string> TextAsync(string selector) => (await TextsAsync(selector)).Single();
+
+    /// <summary>The time of the slider, in microseconds.</summary>
+    public Task<long> NowAsync() =>
+        Page.EvaluateExpressionAsync<long>("Number(document.querySelector('#slider').value)");
+
+    public async Task SlideToAsync(long micros)
+    {
+        await Page.EvaluateFunctionAsync(
+            "time => Object.assign(document.querySelector('#slider'), {value: time}).dispatchEvent(new Event('input'))",
+            micros);
+        await SettleAsync();
+    }
+
+    /// <summary>Presses Step until one of the newest sentences has some words.</summary>
+    public Task StepUntilAsync(string words) => StepUntilAsync("#story .newest", words);
+
+    /// <summary>Presses Step until there is an element with some words.</summary>
+    public Task StepUntilAsync(string selector, string words) => Page.EvaluateFunctionAsync(
+        """
+        async (selector, words, most) => {
+          for (let steps = 0; steps < most; steps++) {
+            document.querySelector('#step').click();
+            while (document.body.ariaBusy === 'true') await new Promise(resume => setTimeout(resume, 5));
+            if ([...document.querySelectorAll(selector)].some(each => each.textContent.includes(words))) return;
+          }
+          throw new Error(`No ${selector} has the words "${words}".`);
+        }
+        """,
+        selector, words, MostSteps);
+
+    /// <summary>Opens a lesson, at the highest speed.</summary>
+    public async Task OpenLessonAsync(string name)
+    {
+        await Page.SelectAsync("#runs", name);
+        await SettleAsync();
+        await Page.SelectAsync("#speed", "10");
+    }
+
+    /// <summary>Plays a lesson to its next text.</summary>
+    public async Task ContinueAsync()
+    {
+        await ClickAsync("#continue");
+        await Page.WaitForFunctionAsync("() => document.querySelector('#play').textContent === 'Play'");
+        await SettleAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Page.DisposeAsync();
+        _server.Dispose();
+        await _serving;
+    }
+}

@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using RaftKv.Scenarios.Documents;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim;
+
+/// <summary>Takes the pictures of the README and of <c>docs/learn.md</c>, on request.</summary>
+public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDisposable
+{
+    private const int MicrosPerFrame = 10_000;
+    private const int MostFrames = 200;
+
+    /// <summary>The text at which each lesson is shown.</summary>
+    private static readonly (string Lesson, int Text)[] _moments =
+    [
+        ("election", 4), ("write", 4), ("split-vote", 3), ("partition", 3), ("stale-read", 3), ("figure-8", 4),
+        ("snapshot", 3), ("members", 3),
+    ];
+
+    private readonly List<string> _problems = [];
+    private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("raftkv-pictures-");
+    private readonly List<string> _frames = [];
+
+    public void Dispose()
+    {
+        _scratch.Delete(recursive: true);
+        Assert.Empty(_problems);
+    }
+
+    [RewritingFact]
+    public async Task Each_lesson_gets_a_picture()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        foreach (var (lesson, text) in _moments)
+        {
+            await play.OpenLessonAsync(lesson);
+            for (var shown = 1; shown < text; shown++)
+                await play.ContinueAsync();
+            await play.Page.SelectAsync("#speed", "0.04");
+            await ConvertAsync([await ShootAsync(play), "+dither", "-colors", "128"], $"lessons/{lesson}.png");
+        }
+    }
+
+    [RewritingFact]
+    public async Task The_readme_gets_a_film_of_its_first_steps()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.SlideToAsync(350_000);
+
+        await FilmUntilAsync(play, "commits entr");
+        await play.ClickAsync("#write");
+        await FilmUntilAsync(play, "c1 has its answer: put x = \"1\"");
+        await play.ClickAsync("#cut-off");
+        await play.ClickAsync("#write");
+        await FilmUntilAsync(play, "c1 has its answer: put x = \"2\"");
+        await play.ClickAsync("#cut-off");
+        await FilmUntilAsync(play, "removes entry");
+        await play.SlideToAsync(await play.NowAsync() + 150_000);
+
+        string[] end = ["-delay", "300", await ShootAsync(play)];
+        await ConvertAsync(["-delay", "9", .. _frames, .. end, "+dither", "-layers", "Optimize"], "play.gif");
+    }
+
+    private static async Task ConvertAsync(string[] arguments, string picture)
+    {
+        var path = Path.Combine(Repository.Root, "docs", "images", picture);
+        using var convert = Process.Start("convert", [.. arguments, "-strip", path]);
+        await convert.WaitForExitAsync();
+        Assert.Equal(0, convert.ExitCode);
+    }
+
+    private async Task FilmUntilAsync(PlayPage play, string words)
+    {
+        for (var frames = 0; !(await play.TextAsync("#story")).Contains(words, StringComparison.Ordinal); frames++)
+        {
+            Assert.True(frames < MostFrames, $"No sentence has the words '{words}'.");
+            await play.SlideToAsync(await play.NowAsync() + MicrosPerFrame);
+            _frames.Add(await ShootAsync(play));
+        }
+    }
+
+    private async Task<string> ShootAsync(PlayPage play)
+    {
+        var file = Path.Combine(_scratch.FullName, $"{_frames.Count}.png");
+        await play.Page.ScreenshotAsync(file);
+        return file;
+    }
+
+    [AttributeUsage(AttributeTargets.Method)]
+    private sealed class RewritingFactAttribute : FactAttribute
+    {
+        public RewritingFactAttribute() => Skip = Environment.GetEnvironmentVariable("RAFTKV_REWRITE_PICTURES") == "1"
+            ? null
+            : "Set RAFTKV_REWRITE_PICTURES=1 to take the pictures again.";
+    }
+}
