@@ -69,7 +69,7 @@ internal static class Playground
     };
 
     /// <summary>The run that <c>play</c> opens without an argument.</summary>
-    public static Schedule Empty { get; } = new(ClusterScenario.Instance, Seed: 1, Settings);
+    public static Schedule Empty { get; } = new(ClusterScenario.Instance, Seed: 3, Settings);
 
     extension(Schedule schedule)
     {

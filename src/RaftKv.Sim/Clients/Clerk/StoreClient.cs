@@ -129,6 +129,7 @@ internal sealed class StoreClient : RepeatingFaults
             IsEtcdApi = _configuration.Operator is not null,
             AttemptTimeout = _configuration.Workload.AttemptTimeout,
             OperationTimeout = Timeout.InfiniteTimeSpan,
+            MaxPendingPerSession = _configuration.Storage.Limits.MaxPendingPerSession,
             Observer = history is null ? calls : history.ObserverOf(_number, calls),
         };
         if (!IsAuditor)

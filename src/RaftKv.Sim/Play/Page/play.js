@@ -10,9 +10,20 @@ import {drawGuide} from './guide.js';
 const second = 1e6;
 const freeSpeed = '0.1';
 const lessonSpeed = '0.04';
-const longestStep = 0.1 * second;
+const idleStep = 0.1 * second;
 
-const player = {run: null, now: 0, isPlaying: false, lesson: null, captions: [], hasLeftLesson: false, open, play};
+const player = {
+  run: null,
+  // Whether the run is still the lesson, seed or file that was opened.
+  isOriginal: true,
+  now: 0,
+  isPlaying: false,
+  lesson: null,
+  captions: [],
+  hasLeftLesson: false,
+  open,
+  play,
+};
 
 // Until the user has chosen a server or acted on one, the buttons are for the leader.
 const user = {chosen: null, hasChosen: false, choose, act};
@@ -131,11 +142,11 @@ function togglePlaying() {
   draw();
 }
 
-// A step goes to the next sentence or arrival. Where nothing but heartbeats happens, it has a fixed length.
+// A step goes to the next sentence or arrival. If nothing but heartbeats follows, it has a fixed length.
 function step() {
   const {run, now} = player;
-  const next = run.stops[countUntil(run.stops, now)]?.at ?? now + longestStep;
-  goTo(next);
+  const next = run.stops[countUntil(run.stops, now)]?.at ?? run.end;
+  goTo(next < run.end ? next : now + idleStep);
   extendIfNeeded();
 }
 
