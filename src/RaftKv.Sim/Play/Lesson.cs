@@ -117,7 +117,7 @@ internal sealed record Lesson
         /// <summary>Words of the sentence that the step waits for; null: it follows the step before it.</summary>
         public string? After { get; init; }
 
-        /// <summary>A further delay.</summary>
+        /// <summary>A further delay. A few milliseconds let new messages leave their sender in the picture.</summary>
         public int WaitMs { get; init; }
 
         public IReadOnlyList<UserAction> Do { get; init; } = [];

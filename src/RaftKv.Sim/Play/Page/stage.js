@@ -139,7 +139,8 @@ function drawMessage(group, message, scene, places, user) {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const direction = {x: (to.x - from.x) / length, y: (to.y - from.y) / length};
   const progress = (scene.now - message.at) / (message.due - message.at);
-  const along = timerRadius + (length - 2 * timerRadius) * progress;
+  const margin = timerRadius + 12;
+  const along = margin + (length - 2 * margin) * progress;
   // Each direction has its own side of the link, and the label stands further out on that side.
   const x = from.x + direction.x * along - direction.y * 8;
   const y = from.y + direction.y * along + direction.x * 8;

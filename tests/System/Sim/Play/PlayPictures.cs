@@ -7,7 +7,7 @@ namespace RaftKv.Scenarios.Sim;
 /// <summary>Takes the pictures of the README and of <c>docs/learn.md</c>, on request.</summary>
 public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDisposable
 {
-    private const int MicrosPerFrame = 10_000;
+    private const int MicrosPerFrame = 12_000;
     private const int MostFrames = 200;
 
     /// <summary>The text at which each lesson is shown.</summary>
@@ -19,7 +19,7 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
 
     private readonly List<string> _problems = [];
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("raftkv-pictures-");
-    private readonly List<string> _frames = [];
+    private int _frames;
 
     public void Dispose()
     {
@@ -37,7 +37,7 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
             for (var shown = 1; shown < text; shown++)
                 await play.ContinueAsync();
             await play.Page.SelectAsync("#speed", "0.04");
-            await ConvertAsync([await ShootAsync(play), "+dither", "-colors", "128"], $"lessons/{lesson}.png");
+            await EncodeAsync(await ShootAsync(play), $"lessons/{lesson}.png");
         }
     }
 
@@ -57,16 +57,25 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
         await FilmUntilAsync(play, "removes entry");
         await play.SlideToAsync(await play.NowAsync() + 150_000);
 
-        string[] end = ["-delay", "300", await ShootAsync(play)];
-        await ConvertAsync(["-delay", "9", .. _frames, .. end, "+dither", "-layers", "Optimize"], "play.gif");
+        await ShootAsync(play);
+        await EncodeAsync(Path.Combine(_scratch.FullName, "%d.png"), "play.gif", "-final_delay", "300");
     }
 
-    private static async Task ConvertAsync(string[] arguments, string picture)
+    private static async Task RunFfmpegAsync(params string[] arguments)
     {
+        using var ffmpeg = Process.Start("ffmpeg", ["-nostdin", "-y", "-loglevel", "error", .. arguments]);
+        await ffmpeg.WaitForExitAsync();
+        Assert.Equal(0, ffmpeg.ExitCode);
+    }
+
+    /// <summary>Writes a picture with few colours, which makes it small.</summary>
+    private async Task EncodeAsync(string frames, string picture, params string[] options)
+    {
+        var palette = Path.Combine(_scratch.FullName, "palette.png");
         var path = Path.Combine(Repository.Root, "docs", "images", picture);
-        using var convert = Process.Start("convert", [.. arguments, "-strip", path]);
-        await convert.WaitForExitAsync();
-        Assert.Equal(0, convert.ExitCode);
+        await RunFfmpegAsync("-i", frames, "-vf", "palettegen=max_colors=128", palette);
+        await RunFfmpegAsync(
+            ["-framerate", "10", "-i", frames, "-i", palette, "-lavfi", "paletteuse=dither=none", .. options, path]);
     }
 
     private async Task FilmUntilAsync(PlayPage play, string words)
@@ -75,13 +84,14 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
         {
             Assert.True(frames < MostFrames, $"No sentence has the words '{words}'.");
             await play.SlideToAsync(await play.NowAsync() + MicrosPerFrame);
-            _frames.Add(await ShootAsync(play));
+            await ShootAsync(play);
         }
     }
 
     private async Task<string> ShootAsync(PlayPage play)
     {
-        var file = Path.Combine(_scratch.FullName, $"{_frames.Count}.png");
+        var file = Path.Combine(_scratch.FullName, $"{_frames}.png");
+        _frames++;
         await play.Page.ScreenshotAsync(file);
         return file;
     }
