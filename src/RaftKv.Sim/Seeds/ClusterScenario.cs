@@ -11,11 +11,17 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     private const int SeedsPerClass = 16;
 
     private readonly ClassUnderTest? _tested;
+    private readonly Action<SimWorld, SimCluster>? _watch;
 
     /// <param name="tested">The class that all seeds host; null: they test the store.</param>
-    public ClusterScenario(ClassUnderTest? tested) => _tested = tested;
+    /// <param name="watch">Gets each cluster before it starts. It must not change the run.</param>
+    public ClusterScenario(ClassUnderTest? tested = null, Action<SimWorld, SimCluster>? watch = null)
+    {
+        _tested = tested;
+        _watch = watch;
+    }
 
-    public static ClusterScenario Instance { get; } = new(tested: null);
+    public static ClusterScenario Instance { get; } = new();
 
     internal override string Name => _tested?.Class.Name ?? "cluster";
 
@@ -63,7 +69,9 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     {
         try
         {
-            new Simulation(run, settings, _tested).Run();
+            var simulation = new Simulation(run, settings, _tested);
+            _watch?.Invoke(run.World, simulation.Cluster);
+            simulation.Run();
         }
         finally
         {
