@@ -69,6 +69,37 @@ internal static class Features
         Expect(large.Length, (await channel.BasicGetAsync("due", autoAck: true))?.Body.Length, "the second message");
     }
 
+    /// <summary>RabbitMQ credits a new consumer with the acknowledgements of an old one with its tag.</summary>
+    public static async Task ReuseConsumerTagAsync()
+    {
+        await using var connection = await ConnectToBusAsync();
+        var channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("jobs", true, false, false);
+        for (var job = 0; job < 5; job++)
+            await channel.BasicPublishAsync("", "jobs", "job"u8.ToArray());
+        await channel.BasicQosAsync(0, 1, global: false);
+        await channel.BasicConsumeAsync("jobs", autoAck: false, "tag", new AsyncDefaultBasicConsumer(channel));
+        await channel.BasicCancelAsync("tag");
+        await channel.BasicConsumeAsync("jobs", autoAck: false, "tag", new AsyncDefaultBasicConsumer(channel));
+        await channel.BasicAckAsync(1, multiple: false);
+        Expect(2u, await channel.MessageCountAsync("jobs"), "messages that wait");
+    }
+
+    /// <summary>RabbitMQ drops a message that comes back to a full queue, even if a consumer waits.</summary>
+    public static async Task RequeueIntoFullQueueAsync()
+    {
+        await using var connection = await ConnectToBusAsync();
+        var channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync(
+            "jobs", true, false, false, new Dictionary<string, object?> { ["x-max-length"] = 2 });
+        await channel.BasicQosAsync(0, 1, global: false);
+        await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncDefaultBasicConsumer(channel));
+        for (var job = 0; job < 3; job++)
+            await channel.BasicPublishAsync("", "jobs", "job"u8.ToArray());
+        await channel.BasicRejectAsync(1, requeue: true);
+        Expect(1u, await channel.MessageCountAsync("jobs"), "messages that wait");
+    }
+
     private static async Task WaitForAsync(double seconds, string sql)
     {
         var time = Stopwatch.StartNew();

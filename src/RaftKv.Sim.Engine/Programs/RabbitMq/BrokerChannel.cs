@@ -207,7 +207,9 @@ internal sealed class BrokerChannel
     {
         var delivery = _unacknowledged[tag];
         _unacknowledged.Remove(tag);
-        delivery.Consumer?.Unacknowledged -= 1;
+        // RabbitMQ credits the tag. A new consumer with the tag of a cancelled one thus gets beyond its prefetch.
+        var credited = _consumers.Find(each => each.Tag == delivery.Consumer?.Tag && each.Queue == delivery.Queue);
+        credited?.Unacknowledged -= 1;
         return delivery;
     }
 

@@ -111,13 +111,16 @@ internal sealed class BrokerQueue(VirtualHost host, string name, AmqpTable argum
     /// <returns>False if nothing is due.</returns>
     public bool Advance()
     {
+        var dropsHead = Overflow == "drop-head" && Exceeds(Count, _readyBytes);
+        // A new message goes to a waiting consumer directly. One that comes back needs room in the queue first.
+        var mayDeliver = _ready.Min is { } first && !(dropsHead && first.Deliveries > 0);
         if (ExpiresTicks < host.NowTicks)
             host.Delete(this);
         else if (_ready.Min?.ExpiresTicks < host.NowTicks)
             Remove(Take()!, "expired");
-        else if (Count > 0 && NextConsumer() is { } consumer)
+        else if (mayDeliver && NextConsumer() is { } consumer)
             consumer.Channel.Deliver(consumer, Take()!);
-        else if (Overflow == "drop-head" && Exceeds(Count, _readyBytes))
+        else if (dropsHead)
             Remove(Take()!, "maxlen");
         else
             return false;
