@@ -15,7 +15,13 @@ internal sealed class MessageStalls : RepeatingFaults
     /// <summary>A long stall often stops all work, and few steps are in danger. So several come in a row.</summary>
     private const int MostLongStalls = 6;
 
+    /// <summary>This many come even if the client has ended. Workers with leases do not wait for clients.</summary>
+    private const int FewestLongStalls = 4;
+
     private const int ShortLane = 8, LongLane = 10;
+
+    /// <summary>The time after a long pause in which each message pauses the host again.</summary>
+    private static readonly TimeSpan _wakeUpTime = TimeSpan.FromSeconds(5);
 
     private readonly IReadOnlyList<SimNode> _servers;
     private readonly FaultSettings _settings;
@@ -24,6 +30,7 @@ internal sealed class MessageStalls : RepeatingFaults
     private readonly bool _areLong;
     private int _longStalls;
     private long _endTicks;
+    private long _awakeTicks;
     private SimNode? _paused;
 
     private MessageStalls(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, int lane)
@@ -35,25 +42,31 @@ internal sealed class MessageStalls : RepeatingFaults
     }
 
     /// <summary>The time that all long stalls of a seed take at most.</summary>
-    public static TimeSpan LongestSeries { get; } = TimeSpan.FromSeconds(MostLongStalls * 70);
+    public static TimeSpan LongestSeries => (TimeSpan.FromSeconds(70) + _wakeUpTime) * MostLongStalls;
 
-    /// <summary>True during a long stall.</summary>
-    public bool IsUnderWay => World.Scheduler.NowTicks < _endTicks && _paused?.IsPaused != false;
+    /// <summary>True during a long stall, and while its host wakes up.</summary>
+    public bool HasEffect => IsUnderWay || World.Scheduler.NowTicks < _awakeTicks;
 
     public bool IsUsedUp => _longStalls == MostLongStalls;
+
+    public bool HasHadEnough => _longStalls >= FewestLongStalls;
+
+    private bool IsUnderWay => World.Scheduler.NowTicks < _endTicks && _paused?.IsPaused != false;
 
     /// <summary>Returns stalls of about a second.</summary>
     public static MessageStalls Short(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
         new(world, servers, settings, ShortLane);
 
     /// <summary>Returns stalls that outlast the usual time-outs and leases, which have 30 or 60 seconds.</summary>
-    /// <returns>Null in half of the seeds with pauses, because other faults hit little during a stall.</returns>
-    public static MessageStalls? Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    {
-        // The stream of an incident does not change with the noise of a schedule.
-        var isChosen = world.Decisions.Stream(new Incident(Concern.Crash, LongLane, 0)).Choose("long stalls", 2) == 1;
-        return isChosen && settings.PauseEvery > TimeSpan.Zero ? new(world, servers, settings, LongLane) : null;
-    }
+    /// <returns>Null in a seed with crashes. They would break the stalled connection before the stall ends.</returns>
+    public static MessageStalls? Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
+        settings is { PauseEvery.Ticks: > 0, CrashEvery.Ticks: 0 } ? new(world, servers, settings, LongLane) : null;
+
+    /// <summary>Takes the crashes out of half of the seeds with pauses, so that those have long stalls.</summary>
+    public static FaultSettings MakeRoom(FaultSettings settings, IDecisions choose) =>
+        settings.PauseEvery > TimeSpan.Zero && choose.Choose("long stalls", 2) == 1
+            ? settings with { CrashEvery = TimeSpan.Zero, PowerLossPercent = 0 }
+            : settings;
 
     /// <summary>Returns whether a host is in a long pause.</summary>
     public bool Holds(SimNode host) => IsUnderWay && host == _paused;
@@ -67,12 +80,18 @@ internal sealed class MessageStalls : RepeatingFaults
 
     protected override void Strike()
     {
-        if (_pairs.Count == 0 || IsUnderWay || IsUsedUp)
+        if (_pairs.Count == 0 || HasEffect || IsUsedUp)
             return;
         var (receiver, sender) = _pairs[Choose.Choose("pair", _pairs.Count)];
         var skipped = Choose.Choose("skipped messages", MostSkipped);
         SimConnection? hit = null;
-        var strike = InThisIncident(() => Stall(receiver, hit!));
+        var strike = InThisIncident(() =>
+        {
+            if (_areLong)
+                StallForLong(receiver, hit!);
+            else
+                StallBriefly(receiver, hit!);
+        });
         World.Network.Arriving += Count;
 
         void Count(int host, SimConnection connection)
@@ -81,27 +100,64 @@ internal sealed class MessageStalls : RepeatingFaults
                 return;
             World.Network.Arriving -= Count;
             hit = connection;
-            if (!IsStopped && !IsUnderWay && !IsUsedUp)
+            if (!IsStopped && !HasEffect && !IsUsedUp)
                 strike();
         }
     }
 
-    private void Stall(SimNode receiver, SimConnection connection)
+    private void StallBriefly(SimNode receiver, SimConnection connection)
     {
-        var isPause = Choose.Choose("pause", 2) == 1 && _servers.Contains(receiver);
-        var length = _areLong ? DrawLongLength() : Choose.Exponential("length", _settings.TimeScale * 2);
-        if (_areLong)
+        if (Choose.Choose("pause", 2) == 1 && _servers.Contains(receiver))
+            Pause(receiver, DrawShortLength());
+        else
+            Delay(receiver, connection, DrawShortLength());
+    }
+
+    /// <summary>
+    /// Mostly pauses a host that gets an answer, because it then acts on old knowledge for several steps. A stalled
+    /// request is one such step, so half of them are spared. A late answer would only time out, as a lost one does.
+    /// </summary>
+    private void StallForLong(SimNode receiver, SimConnection connection)
+    {
+        var isAnswer = !connection.Tcp!.IsAccepted;
+        var canPause = _servers.Contains(receiver);
+        var isSpared = isAnswer ? !canPause : Choose.Choose("stalled request", 2) == 0;
+        if (isSpared)
+            return;
+        var isPause = isAnswer || (canPause && Choose.Choose("pause", 4) == 3);
+        var length = DrawLongLength();
+        _longStalls++;
+        _endTicks = World.Scheduler.NowTicks + length.Ticks;
+        _paused = isPause ? receiver : null;
+        if (!isPause)
         {
-            _longStalls++;
-            _endTicks = World.Scheduler.NowTicks + length.Ticks;
-            _paused = isPause ? receiver : null;
+            Delay(receiver, connection, length);
+            return;
         }
 
-        if (isPause)
-            Pause(receiver, length);
-        else
-            Delay(receiver, connection, length);
+        _awakeTicks = _endTicks + _wakeUpTime.Ticks;
+        Pause(receiver, length);
+        EvenLater(length, () => WakeSlowly(receiver));
     }
+
+    /// <summary>
+    /// Pauses a host briefly at each message, as if its memory came back from a swap file. It may have lost a lease
+    /// without knowing it, so all its next steps can race with the new owner, and not only the stalled one.
+    /// </summary>
+    private void WakeSlowly(SimNode host)
+    {
+        var pause = InThisIncident(() => Pause(host, DrawShortLength()));
+        World.Network.Arriving += PauseAgain;
+        EvenLater(_wakeUpTime, () => World.Network.Arriving -= PauseAgain);
+
+        void PauseAgain(int receiver, SimConnection connection)
+        {
+            if (receiver == host.Index)
+                pause();
+        }
+    }
+
+    private TimeSpan DrawShortLength() => Choose.Exponential("length", _settings.TimeScale * 2);
 
     private TimeSpan DrawLongLength()
     {

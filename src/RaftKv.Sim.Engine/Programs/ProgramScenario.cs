@@ -1,3 +1,4 @@
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
@@ -33,8 +34,11 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
         Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents,
         Action<SimWorld>? prepare) => WorkerProcess.Of(options).Run(schedule, trace, recordsIncidents);
 
-    protected override ScenarioSettings Draw(IDecisions choose) =>
-        new() { Faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration } };
+    protected override ScenarioSettings Draw(IDecisions choose)
+    {
+        var faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration };
+        return new() { Faults = options.HasThirdRules ? MessageStalls.MakeRoom(faults, choose) : faults };
+    }
 
     protected override void Run(ScenarioRun run, ScenarioSettings settings)
     {

@@ -191,15 +191,17 @@ internal sealed class ProgramSimulation
         }
     }
 
-    /// <summary>Ends the other faults. The long stalls go on for as long as the client works.</summary>
+    /// <summary>Ends the other faults. The long stalls go on while the client or its conditions can watch.</summary>
     private void Outlast(MessageStalls stalls)
     {
         Repair(_world.Nodes.Where(node => !stalls.Holds(node)));
         _checks?.IsSlow = true;
-        _world.RunUntil(
-            () => _isClientDone || stalls.IsUsedUp || _checks?.HasClientEnded != false, MessageStalls.LongestSeries);
+        if (_checks is { } checks)
+            _world.RunUntil(
+                () => _isClientDone || stalls.IsUsedUp || (checks.HasClientEnded && stalls.HasHadEnough),
+                MessageStalls.LongestSeries);
         stalls.Stop();
-        _world.RunUntil(() => _isClientDone || !stalls.IsUnderWay, MessageStalls.LongestSeries);
+        _world.RunUntil(() => _isClientDone || !stalls.HasEffect, MessageStalls.LongestSeries);
         _checks?.IsSlow = false;
     }
 
