@@ -109,7 +109,11 @@ internal sealed class ProgramHost
     public void Exited(ProgramProcess process, int code)
     {
         World.Scheduler.Record(process.Loop, TraceKind.Exit, code, 0, $"exits with code {code}");
-        HasEnded = !Restarts && (code == 0 || !(_hasDiskFailed || MissesDatabase(process)));
+        // .NET's host exits with code 0 after an exception of a BackgroundService.
+        var isExcused = code == 0
+            ? MissesDatabase(process) && process.Start.IsDatabaseAway
+            : MissesDatabase(process) || _hasDiskFailed;
+        HasEnded = !Restarts && !isExcused;
         Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);

@@ -22,6 +22,12 @@ internal sealed class StartWatch(Scheduler scheduler)
     /// <summary>True if a connection has failed, or an answer was late, at some time during the start.</summary>
     private bool _hasMissedDatabase;
 
+    /// <summary>True if a connection has failed while the process waited, and no answer has come since.</summary>
+    private bool _hasLostAnswer;
+
+    /// <summary>True if the last attempt to reach a database has come to nothing.</summary>
+    public bool IsDatabaseAway => _hasLostAnswer || IsAnswerLate;
+
     public bool MissesDatabase
     {
         get
@@ -47,12 +53,24 @@ internal sealed class StartWatch(Scheduler scheduler)
     {
         Asked();
         _hasMissedDatabase |= IsAnswerLate;
+        _hasLostAnswer = false;
         _waitsSinceTicks = null;
         _lastAnswerTicks = scheduler.NowTicks;
     }
 
     /// <summary>Notes that a connection to a database has failed, or that the database has closed it.</summary>
-    public void Failed() => _hasMissedDatabase = true;
+    public void Failed()
+    {
+        _hasMissedDatabase = true;
+        _hasLostAnswer |= _waitsSinceTicks is not null;
+    }
+
+    /// <summary>Notes that the process closes a connection to a database. A goodbye gets no answer.</summary>
+    public void Closed()
+    {
+        if (!IsDatabaseAway)
+            Answered();
+    }
 
     /// <summary>Notes that the process sends on a connection that it has accepted.</summary>
     public void Served() => _hasServed = true;

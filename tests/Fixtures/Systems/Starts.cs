@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using static RaftKv.Systems.Servers;
 
 namespace RaftKv.Systems;
@@ -7,7 +8,9 @@ internal static class Starts
 {
     public static async Task RunAsync(string way)
     {
-        if (way == "late")
+        if (way == "probe")
+            await RetryAsync(ProbeAsync);
+        if (way is "late" or "probe")
             await Task.Delay(6000);
         try
         {
@@ -17,12 +20,25 @@ internal static class Starts
         {
             Environment.Exit(1);
         }
+        catch (IOException) when (way == "job")
+        {
+            Console.WriteLine("gives up");
+            return;
+        }
         catch (IOException) when (way == "bug")
         {
             throw new InvalidOperationException("The handler of the error has a bug.");
         }
 
         Console.WriteLine("started");
-        await Task.Delay(Timeout.Infinite);
+        if (way != "job")
+            await Task.Delay(Timeout.Infinite);
+    }
+
+    /// <summary>Checks that the broker's port is open. No byte is sent, so none comes back.</summary>
+    private static async Task ProbeAsync()
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync("bus", 5672);
     }
 }

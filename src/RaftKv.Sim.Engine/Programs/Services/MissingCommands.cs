@@ -1,8 +1,8 @@
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// Watches one connection of <see cref="Garnet"/> for commands that only the real Redis has. Garnet's error names
-/// neither the command nor itself.
+/// Watches one connection of <see cref="Garnet"/> for commands that only the real Redis has. Garnet's error does
+/// not say that it is a stand-in.
 /// </summary>
 /// <param name="host">The name of the server.</param>
 internal sealed class MissingCommands(string host)
@@ -24,10 +24,10 @@ internal sealed class MissingCommands(string host)
     public void Answered(ReadOnlySpan<byte> bytes)
     {
         _isAnswered = true;
-        if (bytes.IndexOf("-ERR unknown command"u8) < 0)
+        // Clients try SENTINEL when they connect, and do without it.
+        if (bytes.Count("-ERR unknown command"u8) == bytes.Count("-ERR unknown command 'SENTINEL'"u8))
             return;
         var request = OneLine.Of(RedisText.Of([.. _request]) ?? "a command");
-        // Clients try this one when they connect, and do without it.
         if (!request.Contains("SENTINEL", StringComparison.OrdinalIgnoreCase))
             Unsupported.Hint(
                 $"{host} is Microsoft.Garnet, which lacks some commands of Redis, such as those of streams and "

@@ -207,6 +207,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     {
         Signal = null;
         _isClosed = true;
+        DatabaseWatch?.Closed();
         if (_connection is { } connection)
         {
             // The system resets a connection whose data nobody has read.
