@@ -1,21 +1,18 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
-using RaftKv.Sim.Runtime;
 using Xunit;
 using Xunit.Abstractions;
 using static RaftKv.Scenarios.Programs.SmallSystems;
 
 namespace RaftKv.Scenarios.Programs;
 
-/// <summary>
-/// The default faults find each classic bug within 30 seeds, and the fixed program passes the same seed.
-/// <see cref="ShopTests"/> has three more. RAFTKV_ALL_BUG_SEEDS=1 tries three ranges, and 200 seeds after the fix.
-/// </summary>
-public sealed class ClassicBugTests(ITestOutputHelper output)
+/// <summary>A <see cref="BugSearch"/> finds each classic bug. <see cref="ShopTests"/> has three more.</summary>
+[Collection(nameof(SmallSystemsGroup))]
+public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper output)
 {
     private const string Property = "the bug does not show";
 
-    private static readonly bool _runsAll = Environment.GetEnvironmentVariable("RAFTKV_ALL_BUG_SEEDS") == "1";
+    private readonly BugSearch _search = new(workers, output);
 
     [PostgresFact]
     public void A_check_and_an_insert_in_one_statement_race() =>
@@ -55,26 +52,11 @@ public sealed class ClassicBugTests(ITestOutputHelper output)
             Properties = [new(PropertyKind.Eventually, Property, Method(type, "HoldsAsync")) { TellsValues = true }],
         };
 
-    private static IEnumerable<ulong> Seeds(ulong first, ulong count) =>
-        Enumerable.Sequence(first, first + count - 1, 1UL);
-
     private void Find(ProgramOptions system, string values)
     {
-        var found = new List<ulong>();
-        using (var worker = new WorkerProcess(PrivateRuntime.Prepare(), system))
-        {
-            foreach (var first in _runsAll ? [1, 1001, 2001] : new ulong[] { 1 })
-            {
-                var failure = Seeds(first, 30).Select(worker.Run).FirstOrDefault(each => each.Violation is not null);
-                Assert.Matches($"^{Property}: .*the condition is false: {values}", failure?.Violation);
-                output.WriteLine($"found by seed {failure!.Seed}");
-                found.Add(failure.Seed);
-            }
-        }
-
         var repaired = system with { Environment = Variables.With(Variables.None, "Fixed", "True") };
-        Assert.All(
-            OrdinaryPrograms.Run(repaired, _runsAll ? found.Union(Seeds(1, 200)) : found),
-            result => Assert.True(result.Violation is null, $"seed {result.Seed}: {result.Violation}"));
+        // No note follows the one line, because no program uses what the simulator lacks.
+        _search.Find(system, $"^{Property}: .*the condition is false: {values}.*$", repaired);
+        _search.Pass(repaired, few: 0);
     }
 }

@@ -12,7 +12,8 @@ namespace RaftKv.Scenarios.Programs;
 /// Generated calls have the same results in the simulator, without faults, as on this machine and its real servers.
 /// RAFTKV_CALLS sets the number of calls of each kind, and RAFTKV_CALLS_SEED their seed.
 /// </summary>
-public sealed class ComparisonTests
+[Collection(nameof(SmallSystemsGroup))]
+public sealed class ComparisonTests(SharedWorkers workers)
 {
     private static readonly string _seed = Environment.GetEnvironmentVariable("RAFTKV_CALLS_SEED") ?? "1";
 
@@ -38,7 +39,7 @@ public sealed class ComparisonTests
         await CompareAsync("broker", calls: 600, Bus, $"amqp://guest:guest@127.0.0.1:{server.Port}");
     }
 
-    private static async Task CompareAsync(string kind, int calls, ServiceOptions server, string address = "")
+    private async Task CompareAsync(string kind, int calls, ServiceOptions server, string address = "")
     {
         var arguments = $"calls {kind} {_seed} {Environment.GetEnvironmentVariable("RAFTKV_CALLS") ?? $"{calls}"}";
         using var directory = new TemporaryDirectory();
@@ -62,7 +63,7 @@ public sealed class ComparisonTests
             Faults = FaultKinds.None,
             Duration = TimeSpan.FromHours(1),
         };
-        var simulated = Run(options, seeds: 1).Single();
+        var simulated = workers.Trace(options, seeds: 1).Single();
 
         Assert.Null(simulated.Violation);
         var lines = simulated.Lines(TraceKind.Output).ToList();

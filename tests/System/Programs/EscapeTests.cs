@@ -9,11 +9,16 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>A program changes no real file and reaches no real address. Each refusal names its cause.</summary>
-public sealed class EscapeTests : IDisposable
+public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
+    private readonly SharedWorkers _workers;
 
-    public EscapeTests() => File.WriteAllText(Kept, "real");
+    public EscapeTests(SharedWorkers workers)
+    {
+        _workers = workers;
+        File.WriteAllText(Kept, "real");
+    }
 
     private string Kept => _directory.File("kept");
 
@@ -59,7 +64,7 @@ public sealed class EscapeTests : IDisposable
     [InlineData("bytes", "does not support loading an assembly from memory or from a stream. Generate")]
     public void A_refusal_names_the_feature_the_caller_and_a_way_round(string feature, string message)
     {
-        var violation = OrdinaryPrograms.Run(Options("uses", feature), 1).Single().Violation;
+        var violation = _workers.Run(Options("uses", feature), 1).Single().Violation;
         Assert.Contains(message, violation, StringComparison.Ordinal);
         Assert.Contains("at RaftKv.Programs.Escapes.Use", violation, StringComparison.Ordinal);
     }
@@ -68,7 +73,7 @@ public sealed class EscapeTests : IDisposable
     [Fact]
     public void An_assembly_of_the_test_project_cannot_be_loaded_by_name() => Assert.Contains(
         "FileNotFoundException: Could not load file or assembly 'xunit.assert",
-        OrdinaryPrograms.Run(Options("uses", "name"), 1).Single().Violation, StringComparison.Ordinal);
+        _workers.Run(Options("uses", "name"), 1).Single().Violation, StringComparison.Ordinal);
 
     [Fact]
     public async Task A_worker_ends_with_its_parent()

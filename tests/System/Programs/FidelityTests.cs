@@ -9,13 +9,14 @@ using static RaftKv.Scenarios.Programs.SmallSystems;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>The behaviour of Linux and of the servers that needs faults or time, which a comparison lacks.</summary>
-public sealed class FidelityTests
+[Collection(nameof(SmallSystemsGroup))]
+public sealed class FidelityTests(SharedWorkers workers)
 {
     [Fact]
     public void A_connection_outlasts_partitions_and_keeps_its_bytes_in_order()
     {
         var system = With(Method("Tcp", "OutlastPartitionsAsync"), FaultKinds.Partitions, Service("peer", "echo"));
-        var results = Run(system, seeds: 10).ToList();
+        var results = workers.Trace(system, seeds: 10).ToList();
         Assert.All(results, result => Assert.Null(result.Violation));
         Assert.Contains(results, result => result.Lines(TraceKind.Lose).Any());
     }
@@ -24,28 +25,27 @@ public sealed class FidelityTests
     public void Keep_alive_notices_a_peer_that_has_lost_its_power()
     {
         var system = With(Method("Tcp", "ProbeAsync"), FaultKinds.PowerLosses, Service("peer", "silent"));
-        var results = Run(system, seeds: 12)
+        var results = workers.Trace(system, seeds: 12)
             .Where(result => result.Lines(TraceKind.Crash).Any(line => line.Contains("the power failed"))).ToList();
         Assert.All(results, result => Assert.Null(result.Violation));
         Assert.Contains("ConnectionReset", results.SelectMany(result => result.Lines(TraceKind.Output)));
     }
 
     [Fact]
-    public void A_sender_waits_for_its_reader() =>
-        Assert.Null(Run(With(Method("Tcp", "FillAsync"), FaultKinds.None, Bus), seeds: 1).Single().Violation);
+    public void A_sender_waits_for_its_reader() => Assert.Null(RunOnce("Tcp", "FillAsync", Bus).Violation);
 
     [Fact]
     public void A_folder_is_renamed_whole_and_the_seed_orders_its_names()
     {
         var system = new ProgramOptions { Services = [Service("moves")], Faults = FaultKinds.PowerLosses };
-        var results = Run(system, seeds: 8).ToList();
+        var results = workers.Trace(system, seeds: 8).ToList();
         Assert.All(results, result => Assert.Null(result.Violation));
         Assert.Equal(6, results.SelectMany(result => result.Lines(TraceKind.Output)).Distinct().Count());
     }
 
     [PostgresFact]
-    public void PostgreSQL_has_the_simulated_date_and_applies_a_time_out_when_its_statement_runs() => Assert.Null(
-        Run(With(Method("Features", "UsePostgresAsync"), FaultKinds.None, Database), seeds: 1).Single().Violation);
+    public void PostgreSQL_has_the_simulated_date_and_applies_a_time_out_when_its_statement_runs() =>
+        Assert.Null(RunOnce("Features", "UsePostgresAsync", Database).Violation);
 
     [PostgresFact]
     public void Two_runs_that_differ_late_in_a_long_answer_show_the_place()
@@ -59,7 +59,7 @@ public sealed class FidelityTests
     [Fact]
     public void Redis_runs_Lua_and_a_missing_command_gets_a_note_below_the_headline()
     {
-        var result = Run(With(Method("Features", "UseRedisAsync"), FaultKinds.None, Redis), seeds: 1).Single();
+        var result = RunOnce("Features", "UseRedisAsync", Redis);
 
         var timeline = Timeline.Of(result);
         Assert.Matches(@"^no unhandled exception: Redis\w+: ERR unknown command [^\n]*$", timeline.Violation);
@@ -70,17 +70,25 @@ public sealed class FidelityTests
     [Fact]
     public void Messages_expire_in_simulated_time_and_the_trace_shows_them()
     {
-        var result = Run(With(Method("Features", "UseRabbitMqAsync"), FaultKinds.None, Bus), seeds: 1).Single();
+        var result = RunOnce("Features", "UseRabbitMqAsync", Bus);
 
         Assert.Null(result.Violation);
         Assert.Contains(result.Lines(TraceKind.Deliver), line => line.EndsWith("BasicPublish '' 'waiting': order 7"));
         Assert.Contains(result.Lines(TraceKind.Deliver), line => line.EndsWith("BasicGetOk 1 '' 'due': order 7"));
     }
 
+    /// <summary>The comparison meets these cases only after thousands of calls.</summary>
+    [Theory]
+    [InlineData("ReuseConsumerTagAsync")]
+    [InlineData("RequeueIntoFullQueueAsync")]
+    public void The_broker_follows_RabbitMQ_in_rare_cases(string method) =>
+        Assert.Null(RunOnce("Features", method, Bus).Violation);
+
     [Theory]
     [InlineData("throw", null)]
     [InlineData("exit", null)]
     [InlineData("late", "no unhandled exception: BrokerUnreachableException")]
+    [InlineData("probe", "no unhandled exception: BrokerUnreachableException")]
     [InlineData("bug", "no unhandled exception: InvalidOperationException")]
     public void A_service_may_end_only_because_a_database_is_away_during_its_start(string way, string? violation)
     {
@@ -90,9 +98,31 @@ public sealed class FidelityTests
             Faults = FaultKinds.Crashes,
         };
 
-        var results = Run(system, seeds: 30).Where(result => result.Lines(TraceKind.Exit).Any());
+        var results = workers.Trace(system, seeds: 30).Where(result => result.Lines(TraceKind.Exit).Any());
 
         Assert.Equal(violation, results.First().Violation?[..violation!.Length]);
+    }
+
+    [Fact]
+    public void A_program_that_exits_with_code_0_starts_again_only_if_its_database_is_away()
+    {
+        var job = Service("app", "start job");
+        var lost = job with { Environment = Variables.With(Variables.None, "ConnectionStrings__bus", "amqp://bus:1") };
+
+        Assert.Equal(["started"], OutputOf(job));
+        // It starts once in each second of the faults, and once after them.
+        Assert.Equal(["gives up", "gives up", "gives up", "gives up"], OutputOf(lost));
+
+        IEnumerable<string> OutputOf(ServiceOptions service)
+        {
+            var system = new ProgramOptions
+            {
+                Services = [Bus, service],
+                Faults = FaultKinds.None,
+                Duration = TimeSpan.FromSeconds(2.9),
+            };
+            return workers.Trace(system, seeds: 1).Single().Lines(TraceKind.Output);
+        }
     }
 
     [Fact]
@@ -106,6 +136,9 @@ public sealed class FidelityTests
             Duration = TimeSpan.FromSeconds(8),
         };
 
-        Assert.Contains("WithRestarts", Run(system, seeds: 1).Single().Violation, StringComparison.Ordinal);
+        Assert.Contains("WithRestarts", workers.Trace(system, seeds: 1).Single().Violation, StringComparison.Ordinal);
     }
+
+    private SeedResult RunOnce(string type, string method, ServiceOptions server) =>
+        workers.Trace(With(Method(type, method), FaultKinds.None, server), seeds: 1).Single();
 }

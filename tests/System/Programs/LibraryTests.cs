@@ -3,14 +3,13 @@ using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
-using RaftKv.Sim.Runtime;
 using RaftKv.Sim.Timelines;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>Simulated programs use TLS, SQLite and assertions.</summary>
-public sealed class LibraryTests
+public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
     private const string Log = "PRAGMA+journal_mode=WAL";
 
@@ -29,14 +28,14 @@ public sealed class LibraryTests
     {
         ulong[] seeds = [.. Enumerable.Sequence(1UL, 10UL, 1UL)];
         var careless = Orders("http", $"{Log};PRAGMA+synchronous=NORMAL", FaultKinds.PowerLosses);
-        var lost = OrdinaryPrograms.Run(careless, seeds).First(result => result.Verdict != SeedVerdict.Passed);
+        var lost = workers.Run(careless, seeds).First(result => result.Verdict != SeedVerdict.Passed);
         Assert.Contains("of 20 orders are there", lost.Violation, StringComparison.Ordinal);
-        Passing(Orders("http", Log, FaultKinds.PowerLosses), lost.Seed);
-        Passing(Orders("http", "PRAGMA+synchronous=EXTRA", FaultKinds.PowerLosses), seeds);
+        Pass(Orders("http", Log, FaultKinds.PowerLosses), lost.Seed);
+        Pass(Orders("http", "PRAGMA+synchronous=EXTRA", FaultKinds.PowerLosses), seeds);
     }
 
     [Fact]
-    public void Threads_share_a_database_while_their_process_is_killed() => Passing(
+    public void Threads_share_a_database_while_their_process_is_killed() => Pass(
         Options("transfers", FaultKinds.Crashes | FaultKinds.PowerLosses | FaultKinds.Threads), 1, 2, 3, 4, 5, 6);
 
     [Fact]
@@ -65,8 +64,7 @@ public sealed class LibraryTests
     public void A_page_has_requests_and_statements_as_text()
     {
         var options = Orders("https", Log, FaultKinds.None);
-        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
-        var result = worker.Run(options.ScheduleOf(1), TextWriter.Null, recordsIncidents: false);
+        var result = workers.Trace(options, seeds: 1).Single();
         var timeline = Timeline.Of(result);
 
         Assert.Superset(
@@ -75,13 +73,13 @@ public sealed class LibraryTests
         Assert.Contains(
             timeline.Notes, note => note.Text == "node1  sql: INSERT OR IGNORE INTO orders VALUES (1, '<b>paid</b>')");
         Assert.DoesNotContain("<b>paid", TimelinePage.Of(timeline), StringComparison.Ordinal);
-        Assert.Equal(worker.Run(1).TraceHash, result.TraceHash);
+        Assert.Equal(workers.Run(options, 1).Single().TraceHash, result.TraceHash);
     }
 
     [Fact]
     public void A_failure_has_the_exception_behind_status_500()
     {
-        var result = OrdinaryPrograms.Run(Orders("http", "SELECT+*+FROM+missing", FaultKinds.None), 1).Single();
+        var result = workers.Run(Orders("http", "SELECT+*+FROM+missing", FaultKinds.None), 1).Single();
         Assert.Matches("on node1, PUT /orders/1 threw SqliteException: .*no such table: missing", result.Violation);
         Assert.Contains("at RaftKv.LibraryPrograms.Databases.Run", result.Exception, StringComparison.Ordinal);
     }
@@ -92,7 +90,7 @@ public sealed class LibraryTests
     [InlineData("always", "the stock is not negative: the condition is false in Stock.cs:12, with {\"stock\":-1}")]
     [InlineData("unreachable", "an order is paid twice: it was reached in Stock.cs:12")]
     public void A_false_assertion_fails_its_seed(string kind, string violation) => Assert.StartsWith(
-        violation, OrdinaryPrograms.Run(Options($"asserts {kind}") with { Restarts = true }, 1).Single().Violation,
+        violation, workers.Run(Options($"asserts {kind}") with { Restarts = true }, 1).Single().Violation,
         StringComparison.Ordinal);
 
     [Fact]
@@ -112,11 +110,11 @@ public sealed class LibraryTests
     }
 
     [Fact]
-    public void Each_host_has_its_own_locks_and_permissions() => Passing(Options("shares") with { Nodes = 2 }, 1);
+    public void Each_host_has_its_own_locks_and_permissions() => Pass(Options("shares") with { Nodes = 2 }, 1);
 
     [Fact]
     public void A_race_between_two_calls_of_a_concurrent_collection_is_found() => Assert.Contains(
-        OrdinaryPrograms.Run(Options("races", FaultKinds.Threads), 1, 2, 3, 4, 5, 6),
+        workers.Run(Options("races", FaultKinds.Threads), 1, 2, 3, 4, 5, 6),
         result => result.Violation?.Contains("two threads were first", StringComparison.Ordinal) == true);
 
     [Fact]
@@ -132,6 +130,10 @@ public sealed class LibraryTests
     private static ProgramOptions Orders(string scheme, string pragmas, FaultKinds faults) =>
         Options($"orders {{i}} {scheme} {pragmas}", faults) with { Client = _program };
 
+    private void Pass(ProgramOptions options, params ulong[] seeds) =>
+        Assert.All(workers.Run(options, seeds), result => Assert.Null(result.Violation));
+
+    /// <summary>Runs seeds in a new worker, whose first seed also initializes the libraries.</summary>
     /// <returns>The trace hashes.</returns>
     private static UInt128[] Passing(ProgramOptions options, params ulong[] seeds)
     {

@@ -8,7 +8,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>A program finds a plausible machine, which is the same in each run.</summary>
-public sealed class MachineTests
+public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
     [Fact]
     public void Reflection_and_expressions_reach_the_static_fields_of_the_process() =>
@@ -51,7 +51,7 @@ public sealed class MachineTests
     [Fact]
     public void Other_hosts_do_not_reach_a_server_on_localhost()
     {
-        var violation = OrdinaryPrograms.Run(Options("localhost"), 1).Single().Violation;
+        var violation = workers.Run(Options("localhost"), 1).Single().Violation;
         Assert.Matches("Connection refused.* on node2", violation);
         Assert.Contains("node1 listens at port 5000 only on localhost", violation, StringComparison.Ordinal);
     }
@@ -60,9 +60,9 @@ public sealed class MachineTests
     public void A_program_may_end_itself_if_the_test_says_so()
     {
         var options = Options("ends-twice") with { Nodes = 1 };
-        Assert.Contains("--restarts", OrdinaryPrograms.Run(options, 1).Single().Violation, StringComparison.Ordinal);
+        Assert.Contains("--restarts", workers.Run(options, 1).Single().Violation, StringComparison.Ordinal);
 
-        var result = Traced(options with { Restarts = true }, 1).Single();
+        var result = workers.Trace(options with { Restarts = true }, seeds: 1).Single();
 
         Assert.Null(result.Violation);
         Assert.Single(result.Trace, line => line.Text == "the third life");
@@ -73,8 +73,7 @@ public sealed class MachineTests
     {
         var date = new DateTimeOffset(2031, 5, 6, 7, 8, 9, TimeSpan.Zero);
         var options = Options("dates") with { Faults = FaultKinds.Clocks, Date = date, Duration = new(0, 0, 10) };
-        var lines = Traced(options, [.. Enumerable.Range(1, 20).Select(seed => (ulong)seed)])
-            .SelectMany(result => result.Trace).ToArray();
+        var lines = workers.Trace(options, seeds: 20).SelectMany(result => result.Trace).ToArray();
 
         var end = options.Duration.Ticks;
         var jumps = lines.Where(line => line.TimeTicks < end && line.Text.StartsWith("wall", StringComparison.Ordinal))
@@ -92,7 +91,7 @@ public sealed class MachineTests
     {
         using var directory = new TemporaryDirectory();
         var options = Options("dates");
-        var result = Traced(options, 1).Single();
+        var result = workers.Trace(options, seeds: 1).Single();
         ScheduleFile.Of(options.ScheduleOf(1), result, []).Write(directory.File("seed.json"));
 
         var saved = ScheduleFile.Read(directory.File("seed.json"), ClusterScenario.Instance).Programs!;
@@ -120,10 +119,4 @@ public sealed class MachineTests
 
     private static ProgramOptions Options(string name) =>
         OrdinaryPrograms.Options(name, FaultKinds.None, withClient: false) with { Nodes = 2 };
-
-    private static SeedResult[] Traced(ProgramOptions options, params ulong[] seeds)
-    {
-        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
-        return [.. seeds.Select(seed => worker.Run(options.ScheduleOf(seed), TextWriter.Null, false))];
-    }
 }

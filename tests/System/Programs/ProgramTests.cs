@@ -9,12 +9,12 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>Compiled programs in ordinary C# run in the simulator, with their threads, sockets and files.</summary>
-public sealed class ProgramTests
+public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
     [Fact]
     public void A_correct_program_passes_under_faults()
     {
-        foreach (var result in OrdinaryPrograms.Run(OrdinaryPrograms.Options("counter"), Seeds(1, 10)))
+        foreach (var result in workers.Run(OrdinaryPrograms.Options("counter"), Seeds(1, 10)))
         {
             Assert.True(result.Verdict == SeedVerdict.Passed, $"seed {result.Seed}: {result.Violation}");
             Assert.True(result.SimulatedTime >= TimeSpan.FromSeconds(15));
@@ -26,10 +26,10 @@ public sealed class ProgramTests
     {
         var careless = OrdinaryPrograms.Options("careless-counter", FaultKinds.PowerLosses);
         Assert.Contains(
-            OrdinaryPrograms.Run(careless, Seeds(1, 8)).Select(result => result.Violation ?? ""),
+            workers.Run(careless, Seeds(1, 8)).Select(result => result.Violation ?? ""),
             violation => violation.Contains("FormatException", StringComparison.Ordinal)
                 || violation.Contains("went back", StringComparison.Ordinal));
-        var result = OrdinaryPrograms.Run(careless with { Faults = FaultKinds.None }, 1).Single();
+        var result = workers.Run(careless with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
     }
 
@@ -53,9 +53,9 @@ public sealed class ProgramTests
     {
         var tickets = OrdinaryPrograms.Options("tickets", FaultKinds.Threads, withClient: false);
         Assert.Contains(
-            OrdinaryPrograms.Run(tickets, Seeds(1, 6)),
+            workers.Run(tickets, Seeds(1, 6)),
             result => result.Violation?.Contains("was sold twice", StringComparison.Ordinal) == true);
-        Assert.Null(OrdinaryPrograms.Run(tickets with { Faults = FaultKinds.None }, 1).Single().Violation);
+        Assert.Null(workers.Run(tickets with { Faults = FaultKinds.None }, 1).Single().Violation);
     }
 
     [Fact]
@@ -63,10 +63,10 @@ public sealed class ProgramTests
     {
         var wallClock = OrdinaryPrograms.Options("wall-clock", FaultKinds.Clocks, withClient: false);
         Assert.Contains(
-            OrdinaryPrograms.Run(wallClock, Seeds(1, 6)),
+            workers.Run(wallClock, Seeds(1, 6)),
             result => result.Violation?.Contains("0.1 s took ", StringComparison.Ordinal) == true);
         var stopwatch = OrdinaryPrograms.Options("stopwatch", FaultKinds.Clocks, withClient: false);
-        Assert.All(OrdinaryPrograms.Run(stopwatch, Seeds(1, 6)), result => Assert.Null(result.Violation));
+        Assert.All(workers.Run(stopwatch, Seeds(1, 6)), result => Assert.Null(result.Violation));
     }
 
     /// <summary>The page needs the commands minimize, cause and timeline.</summary>
@@ -107,14 +107,14 @@ public sealed class ProgramTests
     public void Each_process_has_its_own_static_fields()
     {
         var options = OrdinaryPrograms.Options("statics", withClient: false);
-        foreach (var result in OrdinaryPrograms.Run(options, Seeds(1, 3)))
+        foreach (var result in workers.Run(options, Seeds(1, 3)))
             Assert.True(result.Verdict == SeedVerdict.Passed, $"seed {result.Seed}: {result.Violation}");
     }
 
     [Fact]
     public void An_unsupported_call_is_reported_with_its_caller()
     {
-        var result = OrdinaryPrograms.Run(OrdinaryPrograms.Options("starts-a-process", withClient: false), 1).Single();
+        var result = workers.Run(OrdinaryPrograms.Options("starts-a-process", withClient: false), 1).Single();
         Assert.Contains("ForkAndExecProcess", result.Violation, StringComparison.Ordinal);
         Assert.Contains("RaftKv.Programs.Program", result.Violation, StringComparison.Ordinal);
     }
@@ -122,7 +122,7 @@ public sealed class ProgramTests
     [Fact]
     public void A_program_that_gives_up_fails_its_seed()
     {
-        var result = OrdinaryPrograms.Run(OrdinaryPrograms.Options("unknown", withClient: false), 1).Single();
+        var result = workers.Run(OrdinaryPrograms.Options("unknown", withClient: false), 1).Single();
         Assert.Contains("exit code 2; its last output: There is no", result.Violation, StringComparison.Ordinal);
     }
 
@@ -136,11 +136,11 @@ public sealed class ProgramTests
 
     [Fact]
     public void Time_passes_while_a_program_yields_in_a_loop() => Assert.Null(
-        OrdinaryPrograms.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
+        workers.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
 
     [Fact]
     public void A_thread_wakes_once_if_its_signal_and_its_time_out_both_come_during_a_pause() => Assert.All(
-        OrdinaryPrograms.Run(OrdinaryPrograms.Options("sleeps", FaultKinds.Pauses), Seeds(1, 8)),
+        workers.Run(OrdinaryPrograms.Options("sleeps", FaultKinds.Pauses), Seeds(1, 8)),
         result => Assert.Null(result.Violation));
 
     [Fact]
@@ -159,7 +159,7 @@ public sealed class ProgramTests
     public void A_program_that_reads_a_closed_connection_for_ever_fails_its_seed()
     {
         var options = OrdinaryPrograms.Options("reads-past-the-end", FaultKinds.None, withClient: false);
-        var result = OrdinaryPrograms.Run(options, 1).Single();
+        var result = workers.Run(options, 1).Single();
         Assert.Equal("programs notice closed connections", result.Property);
         Assert.Contains("CarelessReader", result.Violation, StringComparison.Ordinal);
     }
@@ -200,7 +200,7 @@ public sealed class ProgramTests
             Nodes = 1,
         };
         Assert.Contains(
-            OrdinaryPrograms.Run(options, Seeds(1, 8)),
+            workers.Run(options, Seeds(1, 8)),
             result => result.Violation?.Contains("orders are lost", StringComparison.Ordinal) == true);
 
         using var repaired = Compile(Repository.Read("samples/WebService/Orders/Program.cs")

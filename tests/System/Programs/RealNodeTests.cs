@@ -7,14 +7,14 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>
 /// The real server program, with its command line, sockets, files and threads, runs in the simulator.
 /// </summary>
-public sealed class RealNodeTests
+public sealed class RealNodeTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
     private static readonly string _server = SampleRunTests.ProgramOf(RealCluster.Project);
 
     [Fact]
     public void Three_real_nodes_serve_a_client()
     {
-        var result = OrdinaryPrograms.Run(RealCluster.Of(_server) with { Faults = FaultKinds.None }, 1).Single();
+        var result = workers.Run(RealCluster.Of(_server) with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
     }
 
@@ -23,6 +23,6 @@ public sealed class RealNodeTests
     {
         // A write needs more than a millisecond: two round trips and a flush.
         var options = RealCluster.Of(_server) with { Faults = FaultKinds.None, MaxLatency = 1_000_000 };
-        Assert.Equal("operations are fast without faults", OrdinaryPrograms.Run(options, 1).Single().Property);
+        Assert.Equal("operations are fast without faults", workers.Run(options, 1).Single().Property);
     }
 }

@@ -1,34 +1,39 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
-using RaftKv.Sim.Runtime;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftKv.Scenarios.Programs;
 
-/// <summary>The simulator finds each bug of <c>samples/Shop</c> with its default faults.</summary>
-public sealed class ShopTests
+/// <summary>A <see cref="BugSearch"/> finds each bug of <c>samples/Shop</c>.</summary>
+public sealed class ShopTests(SharedWorkers workers, ITestOutputHelper output) : IClassFixture<SharedWorkers>
 {
+    private readonly BugSearch _search = new(workers, output);
+
+    private static ProgramOptions Repaired => ShopWith("lock,key,outbox");
+
     [PostgresFact]
-    public void Without_the_lock_an_update_is_lost() => Assert.Equal("the stock adds up", FirstFailure("key,outbox"));
+    public void Without_the_lock_an_update_is_lost() =>
+        _search.Find(ShopWith("key,outbox"), "^the stock adds up: ", Repaired);
 
     [PostgresFact]
     public void Without_the_key_a_retry_charges_twice() =>
-        Assert.Equal("no order is charged twice", FirstFailure("lock,outbox"));
+        _search.Find(ShopWith("lock,outbox"), "^no order is charged twice: ", Repaired);
 
     [PostgresFact]
     public void Without_the_outbox_a_message_is_lost() =>
-        Assert.Equal("each order is charged", FirstFailure("lock,key"));
+        _search.Find(ShopWith("lock,key"), "^each order is charged: ", Repaired);
 
     [PostgresFact]
-    public void The_fixed_shop_passes() => Assert.Null(FirstFailure("lock,key,outbox", seeds: 5));
+    public void The_fixed_shop_passes() => _search.Pass(Repaired, few: 5);
 
-    private static string? FirstFailure(string fixes, int seeds = 50)
+    private static ProgramOptions ShopWith(string fixes)
     {
         const string Shop = "Samples.Shop";
         var system = new SystemFile(
             Path.Combine(Repository.Root, "samples/Shop/shop.json"), RaftKv.Sim.Commands.RunCommand.Kinds).Read();
-        var options = system.WithPaths(
+        return system.WithPaths(
             path => SampleRunTests.ProgramOf($"samples/Shop/{Path.GetFileNameWithoutExtension(path)}")) with
         {
             Environment = Variables.With(Variables.None, "Fixes", fixes),
@@ -40,9 +45,5 @@ public sealed class ShopTests
                 new(PropertyKind.Eventually, "each order is charged", new(Shop, "EachOrderIsChargedAsync")),
             ],
         };
-        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
-        return Enumerable.Range(1, seeds).Select(seed => worker.Run((ulong)seed))
-            .Where(result => result.Verdict != SeedVerdict.Passed).Select(result => result.Property ?? result.Violation)
-            .FirstOrDefault();
     }
 }

@@ -1,8 +1,8 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
-using RaftKv.Sim.Runtime;
 using RaftKv.Sim.World;
+using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
 
@@ -26,14 +26,10 @@ internal static class SmallSystems
     public static ProgramOptions With(MethodName client, FaultKinds faults, params ServiceOptions[] services) =>
         new() { Services = services, Client = Program, ClientMethod = client, Faults = faults };
 
-    /// <summary>Runs the seeds from 1 on in one worker, with their traces, for as long as the caller reads.</summary>
-    public static IEnumerable<SeedResult> Run(ProgramOptions options, int seeds)
-    {
-        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
-        for (var seed = 1UL; seed <= (ulong)seeds; seed++)
-            yield return worker.Run(options.ScheduleOf(seed), TextWriter.Null, recordsIncidents: false);
-    }
-
     public static IEnumerable<string> Lines(this SeedResult result, TraceKind kind) =>
         result.Trace.Where(line => line.Kind == kind).Select(line => line.Text);
 }
+
+/// <summary>The tests of <see cref="SmallSystems"/> run one after another, and share their workers.</summary>
+[CollectionDefinition(nameof(SmallSystemsGroup))]
+public sealed class SmallSystemsGroup : ICollectionFixture<SharedWorkers>;

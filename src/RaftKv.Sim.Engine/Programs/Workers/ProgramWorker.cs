@@ -68,7 +68,7 @@ internal static class ProgramWorker
             Warn(problem);
             End(Stuck);
         });
-        var scenario = new ProgramScenario(settings.Options) { Code = new LoadedPrograms(settings) };
+        var own = ScenarioOf(settings);
         var framework = new FrameworkState();
         var finalizers = new FinalizerPause();
         while (requests.ReadLine() is { } line)
@@ -80,6 +80,7 @@ internal static class ProgramWorker
             _ = Signal(Interrupt, request.BreakAt is null ? Ignore : DefaultAction);
             if (request.BreakAt is not null)
                 WaitForDebugger();
+            var scenario = request.Options is { } other ? ScenarioOf(settings with { Options = other }) : own;
             framework.Restore();
             RunValues.AreRecorded = request.RecordsValues;
             var result = Run(scenario, request);
@@ -92,6 +93,9 @@ internal static class ProgramWorker
 
         End(0);
     }
+
+    private static ProgramScenario ScenarioOf(WorkerSettings settings) =>
+        new(settings.Options) { Code = new LoadedPrograms(settings) };
 
     /// <summary>An exception ends the worker, because the programs' threads may still be in its world.</summary>
     private static SeedResult Run(ProgramScenario scenario, WorkerRequest request)

@@ -14,6 +14,9 @@ internal sealed record WorkerRequest(
     /// <summary>Requests and answers have one line each.</summary>
     public static JsonSerializerOptions Json { get; } = new(ScheduleFile.Json) { WriteIndented = false };
 
+    /// <summary>Another system of the worker's programs and databases, under its rules; null: its own.</summary>
+    public ProgramOptions? Options { get; init; }
+
     /// <summary>Whether the answer has the trace.</summary>
     public bool RecordsTrace { get; init; }
 
