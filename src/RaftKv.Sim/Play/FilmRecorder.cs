@@ -30,7 +30,8 @@ internal sealed class FilmRecorder
     public static Film Record(Schedule schedule)
     {
         FilmRecorder? recorder = null;
-        var watched = new ClusterScenario((world, cluster) => recorder = new FilmRecorder(world, cluster, schedule));
+        var watched = new ClusterScenario(
+            watch: (world, cluster) => recorder = new FilmRecorder(world, cluster, schedule));
         var result = (schedule with { Scenario = watched }).Run(TextWriter.Null);
         return recorder?.Finish(result) ?? throw new InvalidDataException(result.Violation);
     }
