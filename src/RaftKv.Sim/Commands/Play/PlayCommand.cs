@@ -48,7 +48,7 @@ internal static class PlayCommand
             var address = lesson is null ? server.Address : $"{server.Address}#{lesson}";
             io.Output.WriteLine($"Open {address}");
             io.Output.WriteLine("Ctrl+C ends the server.");
-            if (opensBrowser && ScenarioCommandLine.IsTerminal(io.Output))
+            if (opensBrowser && io.Output == Console.Out && !Console.IsOutputRedirected)
                 OpenBrowser(address);
             server.ServeAsync().GetAwaiter().GetResult();
             return ExitCode.Good;
