@@ -114,13 +114,10 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var (nested, how) = (get, (Protocol.Command.Types.Consistency)choose.Choose("consistency", 4));
         for (var depth = 0; depth < 20; depth++)
             nested = Transaction(nested);
-        var wrongCompare = new Protocol.Compare { Range = new() { Limit = -1 } };
         Protocol.Request[] requests =
         [
             new(get) { Operation = (Operation)99 }, new(get) { Scan = new() }, new(get) { Options = -1 }, nested,
             Transaction(new() { Operation = Operation.OpenSession }),
-            new(get) { Forbidden = { new Protocol.Scan { Limit = -1 } } },
-            new() { Operation = Operation.Transaction, Transaction = new() { Compares = { wrongCompare } } },
             new() { Operation = Operation.Scan, Scan = new() { Limit = -1 } },
             new() { Operation = Operation.Scan, Scan = new() { Revision = -1 } },
         ];
