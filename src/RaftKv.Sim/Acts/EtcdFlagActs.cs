@@ -143,7 +143,7 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         site.Say($"stops the others for a while, so that nobody answers {node.Address}");
         Nodes.ForEach(each => each.Stop());
         Start(node, _flags[node]);
-        site.World.Sleep(site.ElectionTimeout * 4);
+        site.World.Sleep(BlankServer.TimeToListen(node.Options) * 3);
         Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
         node.Stop();
         foreach (var other in Nodes.Where(each => each != node))

@@ -1,5 +1,7 @@
+using System.Security.Cryptography.X509Certificates;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 
 namespace RaftKv.Sim;
 
@@ -20,10 +22,22 @@ internal sealed class NamedPeers(INetwork network, Func<string, bool> mayBeServe
     }
 
     public IDisposable Listen(string address, Action<IConnection> accept) => network.Listen(
-        address, connection => accept(new Accepted(connection, mayBeServer, nameOf?.Invoke(connection.RemoteAddress))));
+        address, connection => accept(new Accepted(connection, mayBeServer, NameAt(connection.RemoteAddress))));
 
     public ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken) =>
         network.ConnectAsync(address, cancellationToken);
+
+    /// <summary>Reads a host's name as from a real certificate. Another part of each subject says "root".</summary>
+    private string? NameAt(string address)
+    {
+        if (nameOf is null)
+            return null;
+        var subject = new X500DistinguishedNameBuilder();
+        subject.AddOrganizationalUnitName("root");
+        subject.AddCommonName(nameOf(address));
+        subject.AddCountryOrRegion("NZ");
+        return CommonName.Of(subject.Build());
+    }
 
     private sealed class Accepted(IConnection connection, Func<string, bool> mayBeServer, string? name) : IConnection
     {

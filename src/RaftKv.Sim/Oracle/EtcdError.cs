@@ -14,6 +14,7 @@ internal sealed record EtcdError(int Code, string Text)
         TooManyOperations = Of(InvalidArgument, "too many operations in txn request"),
         DuplicateKey = Of(InvalidArgument, "duplicate key given in txn request"),
         InvalidSortOption = Of(InvalidArgument, "invalid sort option"),
+        InvalidCompare = Of(InvalidArgument, "invalid compare"),
         RequestTooLarge = Of(InvalidArgument, "request is too large"),
         Compacted = Of(OutOfRange, "mvcc: required revision has been compacted"),
         FutureRevision = Of(OutOfRange, "mvcc: required revision is a future revision"),

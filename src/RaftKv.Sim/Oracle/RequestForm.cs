@@ -6,9 +6,19 @@ namespace RaftKv.Sim.Oracle;
 /// <summary>The checks that etcd makes of a request before it looks at the caller or at the keys.</summary>
 internal static class RequestForm
 {
-    public static EtcdError? Refusal(IMessage request, int maxOperations) => Malformed(request, maxOperations)
-        ?? (request is TxnRequest txn && (WritesOf(txn.Success) is null || WritesOf(txn.Failure) is null)
-            ? EtcdError.DuplicateKey : null);
+    public static EtcdError? Refusal(IMessage request, int maxOperations) =>
+        Malformed(request, maxOperations) ?? request switch
+        {
+            TxnRequest txn when WritesOf(txn.Success) is null || WritesOf(txn.Failure) is null =>
+                EtcdError.DuplicateKey,
+            TxnRequest txn when HasUnknownCompare(txn) => EtcdError.InvalidCompare,
+            _ => null,
+        };
+
+    /// <summary>This refusal is RaftKv's own. Only a newer client could send such a compare.</summary>
+    private static bool HasUnknownCompare(TxnRequest txn) =>
+        txn.Compare.Any(compare => !Enum.IsDefined(compare.Result) || !Enum.IsDefined(compare.Target))
+        || txn.Success.Concat(txn.Failure).Any(inner => inner.RequestTxn is { } nested && HasUnknownCompare(nested));
 
     private static EtcdError? Malformed(IMessage? request, int maxOperations) => request switch
     {

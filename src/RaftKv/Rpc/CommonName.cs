@@ -14,11 +14,14 @@ internal static class CommonName
 
     /// <summary>The last common name of the subject, as in etcd.</summary>
     /// <returns><see langword="null"/> if there is none that a user could have.</returns>
-    public static string? Of(X509Certificate2 certificate)
+    public static string? Of(X509Certificate2 certificate) => Of(certificate.SubjectName);
+
+    /// <inheritdoc cref="Of(X509Certificate2)"/>
+    public static string? Of(X500DistinguishedName subject)
     {
         try
         {
-            var name = FindLast(certificate.SubjectName.RawData);
+            var name = FindLast(subject.RawData);
             return string.IsNullOrEmpty(name) || name.Any(char.IsControl) ? null : name;
         }
         catch (AsnContentException)

@@ -170,7 +170,12 @@ public sealed class SecondLifeScenarios
         lab.Await("a leader", () => nodes.Any(node => node.Server!.Replica.Raft.Role == Role.Leader));
         var first = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
         var raft = first.Server!.Replica.Raft;
-        lab.Await("its entries on its disk", () => raft.DurableIndex == raft.LastIndex && raft.LastIndex.Value > 1);
+        // Until the followers have flushed, nothing is committed, and the leader writes all that it wants to write.
+        var until = (lab.World.Now + (raft.Options.ElectionTimeout * 2)).Ticks;
+        foreach (var follower in nodes.Where(node => node != first))
+            follower.Host.DiskFaults.HangsUntilTicks = until;
+        lab.World.Sleep(raft.Options.ElectionTimeout * 3 / 2);
+        Assert.Equal(raft.LastIndex, raft.DurableIndex);
         first.Host.DiskFaults.HangsUntilTicks = long.MaxValue / 2;
         Assert.DoesNotContain(LifeFile.Name, first.Files.Names);
 

@@ -83,7 +83,7 @@ internal static class KeyOperations
             () => isText
                 ? job.Clerk.CompareAndSwapAsync(key, TextOf(expected), text, job.Token)
                 : job.Clerk.CompareAndSwapAsync(key, expected, value, job.Token),
-            (swap, result) => (swap.Swapped, TextOf(swap.Present), swap.Revision)
+            (swap, result) => (swap.Swapped, swap.GetString(), swap.Revision)
                 == (result.Succeeded, TextOf(result.Value), result.Revision));
     }
 
@@ -161,16 +161,19 @@ internal static class KeyOperations
         }
 
         var (clerk, get) = (job.Clerk, KvRequest.Get("a"));
-        var (text, call) = job.Draw.Any<(string, Func<ValueTask<KvResult>>)>(
-            ("an empty key", () => clerk.ExecuteAsync(KvRequest.Get(""))),
+        var (text, call) = job.Draw.Any<(string, Func<Task>)>(
+            ("an empty key", () => clerk.ExecuteAsync(KvRequest.Get("")).AsTask()),
             ("a request of a session", () => clerk.ExecuteAsync(
-                job.Draw.Any(KvRequest.OpenSession, KvRequest.KeepAlive, KvRequest.CloseSession))),
+                job.Draw.Any(KvRequest.OpenSession, KvRequest.KeepAlive, KvRequest.CloseSession)).AsTask()),
             ("a compaction in a transaction", () => clerk.ExecuteAsync(
-                KvRequest.Transact(new([], [KvRequest.Compact(1)], [])))),
-            ("a write as a read", () => clerk.ReadAsync(KvRequest.Delete("a"), ReadOptions.Default)),
-            ("no servers", () => clerk.ReadAsync(get, new ReadOptions { Servers = [] })),
+                KvRequest.Transact(new([], [KvRequest.Compact(1)], []))).AsTask()),
+            ("a write as a read", () => clerk.ReadAsync(KvRequest.Delete("a"), ReadOptions.Default).AsTask()),
+            ("no servers", () => clerk.ReadAsync(get, new ReadOptions { Servers = [] }).AsTask()),
+            ("a server that is no endpoint", () => clerk.GetStatusAsync("elsewhere").AsTask()),
+            ("options without a server", () =>
+                new Clerk(job.Client.Platform, job.Connection.Options with { Endpoints = [] }).DisposeAsync().AsTask()),
             ("followers that read through the log", () => clerk.ReadAsync(
-                get, new ReadOptions { Consistency = ReadConsistency.Log, Servers = job.Client.Servers })));
+                get, new ReadOptions { Consistency = ReadConsistency.Log, Servers = job.Client.Servers }).AsTask()));
         job.Announce($"pass {text}");
         try
         {

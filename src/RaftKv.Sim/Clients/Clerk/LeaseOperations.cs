@@ -26,6 +26,21 @@ internal sealed class LeaseOperations
         }
     }
 
+    /// <summary>Lets the Clerk renew a lease. It must not claim a lease that has expired.</summary>
+    public static async Task HoldAsync(Job job)
+    {
+        var ttl = job.Draw.Time(3, 6);
+        job.Announce($"hold a lease of {Seconds.Duration(ttl)}");
+        job.MayBeRejected = true;
+        await using var held = await job.Clerk.HoldLeaseAsync(ttl, job.Token);
+        var oracle = job.Store.Oracle;
+        var lease = oracle.Leases.GetValueOrDefault(held.Id);
+        await job.WaitAsync(ttl * 3 / 2);
+        // The Clerk counts four fifths of the time, so a server's clock may be a quarter too fast.
+        var hasExpired = lease is { HasExpired: true, IsAttacked: false } && oracle.FastestPercent <= 120;
+        job.Require(!hasExpired || !held.IsAlive, "a held lease lives", "claims it, but it has expired");
+    }
+
     public Task KeepAsync(Job job) => KeepAsync(job, job.Draw.Lease(_granted.Contains));
 
     /// <summary>Revokes any lease, even that of a lock.</summary>

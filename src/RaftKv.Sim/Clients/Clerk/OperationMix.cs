@@ -126,6 +126,7 @@ internal sealed class OperationMix
             (4 * settings.Watches, _watches.PollAsync), (3 * settings.Watches, _watches.StreamAsync),
             (1 + (3 * leases), _leases.GrantAsync), (leases, _leases.KeepAsync),
             (leases + (3 * locks), LeaseOperations.RevokeAsync), (2 * leases, LeaseOperations.ReadAsync),
+            (Store.IsSharded ? 0 : leases / 2, LeaseOperations.HoldAsync),
             (Store.IsSharded ? 1 : 20 * locks, Locks.LockAsync),
             (2 * administration, servers.TransferAsync), (2 * administration, servers.GetMembersAsync),
             (3 * administration, servers.GetStatusAsync), (2 * administration, servers.ReadSnapshotAsync),

@@ -173,8 +173,8 @@ internal sealed class KeyRequests(Operation operation)
             : new() { Key = Key(operation.Choose(_keys)), ModRevision = operation.Revision() };
         var compare = new Compare
         {
-            Result = (CompareResult)operation.Choose(4),
-            Target = (CompareTarget)operation.Choose(5),
+            Result = (CompareResult)operation.Choose(operation.OneIn(100) ? 5 : 4),
+            Target = (CompareTarget)operation.Choose(operation.OneIn(100) ? 6 : 5),
         };
         (compare.Key, compare.RangeEnd) = operation.OneIn(4)
             ? Span()

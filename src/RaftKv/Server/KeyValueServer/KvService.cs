@@ -45,7 +45,12 @@ internal sealed class KvService(KvServer server) : IRpcService
     private KvReply? RefusalOf(KvRequest request, RpcReply caller)
     {
         if ((request.IsOfEtcd || request.Operation == KvOperation.Alarm) && !MayBeEtcdApi(caller))
-            return new KvReply(KvStatus.Rejected, "only the etcd API of a member may send this request");
+        {
+            // A member that was just removed must send its clients to another one, and not fail their calls for good.
+            var status = caller.IsToEtcdApi ? KvStatus.Busy : KvStatus.Rejected;
+            return new KvReply(status, "only the etcd API of a member may send this request");
+        }
+
         if (AccessOf(caller) is not { } access)
             return null;
         var isPermitted = access.Permits(caller.ClientName, request);
