@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Maintenance;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Storage;
 using Member = RaftKv.Etcd.Protocol.Member;
