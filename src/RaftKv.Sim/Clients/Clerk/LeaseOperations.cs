@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
 
