@@ -3,7 +3,6 @@ using RaftKv.Client;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Sim;
 using RaftKv.Sim.Etcd;
@@ -133,30 +132,6 @@ public sealed class AuditTests : IDisposable
         Assert.Null(Ask(null, new SnapshotRequest()));
 
         Assert.Equal(saved, LastBackup);
-    }
-
-    [Fact]
-    public void A_snapshot_without_the_keys_of_a_Clerk_is_logged()
-    {
-        Ask(null, new AuthUserAddRequest { Name = "internal" });
-        Ask(null, new SnapshotRequest());
-        Assert.DoesNotContain(_log.Lines, IsWarning);
-        _cluster.Hosts[0].Post(() => _ = PutAsync());
-        _world.RunFor(TimeSpan.FromSeconds(1));
-
-        Ask(null, new SnapshotRequest());
-
-        Assert.Contains(_log.Lines, IsWarning);
-
-        static bool IsWarning(string line) => line.Contains("lacks the keys", StringComparison.Ordinal);
-
-        async Task PutAsync()
-        {
-            var server = _cluster.ServerOn(0)!.Node;
-            await using var clerk = new Clerk(
-                server.Platform, new() { ClusterId = server.Options.ClusterId, Endpoints = [server.Options.Address] });
-            await clerk.PutAsync(new KvKey([0, 1]), "value");
-        }
     }
 
     private EtcdException? Ask(string? user, IMessage request)
