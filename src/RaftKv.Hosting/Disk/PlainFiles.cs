@@ -20,6 +20,9 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     /// <exception cref="IOException">The directory of the log is missing, empty or another node's.</exception>
     public static PlainFiles OfNode(string directory, bool isReadOnly) => new(DataPaths.Open(directory), isReadOnly);
 
+    /// <summary>Gets the size of each read of the files that are opened afterwards.</summary>
+    public Action<int>? BytesRead { get; set; }
+
     /// <summary>Opens the directory of an existing file for reading.</summary>
     public static PlainFiles Of(string path, out string name)
     {
@@ -35,7 +38,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
         var path = _paths.Of(name);
-        return new(new PlainFile(path, isReadOnly
+        return new(new PlainFile(path, BytesRead, isReadOnly
             ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
             : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete)));
     }
@@ -61,7 +64,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
         return ValueTask.CompletedTask;
     }
 
-    private sealed class PlainFile(string path, SafeFileHandle handle) : IDiskFile
+    private sealed class PlainFile(string path, Action<int>? bytesRead, SafeFileHandle handle) : IDiskFile
     {
         public long Length => RandomAccess.GetLength(handle);
 
@@ -70,6 +73,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
             var total = 0;
             for (var read = -1; read != 0 && total < destination.Length; total += read)
                 read = RandomAccess.Read(handle, destination.Span[total..], offset + total);
+            bytesRead?.Invoke(total);
             return new(total);
         }
 

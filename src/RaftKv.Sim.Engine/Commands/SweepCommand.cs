@@ -1,8 +1,10 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.World;
+using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -10,9 +12,6 @@ namespace RaftKv.Sim.Commands;
 internal static class SweepCommand
 {
     private const ulong DefaultSeeds = 1000;
-
-    /// <summary>The most failed seeds that a line of progress names.</summary>
-    private const int NamedSeeds = 5;
 
     /// <param name="scenario">The scenario.</param>
     /// <param name="findProgram">
@@ -32,29 +31,17 @@ internal static class SweepCommand
             Description = "Run part I of N only, with I from 0 to N-1. 'merge' adds up the results of all parts.",
             HelpName = "I/N",
         };
-        var jobs = new Option<int>("--jobs")
-        {
-            Description = "The number of seeds that run at once. Default: the number of processors.",
-            HelpName = "N",
-            DefaultValueFactory = _ => Environment.ProcessorCount,
-            CustomParser = NumberOption.Parser("--jobs", 1, 256),
-        };
+        var jobs = JobsOption();
         var timeLimit = new Option<double>("--time-limit")
         {
             Description = "Start no further seeds after this time.",
             HelpName = "SECONDS",
             CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
         };
-        var stopAfter = new Option<int>("--stop-after")
-        {
-            Description = "Start no further seeds after this many failures.",
-            HelpName = "N",
-            DefaultValueFactory = _ => int.MaxValue,
-            CustomParser = NumberOption.Parser("--stop-after", 1, int.MaxValue),
-        };
+        var stopAfter = StopAfterOption();
         var reports = new Option<int>("--reports")
         {
-            Description = "Explain the first N failures in failures/seed-SEED.html. Default: 1.",
+            Description = "Explain the first N failures in failures/seed-SEED.html.",
             HelpName = "N",
             DefaultValueFactory = _ => 1,
             CustomParser = NumberOption.Parser("--reports", 0, 1000),
@@ -66,12 +53,7 @@ internal static class SweepCommand
         };
         var focus = FocusOption(scenario);
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        seeds.Validators.Add(result =>
-        {
-            if (result.GetValueOrDefault<string?>() is { } text && !SeedRange.TryParse(text, out _))
-                result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
-        });
-
+        seeds.Validators.Add(RequireRange);
         shard.Validators.Add(result =>
         {
             if (result.GetValueOrDefault<string?>() is { } text && !Shard.TryParse(text, out _))
@@ -127,6 +109,20 @@ internal static class SweepCommand
         return command;
     }
 
+    public static Option<int> JobsOption() => NumberOption.Count(
+        "--jobs", "The number of seeds that run at once. Default: the number of processors.", 1, 256,
+        usual: Environment.ProcessorCount);
+
+    public static Option<int> StopAfterOption() => NumberOption.Count(
+        "--stop-after", "Start no further seeds after this many failures.", 1, int.MaxValue, usual: int.MaxValue);
+
+    /// <summary>Validates <c>--seeds</c>.</summary>
+    public static void RequireRange(OptionResult result)
+    {
+        if (result.GetValueOrDefault<string?>() is { } text && !SeedRange.TryParse(text, out _))
+            result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
+    }
+
     /// <summary>The option that selects seeds by <see cref="Scenario.Focuses"/>.</summary>
     public static Option<string?> FocusOption(Scenario scenario) => new Option<string?>("--focus")
     {
@@ -153,11 +149,9 @@ internal static class SweepCommand
     public static int Run(
         Sweep sweep, Func<ulong, Schedule> scheduleOf, int reports, bool json, TextWriter output, bool replaysFromFiles)
     {
-        var isTerminal = ScenarioCommandLine.IsTerminal(output);
         using (new Interruption(sweep.Stop))
-            sweep.Run(isTerminal ? ShowProgress : ReportProgress(output));
-        if (isTerminal)
-            Console.Write("\r\u001b[K");
+        using (new ProgressBar(output, _ => sweep.ReadProgress()))
+            sweep.Run(Screen.IsInteractive(output) ? null : ReportProgress(output));
         if (replaysFromFiles)
         {
             foreach (var result in sweep.NotPassed)
@@ -176,7 +170,10 @@ internal static class SweepCommand
             {
                 var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
                 using var escapes = new EscapeDetector();
-                output.WriteLine(FailureReport.Write(schedule, page, escapes, FailureReport.AutomaticTimeLimit)
+                bool isWritten;
+                using (ReportCommand.ShowProgress(output, result.Seed, FailureReport.AutomaticTimeLimit))
+                    isWritten = FailureReport.Write(schedule, page, escapes, FailureReport.AutomaticTimeLimit);
+                output.WriteLine(isWritten
                     ? $"{page} explains seed {result.Seed}."
                     : $"Seed {result.Seed} passes when it runs again, so it has no report. Look for state that seeds "
                         + "share, such as a static field, and for real time or random numbers.");
@@ -186,8 +183,6 @@ internal static class SweepCommand
 
     /// <summary>The file for the schedule of a failing seed.</summary>
     private static string FileOf(ulong seed) => Path.ChangeExtension(FailureReport.PageOf(seed), ".json");
-
-    private static void ShowProgress(Sweep sweep) => Console.Write($"\r{Progress(sweep)}\u001b[K");
 
     /// <summary>Prints a line every half a minute, for logs.</summary>
     private static Action<Sweep> ReportProgress(TextWriter output)
@@ -204,13 +199,6 @@ internal static class SweepCommand
 
     private static string Progress(Sweep sweep) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{SweepReport.Count(sweep.Finished, "seed")}, {sweep.Failed} failed{Names(sweep)}, "
+        $"{SweepReport.Count(sweep.Finished, "seed")}, {sweep.Failed} failed{sweep.FailedSeeds}, "
             + $"{sweep.SimulatedTime.TotalSeconds:F0} simulated seconds, {sweep.Wall.TotalSeconds:F0} s");
-
-    private static string Names(Sweep sweep)
-    {
-        var failed = sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed)
-            .Select(result => result.Seed);
-        return sweep.Failed == 0 ? "" : $" ({string.Join(' ', failed.Take(NamedSeeds))})";
-    }
 }

@@ -22,6 +22,7 @@ internal sealed class BackupActs
     private readonly Dictionary<string, (int Group, DateTime At)> _names = [];
 
     private Func<bool>? _running;
+    private Machine? _guest;
     private int _days;
 
     public BackupActs(Site site)
@@ -62,6 +63,20 @@ internal sealed class BackupActs
         return true;
     }
 
+    /// <summary>The cluster must refuse the backup itself, whether or not the user may read all keys.</summary>
+    public bool SaveWithoutRoot()
+    {
+        _guest ??= _site.NewMachine(_site.Pick(["owner", "viewer"]), 1);
+        var guest = _guest;
+        var what = $"a backup for the user {guest.Address}";
+        _site.Say($"asks for {what}");
+        _site.RequireRejection(what, clerk => StoreBackup.SaveAsync(clerk, guest.Open(guest.Directory), "own"), guest);
+        Promise.Refusal.Require(
+            _site.LastProblem.Contains("this needs the role root", StringComparison.Ordinal) && guest.Files.Names is [],
+            $"{what} fails with '{_site.LastProblem}', and leaves [{string.Join(", ", guest.Files.Names)}]");
+        return true;
+    }
+
     /// <summary>Repeats the command until it succeeds.</summary>
     public void Insist(int group = 0) => _site.Insist("snapshot save", () => Try(_site.Endpoints, group));
 
@@ -89,19 +104,15 @@ internal sealed class BackupActs
         if (_site.Cluster.LeaderOf(store) is not var (_, leader) || _site.Cluster.ReplicasOf(store)
             .Where(each => each.Raft.Id != leader.Id).OrderBy(each => each.Raft.Id).ToArray() is not [var first, ..])
             return;
-        _site.Say($"delays the messages from the other nodes to {first.Machine.Address}");
-        var links = _site.Cluster.Nodes.Where(node => node != first.Machine)
-            .Select(node => _site.World.Network.Link(node.Host.Index, first.Machine.Host.Index)).ToArray();
-        foreach (var link in links)
-            link.Hold();
-        _site.Ask(clerk => clerk.PutAsync(ShardActs.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
-        // With fewer copies of a shard, or other faults, the group may lack a majority.
-        if (_site.Cluster.Shards == 0 && !_site.HasFaults)
-            Insist(group);
-        else
-            Try(_site.Endpoints, group);
-        foreach (var link in links.Where(link => link.IsHeld))
-            link.Release();
+        _site.DelayMessagesTo(first.Machine, () =>
+        {
+            _site.Ask(clerk => clerk.PutAsync(ShardActs.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
+            // With fewer copies of a shard, or other faults, the group may lack a majority.
+            if (_site.Cluster.Shards == 0 && !_site.HasFaults)
+                Insist(group);
+            else
+                Try(_site.Endpoints, group);
+        });
     }
 
     private void Begin(int group, IReadOnlyList<string> endpoints, TimeSpan delay)

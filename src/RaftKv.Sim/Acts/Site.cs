@@ -22,7 +22,7 @@ internal sealed class Site
     private int _directories;
 
     public Site(
-        SimWorld world, SimCluster cluster, SeedConfiguration configuration, ClerkWorkload clients, SeedFaults faults)
+        SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, SeedFaults faults)
     {
         _cluster = cluster;
         _faults = faults;
@@ -41,7 +41,10 @@ internal sealed class Site
 
     public SeedConfiguration Configuration { get; }
 
-    public ClerkWorkload Clients { get; }
+    public IWorkload Clients { get; }
+
+    /// <summary>The clients, if they are Clerks. Only those can go on with a cluster that replaces theirs.</summary>
+    public ClerkWorkload? Clerks => Clients as ClerkWorkload;
 
     /// <inheritdoc cref="SimCluster.Machines"/>
     public IReadOnlyList<Machine> Machines => _cluster.Machines;
@@ -105,7 +108,7 @@ internal sealed class Site
     public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
     {
         _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
-        Clients.FollowNewCluster(keepsRevisions);
+        Clerks!.FollowNewCluster(keepsRevisions);
         return Cluster;
     }
 
@@ -113,7 +116,7 @@ internal sealed class Site
     public void Lend(Machine? machine)
     {
         _cluster.Lent = machine;
-        Clients.Reconnect();
+        Clerks?.Reconnect();
     }
 
     public bool Often(string site) => Swarm.Often(Choose, site);
@@ -132,6 +135,17 @@ internal sealed class Site
         World.Trace.Incident = Act;
         World.Scheduler.Record(null, TraceKind.Membership, Act?.Number ?? 0, 0, $"the operator {what}");
         World.Trace.Incident = null;
+    }
+
+    /// <summary>Holds the messages from the other nodes to one node back, while an action runs.</summary>
+    public void DelayMessagesTo(Machine node, Action meanwhile)
+    {
+        Say($"delays the messages from the other nodes to {node.Address}");
+        var links = Cluster.Nodes.Where(other => other != node)
+            .Select(other => World.Network.Link(other.Host.Index, node.Host.Index)).ToList();
+        links.ForEach(link => link.Hold());
+        meanwhile();
+        links.ForEach(link => link.Release());
     }
 
     /// <summary>Installs the newest release on a machine.</summary>
@@ -192,12 +206,16 @@ internal sealed class Site
     public void Insist(string what, Func<Clerk, Task> command) => Insist(what, () => Ask(command) is null);
 
     /// <summary>Runs a command of the operator's client once.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="machine">Where it runs; null: on the <see cref="Desk"/>.</param>
+    /// <param name="endpoints">The servers; null: the <see cref="Endpoints"/>.</param>
     /// <returns>Its failure; null if it has succeeded.</returns>
-    public ClerkException? Ask(Func<Clerk, Task> command)
+    public ClerkException? Ask(
+        Func<Clerk, Task> command, Machine? machine = null, IReadOnlyList<string>? endpoints = null)
     {
         try
         {
-            Desk.Run(platform => command(NewClerk(platform, Endpoints)));
+            (machine ?? Desk).Run(platform => command(NewClerk(platform, endpoints ?? Endpoints)));
             return null;
         }
         catch (ClerkException failure)
@@ -208,8 +226,8 @@ internal sealed class Site
     }
 
     /// <summary>Repeats a command until the cluster answers, and requires that it rejects the command.</summary>
-    public void RequireRejection(string what, Func<Clerk, Task> command) => Insist(what, () =>
-        (Ask(command) ?? throw Promise.Refusal.Broken($"the cluster accepts {what}")) is KvRejectedException);
+    public void RequireRejection(string what, Func<Clerk, Task> command, Machine? machine = null) => Insist(what, () =>
+        (Ask(command, machine) ?? throw Promise.Refusal.Broken($"the cluster accepts {what}")) is KvRejectedException);
 
     public Clerk NewClerk(NodePlatform platform, IReadOnlyList<string> endpoints) => new(platform, new ClerkOptions
     {
@@ -219,7 +237,7 @@ internal sealed class Site
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,
         MaxBackoff = ElectionTimeout,
-        Observer = new ForeignCalls(() => Clients.Store),
+        Observer = new ForeignCalls(Clients.Excuse),
     });
 
     /// <summary>Lets the next node on a machine start with the usual options, as a part of a cluster.</summary>

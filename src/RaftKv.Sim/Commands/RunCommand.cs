@@ -26,14 +26,14 @@ internal static class RunCommand
         };
         var nodes = new Option<int>("--nodes")
         {
-            Description = "The number of hosts that run it: node1, node2, … Default: 3.",
+            Description = "The number of hosts that run it: node1, node2, …",
             HelpName = "N",
             DefaultValueFactory = _ => 3,
             CustomParser = NumberOption.Parser("--nodes", 1, 100),
         };
         var seeds = new Option<string>("--seeds")
         {
-            Description = "The first and the last seed. Default: 1..100.",
+            Description = "The first and the last seed.",
             HelpName = "A..B",
             DefaultValueFactory = _ => "1..100",
         };
@@ -83,7 +83,7 @@ internal static class RunCommand
         };
         var duration = new Option<double>("--duration")
         {
-            Description = "The simulated time for which faults occur. Default: 20.",
+            Description = "The simulated time for which faults occur.",
             HelpName = "SECONDS",
             DefaultValueFactory = _ => 20,
             CustomParser = NumberOption.Parser("--duration", 0.001, 1e6, "a number of seconds"),
@@ -116,27 +116,11 @@ internal static class RunCommand
             HelpName = "N",
             CustomParser = NumberOption.Parser("--reports", 0, 1000),
         };
-        var stopAfter = new Option<int>("--stop-after")
-        {
-            Description = "Start no further seeds after this many failures.",
-            HelpName = "N",
-            DefaultValueFactory = _ => int.MaxValue,
-            CustomParser = NumberOption.Parser("--stop-after", 1, int.MaxValue),
-        };
-        var jobs = new Option<int>("--jobs")
-        {
-            Description = "The number of seeds that run at once. Default: the number of processors.",
-            HelpName = "N",
-            DefaultValueFactory = _ => Environment.ProcessorCount,
-            CustomParser = NumberOption.Parser("--jobs", 1, 256),
-        };
+        var stopAfter = SweepCommand.StopAfterOption();
+        var jobs = SweepCommand.JobsOption();
         var trace = new Option<bool>("--trace") { Description = "Run the first seed only, and print its trace." };
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        seeds.Validators.Add(result =>
-        {
-            if (result.GetValueOrDefault<string>() is { } text && !SeedRange.TryParse(text, out _))
-                result.AddError($"--seeds: '{text}' is not of the form A..B with A at most B.");
-        });
+        seeds.Validators.Add(SweepCommand.RequireRange);
         environment.Validators.Add(result =>
         {
             if (result.Tokens.FirstOrDefault(each => each.Value.IndexOf('=', StringComparison.Ordinal) < 1) is { } bad)
@@ -175,6 +159,8 @@ internal static class RunCommand
                 return ExitCode.WrongUsage;
             }
 
+            foreach (var warning in ArgumentText.Warnings(options))
+                error.WriteLine(warning);
             if (options.MaxLatency is not null && !HasCalmSeed(options, range))
                 error.WriteLine("--max-latency checks nothing, because all these seeds have faults. Run more seeds.");
             try

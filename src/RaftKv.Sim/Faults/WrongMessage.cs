@@ -2,6 +2,7 @@ using Google.Protobuf;
 using RaftKv.Consensus;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
+using static RaftKv.Sim.Swarm;
 using Operation = RaftKv.Wire.Protocol.Request.Types.Operation;
 using Protocol = RaftKv.Wire.Protocol;
 
@@ -25,7 +26,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var vote = Addressed(new() { RequestVote = new() { IsTransfer = true } });
         return choose.Choose("kind", 7) switch
         {
-            0 => Any<WrongMessage>(
+            0 => Pick<WrongMessage>(
                 choose, "stream", new("nothing", []), new("half a greeting", hello[..^3]),
                 new("an HTTP request", "GET /health HTTP/1.1\r\nHost: raftkv\r\n\r\n"u8.ToArray()),
                 new("an HTTP response", "HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray()),
@@ -49,10 +50,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         }
     }
 
-    private static T Any<T>(IDecisions choose, string what, params T[] choices) =>
-        choices[choose.Choose(what, choices.Length)];
-
-    private static byte[] WrongGreeting(IDecisions choose) => Any(
+    private static byte[] WrongGreeting(IDecisions choose) => Pick(
         choose, "greeting",
         Greeting(hello => hello.OldestVersion = hello.NewestVersion + 1),
         Greeting(hello => (hello.OldestVersion, hello.NewestVersion) = (900, 901)),
@@ -68,7 +66,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
     {
         byte[][] administration = [[0x79, .. new byte[8]], [0x1A, 5], [0x1A, 1, 0xFF], [0x12, 3, 0x0A, 1, 0xFF]];
         byte[][] commands = [[0x0A, 1, 0xFF], [0x0A, 2, 0x12, 5], [0x0A, 2, 0x08, 0xFF]];
-        return Any(
+        return Pick(
             choose, "malformed request",
             [
                 .. administration.Select(body => Framed(FrameKind.Request, ServiceId.Administration, body)),
@@ -80,10 +78,10 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
     private static Protocol.PeerMessage Impossible(IDecisions choose)
     {
         var members = ConfigurationCodec.Encode(new Configuration([new(new NodeId(1), "n1", MemberRole.Voter)]));
-        var damaged = Any<byte[]>(
+        var damaged = Pick<byte[]>(
             choose, "members", [], members[..^1], [.. members, 0], [.. members[..^1], 0xFF],
             [.. members[..5], 9, .. members[6..]], [.. members[..19], 9, .. members[20..]]);
-        return Any(
+        return Pick(
             choose, "message", new() { From = 50, RequestVote = new() { IsTransfer = true } }, new(),
             new() { From = -50, RequestVote = new() },
             new() { RequestVote = new() { LastLogTerm = Term + 1 } },
@@ -116,17 +114,14 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var (nested, how) = (get, (Protocol.Command.Types.Consistency)choose.Choose("consistency", 4));
         for (var depth = 0; depth < 20; depth++)
             nested = Transaction(nested);
-        var wrongCompare = new Protocol.Compare { Range = new() { Limit = -1 } };
         Protocol.Request[] requests =
         [
             new(get) { Operation = (Operation)99 }, new(get) { Scan = new() }, new(get) { Options = -1 }, nested,
             Transaction(new() { Operation = Operation.OpenSession }),
-            new(get) { Forbidden = { new Protocol.Scan { Limit = -1 } } },
-            new() { Operation = Operation.Transaction, Transaction = new() { Compares = { wrongCompare } } },
             new() { Operation = Operation.Scan, Scan = new() { Limit = -1 } },
             new() { Operation = Operation.Scan, Scan = new() { Revision = -1 } },
         ];
-        return Any(
+        return Pick(
             choose, "command",
             [
                 .. requests.Select(request => Command(new() { Request = request, Consistency = how })),
@@ -145,7 +140,7 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
         var add = new Protocol.MemberChange { Kind = Protocol.MemberChange.Types.Kind.AddLearner, Id = 99 };
         var remove = new Protocol.MemberChange { Kind = Protocol.MemberChange.Types.Kind.Remove, Id = 99 };
         var far = new Protocol.MemberChange(add) { Address = "n99" };
-        return Framed(FrameKind.Request, ServiceId.Administration, Any(
+        return Framed(FrameKind.Request, ServiceId.Administration, Pick(
             choose, "administration", new(), new() { Transfer = new() { Successor = -1 } },
             new() { ReadSnapshot = new() { Offset = -1 } }, Changes([new() { Id = 1 }]),
             Changes([new(add) { Address = "n\n99" }]), Changes(Enumerable.Repeat(add, 300)), Changes([add]),

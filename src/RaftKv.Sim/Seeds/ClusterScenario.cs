@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -6,27 +7,39 @@ namespace RaftKv.Sim;
 /// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
 internal sealed class ClusterScenario : Scenario<SeedConfiguration>
 {
-    private ClusterScenario()
+    /// <summary>One in this many seeds with plain Clerks hosts a class instead.</summary>
+    private const int SeedsPerClass = 16;
+
+    private readonly ClassUnderTest? _tested;
+    private readonly Action<SimWorld, SimCluster>? _watch;
+
+    /// <param name="tested">The class that all seeds host; null: they test the store.</param>
+    /// <param name="watch">Gets each cluster before it starts. It must not change the run.</param>
+    public ClusterScenario(ClassUnderTest? tested = null, Action<SimWorld, SimCluster>? watch = null)
     {
+        _tested = tested;
+        _watch = watch;
     }
 
     public static ClusterScenario Instance { get; } = new();
 
-    internal override string Name => "cluster";
+    internal override string Name => _tested?.Class.Name ?? "cluster";
 
-    internal override string Command => ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --";
+    internal override string Command =>
+        _tested is null ? ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --" : base.Command;
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
-    internal override IReadOnlyList<string> Focuses { get; } = ["consensus", "etcd", "operations", "operator"];
+    internal override IReadOnlyList<string> Focuses =>
+        _tested is null ? ["consensus", "etcd", "operations", "operator"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
-        { Etcd: not null } => "etcd",
         { Operator: not null } => "operator",
+        { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",
         _ => "consensus",
     };
@@ -42,13 +55,23 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
             }
             : base.NetworkOf(settings);
 
-    protected override SeedConfiguration Draw(IDecisions choose) => SeedKinds.Draw(choose);
+    protected override SeedConfiguration Draw(IDecisions choose)
+    {
+        var drawn = SeedKinds.Draw(choose);
+        while (_tested is not null && FocusOf(drawn) != "consensus")
+            drawn = SeedKinds.Draw(choose);
+        var hostsClass = FocusOf(drawn) == "consensus"
+            && (_tested is not null || choose.Choose("class", SeedsPerClass) == 0);
+        return hostsClass ? drawn with { HostsClass = true } : drawn;
+    }
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
         try
         {
-            new Simulation(run, settings).Run();
+            var simulation = new Simulation(run, settings, _tested);
+            _watch?.Invoke(run.World, simulation.Cluster);
+            simulation.Run();
         }
         finally
         {

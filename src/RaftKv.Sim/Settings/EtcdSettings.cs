@@ -98,7 +98,7 @@ internal sealed record EtcdSettings
                     SessionTimeout = TimeSpan.FromSeconds(Pick(choose, "session time-out", 600, 600, 600, 3)),
                     // All users are one value.
                     MaxValueBytes = mix.Users == 0 && Often(choose, "short values") ? 100 : 1 << 20,
-                    MaxScanItems = Pick(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
+                    MaxScanItems = Pick<int>(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
                     MaxScanBytes = Pick(choose, "page bytes", 1 << 20, 1 << 20, keys > FewKeys ? 2000 : 20),
                 },
             },
@@ -111,6 +111,25 @@ internal sealed record EtcdSettings
         {
             Raft = drawn.Raft with { SnapshotBytesPerSecond = 0 },
             Storage = drawn.Storage with { SnapshotChunkBytes = 64 * 1024, SnapshotLogPercent = 50 },
+        };
+    }
+
+    /// <summary>Replaces the Clerks of an operator's seed. The members are left to the operator.</summary>
+    public static SeedConfiguration DrawForOperator(SeedConfiguration drawn, IDecisions choose)
+    {
+        var mix = EtcdMix.Draw(choose) with { Members = 0 };
+        return drawn with
+        {
+            Etcd = new EtcdSettings
+            {
+                Limits = DrawLimits(choose, drawn.ElectionTimeout, drawn.Workload.Keys),
+                // With etcd's flags, the operator calls the members without a login.
+                Mix = drawn.Operator!.UsesEtcdFlags ? mix with { Users = 0 } : mix,
+                Window = Pick(choose, "window", 1, 3, 1000),
+            },
+            Operations = null,
+            Workload = drawn.Workload with { ThinkTime = drawn.ElectionTimeout, ReadProbeEvery = default },
+            Storage = drawn.Storage with { MaxHistoryBytes = 1 << 26 },
         };
     }
 

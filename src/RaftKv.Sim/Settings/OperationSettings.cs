@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Swarm;
@@ -190,7 +189,7 @@ internal sealed record OperationSettings
     };
 
     /// <summary>The users are one value, which needs room. The model's pages do not count it.</summary>
-    private static SeedConfiguration WithUsers(SeedConfiguration old) => old with
+    public static SeedConfiguration WithUsers(SeedConfiguration old) => old with
     {
         Operations = old.Operations! with
         {

@@ -29,7 +29,7 @@ internal static class ClerkArguments
                 if (!request.IsOfEtcd)
                     ArgumentOutOfRangeException.ThrowIfNegative(request.Lease, nameof(request));
                 break;
-            case { Operation: KvOperation.Alarm, IsOfEtcd: true }:
+            case { Operation: KvOperation.Alarm, IsOfEtcd: true } or { IsOfClass: true }:
                 break;
             case { Operation: KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession }
                 or { Operation: > KvOperation.Watch }:

@@ -120,6 +120,19 @@ internal sealed class ClerkWorkload : IWorkload
         }
     }
 
+    /// <summary>Starts a client that runs only what it is told. Its answers are checked like all others.</summary>
+    public StoreClient AddGuest(string name, int number)
+    {
+        var guest = new StoreClient(_world, _cluster, _configuration, name, number)
+        {
+            Mix = _mixes[GroupId.First],
+            IsAuditor = true,
+        };
+        _clients.Add(guest);
+        guest.Start();
+        return guest;
+    }
+
     public Func<bool> Visit(string name)
     {
         var open = _mixes.Count;
@@ -142,6 +155,8 @@ internal sealed class ClerkWorkload : IWorkload
 
         return () => open == 0;
     }
+
+    public void Excuse(KvRequest request) => Store.Excuse(request);
 
     public void Judge()
     {
@@ -202,7 +217,7 @@ internal sealed class ClerkWorkload : IWorkload
     {
         var store = new CheckedStore(_world, _configuration, shards: groups.Count - 1)
         {
-            History = hasHistory ? new CheckedHistory(_run, _cluster.Situations) : null,
+            History = hasHistory ? new CheckedHistory(_run) : null,
             Users = _users,
         };
         if (store.History is not null)

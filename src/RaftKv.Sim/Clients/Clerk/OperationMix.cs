@@ -45,7 +45,8 @@ internal sealed class OperationMix
 
         var moves = store.IsSharded && configuration.Operator is null ? 3 : 0;
         // Only a member may send this, and a network without certificates takes a client for one.
-        var etcd = !store.IsSharded && configuration.Operator is { UsesEtcdFlags: false } ? 8 : 0;
+        var hasCertificates = store.Users is not null || configuration.Operator is { UsesEtcdFlags: true };
+        var etcd = !store.IsSharded && configuration.Operator is not null && !hasCertificates ? 8 : 0;
         var mix = configuration.Workload.Mix;
         _weightsWithoutHistory = Plain(mix with { Past = 0, Locks = 0 });
         _weightsWithoutRoot = WithoutRoot();
@@ -125,6 +126,7 @@ internal sealed class OperationMix
             (4 * settings.Watches, _watches.PollAsync), (3 * settings.Watches, _watches.StreamAsync),
             (1 + (3 * leases), _leases.GrantAsync), (leases, _leases.KeepAsync),
             (leases + (3 * locks), LeaseOperations.RevokeAsync), (2 * leases, LeaseOperations.ReadAsync),
+            (Store.IsSharded ? 0 : leases / 2, LeaseOperations.HoldAsync),
             (Store.IsSharded ? 1 : 20 * locks, Locks.LockAsync),
             (2 * administration, servers.TransferAsync), (2 * administration, servers.GetMembersAsync),
             (3 * administration, servers.GetStatusAsync), (2 * administration, servers.ReadSnapshotAsync),
