@@ -29,8 +29,9 @@ internal static class Failures
     public static EtcdException LearnerNotInSync() => EtcdException.Of(
         GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader");
 
-    public static EtcdException NotEnoughMembers() => EtcdException.Of(
-        GrpcStatus.FailedPrecondition, "re-configuration failed due to not enough started members");
+    /// <summary>etcd sends this text without the code that its list of errors has for it.</summary>
+    public static EtcdException NotEnoughMembers() =>
+        EtcdException.Of(GrpcStatus.Unknown, "re-configuration failed due to not enough started members");
 
     /// <summary>The failure of a call whose request to the store has failed.</summary>
     /// <remarks>After "no leader", clients end their watches. So it must not stand for overload.</remarks>

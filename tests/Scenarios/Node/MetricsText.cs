@@ -28,7 +28,9 @@ internal sealed partial class MetricsText
             {
                 Assert.Equal(name, declared.Groups[1].Value);
                 type = declared.Groups[2].Value;
-                Assert.Equal(type == "counter", name.EndsWith("_total", StringComparison.Ordinal));
+                // etcd has given some of its gauges the ending of a counter.
+                if (!name.StartsWith("etcd_debugging_", StringComparison.Ordinal))
+                    Assert.Equal(type == "counter", name.EndsWith("_total", StringComparison.Ordinal));
             }
             else
             {

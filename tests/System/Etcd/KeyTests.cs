@@ -114,8 +114,8 @@ public sealed class KeyTests(EtcdNode node) : IClassFixture<EtcdNode>
             var content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
             var response = await http.PostAsync(new Uri($"http://{node.Endpoint}/v3/kv/put"), content);
             var text = await response.Content.ReadAsStringAsync();
-            Assert.Contains("\"revision\": \"", text, StringComparison.Ordinal);
-            Assert.Equal(i > 0, text.Contains("\"prev_kv\": {", StringComparison.Ordinal));
+            Assert.Contains("\"revision\":\"", text, StringComparison.Ordinal);
+            Assert.Equal(i > 0, text.Contains("\"prev_kv\":{", StringComparison.Ordinal));
         }
     }
 

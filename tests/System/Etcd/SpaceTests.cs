@@ -52,7 +52,7 @@ public sealed class SpaceTests
             var (_, raised) = await node.PostAsync(
                 "v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"7","alarm":"CORRUPT"}""");
 
-            Assert.Contains("""[ { "memberID": "7", "alarm": "CORRUPT" } ]""", raised, StringComparison.Ordinal);
+            Assert.Contains("""[{"memberID":"7","alarm":"CORRUPT"}]""", raised, StringComparison.Ordinal);
             var failure = await Assert.ThrowsAsync<GrpcFailure>(() => node.DeleteAllAsync("ready"));
             Assert.Equal("15 etcdserver: corrupt cluster", failure.Message);
             var (status, text) = await GetAsync(node, "/readyz");
