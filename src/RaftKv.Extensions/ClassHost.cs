@@ -125,7 +125,7 @@ internal sealed partial class ClassHost(
             throw new IOException($"Nothing has changed, because entry {entry.Index} would be lost: {entry.Problem}");
         await recovery.CompleteAsync(platform.Entropy);
         LogRecovered(_log, server.Replica.Raft.Id, recovery.HighestId.Value);
-        _ = Task.Run(lifetime.StopApplication);
+        lifetime.ApplicationStarted.Register(lifetime.StopApplication);
     }
 
     /// <summary>Runs an action on the loop. A fault may stop the loop, and then the action never ends.</summary>

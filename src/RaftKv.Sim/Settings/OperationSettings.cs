@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Swarm;

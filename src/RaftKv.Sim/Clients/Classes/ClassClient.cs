@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
@@ -7,6 +8,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Workload;
 
 /// <summary>A host whose Clerk calls a replicated class at random times, so that calls overlap.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "Close disposes the Clerk on its loop.")]
 internal sealed class ClassClient : RepeatingFaults
 {
     private readonly SimCluster _cluster;
