@@ -14,8 +14,13 @@ internal static class PlayCommand
         var run = ScheduleArgument.Create(ClusterScenario.Instance);
         run.Arity = ArgumentArity.ZeroOrOne;
         run.Description = "The seed or schedule to open. Default: three servers, and no faults but yours.";
-        var lesson = new Option<string?>("--lesson") { Description = "Begin with this lesson." };
-        lesson.AcceptOnlyFromAmong([.. Lesson.All.Select(each => each.Name)]);
+        string[] names = [.. Lesson.All.Select(each => each.Name)];
+        var lesson = new Option<string?>("--lesson")
+        {
+            Description = $"Begin with a lesson: {string.Join(", ", names)}.",
+            HelpName = "NAME",
+        };
+        lesson.AcceptOnlyFromAmong(names);
         var port = new Option<int>("--port")
         {
             Description = "The port on 127.0.0.1. Default: a free one.",
