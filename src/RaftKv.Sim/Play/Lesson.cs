@@ -107,14 +107,17 @@ internal sealed record Lesson
 
     private static TimeSpan? CueOf(string words, Film film, TimeSpan from) => film.Sentences
         .Find(each => each.At >= from && each.At < from + _patience
-            && each.Text.Contains(words, StringComparison.Ordinal))?.At;
+            && words.Split('|').Any(choice => each.Text.Contains(choice, StringComparison.Ordinal)))?.At;
 
     private static TimeSpan RoundedDown(TimeSpan time) => new(time.Ticks / _instant.Ticks * _instant.Ticks);
 
     /// <summary>A step of a lesson.</summary>
     internal sealed record Step
     {
-        /// <summary>Words of the sentence that the step waits for; null: it follows the step before it.</summary>
+        /// <summary>
+        /// Words of the sentence that the step waits for; null: it follows the step before it. Words after a | name
+        /// what a server with a planted bug does instead.
+        /// </summary>
         public string? After { get; init; }
 
         /// <summary>A further delay. A few milliseconds let new messages leave their sender in the picture.</summary>

@@ -228,5 +228,7 @@ addEventListener('resize', draw);
 addEventListener('hashchange', () => open(location.hash.slice(1)));
 connectClient(user);
 showTips();
-open(location.hash.slice(1));
+// If the address names a lesson that cannot be opened, the page stays usable with the run of the command line.
+open('');
+if (location.hash.length > 1) open(location.hash.slice(1));
 requestAnimationFrame(onFrame);
