@@ -210,12 +210,20 @@ internal sealed class BrokerCalls(int seed) : GeneratedCalls(seed)
         _consumed.Add(queue);
     }
 
-    /// <summary>A queue answers after it has done its earlier work. Dead letters reach their queue last.</summary>
-    private async Task<string> RestAsync()
+    /// <summary>Dead letters reach their queue last.</summary>
+    private async Task<List<string>> LengthsAsync()
     {
         var lengths = new List<string>();
         foreach (var queue in _queues.OrderBy(queue => queue == Dead))
             lengths.Add($"{queue} {await _channel.MessageCountAsync(queue)}");
+        return lengths;
+    }
+
+    private async Task<string> RestAsync()
+    {
+        // A queue of RabbitMQ may tell its length before it has taken an earlier message. The second answer has it.
+        _ = await LengthsAsync();
+        var lengths = await LengthsAsync();
         // The client calls the consumers of a channel in order, so this one is the last.
         var isCalled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var last = new AsyncEventingBasicConsumer(_channel);
