@@ -1,5 +1,4 @@
 using RaftKv.Scenarios.Documents;
-using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
 using Xunit.Abstractions;
