@@ -21,7 +21,12 @@ public sealed class PostgresTests
     [PostgresFact]
     public void Transactions_survive_faults_and_some_commits_lose_their_answer()
     {
-        var lines = RunTwice("transfers", FaultKinds.All, seeds: 5).SelectMany(LinesOf).ToList();
+        var results = RunTwice("transfers", FaultKinds.All, seeds: 5);
+
+        // Further seeds run only while a case is missing.
+        using var workers = new SharedWorkers();
+        var further = workers.Trace(OptionsOf("transfers", FaultKinds.Connections), seeds: 30);
+        var lines = results.Concat(further).SelectMany(LinesOf);
         Assert.Contains(lines, line => line.Contains("the failed commit has taken place"));
         Assert.Contains(lines, line => line.Contains("deadlock detected"));
     }
@@ -103,16 +108,18 @@ public sealed class PostgresTests
         string[] Servers() => Directory.GetDirectories(temp.FullName, "raftkv-sim-postgres.*");
     }
 
+    private static ProgramOptions OptionsOf(string program, FaultKinds faults) => new()
+    {
+        Services = [ServiceOptions.Postgres("db")],
+        Client = SampleRunTests.ProgramOf("tests/Fixtures/Databases"),
+        ClientArguments = program,
+        Faults = faults,
+    };
+
     /// <summary>Runs seeds that must pass, and then again in the opposite order.</summary>
     private static List<SeedResult> RunTwice(string program, FaultKinds faults, int seeds)
     {
-        var options = new ProgramOptions
-        {
-            Services = [ServiceOptions.Postgres("db")],
-            Client = SampleRunTests.ProgramOf("tests/Fixtures/Databases"),
-            ClientArguments = program,
-            Faults = faults,
-        };
+        var options = OptionsOf(program, faults);
         using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
         var results = Enumerable.Range(1, seeds)
             .Select(seed => worker.Run(options.ScheduleOf((ulong)seed), TextWriter.Null, recordsIncidents: false))
