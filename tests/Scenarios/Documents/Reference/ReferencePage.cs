@@ -38,7 +38,7 @@ internal static partial class ReferencePage
         ["Usage"] = "Wrong usage, options or input. A retry does not help.",
         ["Violation"] = "A property is violated, or the simulator failed.",
         ["WrongUsage"] = "Wrong usage, or a file that cannot be used.",
-        ["Undecided"] = "No verdict within the limits.",
+        ["Undecided"] = "Undecided: a limit ended the check.",
         ["Linearizable"] = "The history is linearizable, or the command succeeded.",
         ["Illegal"] = "The history is not linearizable.",
         ["BadInput"] = "Wrong usage, or a file that cannot be read.",
