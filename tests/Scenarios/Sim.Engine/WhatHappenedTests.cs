@@ -72,7 +72,7 @@ public sealed class WhatHappenedTests : IDisposable
     {
         var scenario = new Scripted(run =>
         {
-            var history = new RaftKv.Sim.Workload.CheckedHistory(run, new Situations());
+            var history = new RaftKv.Sim.Workload.CheckedHistory(run);
             var put = new ClerkOperation(1, KvRequest.Put("x", "1"u8.ToArray()));
             var get = new ClerkOperation(1, KvRequest.Get("x"));
             var writer = history.ObserverOf(1, null!);
