@@ -38,8 +38,9 @@ public sealed partial class ReadingTests
     [Theory]
     [MemberData(nameof(UsersPages))]
     public void Only_the_page_on_testing_names_tests(string page) =>
-        Assert.Empty(TestClass().Matches(Repository.Read(page)).Select(name => name.Groups[1].Value)
-            .Where(name => Repository.Tests.Contains(name) && !IsSample(name)));
+        Assert.DoesNotContain(
+            TestClass().Matches(Repository.Read(page)).Select(name => name.Groups[1].Value),
+            name => Repository.Tests.Contains(name) && !IsSample(name));
 
     [Fact]
     public void The_README_links_to_every_page_of_the_manual() =>
