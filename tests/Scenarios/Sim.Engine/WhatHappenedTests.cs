@@ -3,7 +3,6 @@ using RaftKv.Client;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Sim;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Faults;
