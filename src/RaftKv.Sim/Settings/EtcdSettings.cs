@@ -70,7 +70,7 @@ internal sealed record EtcdSettings
                 AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
                 ChangesMembers = changesMembers,
                 HasAllKeys = choose.Choose("all keys", 3) == 2,
-                EventMemoryBytes = Pick(choose, "event memory", 0, 0, 0, 1, 1_000),
+                EventMemoryBytes = Pick(choose, "event memory", 0, 0, 1, 1, 1_000),
             },
             Faults = cluster.Faults with { Duration = duration },
             // All clocks would skip the time of every lease and token.

@@ -132,6 +132,9 @@ internal static class KeyOperations
         {
             var page = await job.CallAsync(
                 KvRequest.Scan(range), () => job.Clerk.ScanAsync(range, job.Token), IsPageOf);
+            job.Require(
+                page.Count == 0 || page.Count >= page.Items.Count, "a method does what it says",
+                $"a page has {page.Items.Count} of {page.Count} keys");
             if (page.Next is not { } next)
                 return;
             job.Client.Reach(page.Items.Count != range.Limit, Checks.Situation.PageCutShort);

@@ -102,7 +102,9 @@ internal sealed class KeyRequests(Operation operation)
     /// <summary>Draws a compaction that leaves the changes after a revision, or that fails.</summary>
     public CompactionRequest Compaction(long witnessed) => new()
     {
-        Revision = witnessed - operation.Pick(0, 0, 0, 1, 3, 10) is > 1 and var revision ? revision : 1_000_000,
+        Revision = witnessed - operation.Pick(0, 0, 0, 1, 3, 10) is > 1 and var revision
+            ? revision
+            : operation.Pick(1_000_000, -1),
         Physical = operation.OneIn(2),
     };
 

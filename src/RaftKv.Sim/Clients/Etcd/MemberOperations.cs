@@ -47,7 +47,7 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
         var learner = members.FirstOrDefault(each => each.IsLearner) ?? member;
         var isNewcomer = member.PeerURLs[0] == $"http://{operation.Notes.Newcomer?.Address}";
         // An addition that arrives after its member's removal would add a server that never runs.
-        IMessage? change = operation.Choose(operation.Notes.Settings.ChangesMembers ? 8 : 1) switch
+        IMessage? change = operation.Choose(operation.Notes.Settings.ChangesMembers ? 10 : 1) switch
         {
             0 when AreMembersFixed && operation.OneIn(2) => operation.Pick<IMessage>(
                 new MemberPromoteRequest { ID = member.ID },

@@ -12,7 +12,22 @@ internal static class RangeOperations
             SortOrder: RangeRequest.Types.SortOrder.None,
             MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0,
         };
+        if (!mayStream && range.SortOrder != RangeRequest.Types.SortOrder.Ascend && operation.OneIn(10))
+        {
+            await RequireRefusalAsync(operation, range);
+            return;
+        }
+
         var path = mayStream && operation.OneIn(4) ? MethodPaths.RangeStream : null;
         await operation.CallAsync(range, await operation.LogInAsync(), path);
+    }
+
+    /// <summary>A stream neither sorts nor filters. The model knows only Range, so it does not see this call.</summary>
+    private static async Task RequireRefusalAsync(Operation operation, RangeRequest range)
+    {
+        var call = await operation.CallAsync(range, Login.Root, MethodPaths.RangeStream);
+        operation.Notes.Calls.Remove(call);
+        if (call.Response is not null)
+            operation.Notes.World.Fail("invalid requests are rejected", $"{call} streams a sorted or filtered range");
     }
 }
