@@ -67,7 +67,7 @@ internal static class Differences
             "ends after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
             "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
-            + "memory](operations.md#memory-and-disk). A call that has written says \"the request was applied\""),
+            + "memory](sizing.md#memory-and-disk). A call that has written says \"the request was applied\""),
         new("a watch of many old events", "one response, which may exceed the client's limit",
             "responses of about 1 MiB, each with whole revisions"),
         new("progress of idle watches", "every 10 minutes",
@@ -82,7 +82,7 @@ internal static class Differences
         new("ids of members", "differ between clusters",
             "repeat in other clusters, and follow from the id that `raftkv` commands take"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits keys, values and history, as [the memory](operations.md#how-much-memory-a-store-needs) may do"
+            "limits keys, values and history, as [the memory](sizing.md#how-much-memory-a-store-needs) may do"
             + " earlier. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
