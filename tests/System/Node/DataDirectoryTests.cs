@@ -46,7 +46,8 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Contains("has 3 shards", await RunAsync(ExitCode.Usage, [.. restore, "--shards", "2"]));
         string[] ofEtcd = ["snapshot", "restore", backup, "--data-dir", _directory.File("new")];
         Assert.Contains("`raftkv etcd` needs one group", await RunAsync(ExitCode.Usage, ofEtcd));
-        Assert.Contains("share --data-dir", await RunAsync(ExitCode.Usage, [.. ofEtcd, "--wal-dir", "log"]));
+        await RunAsync(ExitCode.Usage, [.. ofEtcd, "--wal-dir", _directory.File("log")]);
+        Assert.False(Directory.Exists(_directory.File("log")));
         await RunAsync(ExitCode.Good, restore);
         Assert.Contains("shard 3 ", await RunAsync(ExitCode.Good, ["recover", .. Flags("old")]));
         Assert.Contains(

@@ -102,16 +102,17 @@ internal static class SnapshotCommand
             if (by == 0 && parsed.GetValue(compacts))
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
             var disablesAuth = parsed.GetValue(disableAuth);
-            ofEtcd.AssignLogDirectory(parsed, options);
             if (isOfEtcd)
             {
                 RequireFit(options, founders, shards: 0);
+                ofEtcd.AssignLogDirectory(parsed, options);
                 await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
                     .RestoreAsync(options, founders, by, disablesAuth);
             }
             else
             {
                 RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
+                ofEtcd.AssignLogDirectory(parsed, options);
                 using var progress = new BackupProgress(output, "restoring");
                 await DataDirectory.CreateAsync(
                     options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) => StoreBackup.RestoreAsync(
