@@ -19,6 +19,9 @@ internal sealed record EtcdModel
 
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
 
+    /// <summary>Whether a compare of an unknown kind is an error. It is in RaftKv, and not in etcd.</summary>
+    public bool RefusesUnknownCompares { get; init; }
+
     /// <summary>Whether a request changes nothing, whatever the state.</summary>
     public static bool IsReadOnly(IMessage request) => KeyCalls.PartsOf(request).All(part =>
         part is RangeRequest or TxnRequest or Compare or LeaderRequest or LeaseKeepAliveRequest
@@ -61,7 +64,7 @@ internal sealed record EtcdModel
 
     private EtcdError? Refusal(EtcdState state, Caller? caller, IMessage request)
     {
-        if (RequestForm.Refusal(request, MaxOperations) is { } malformed)
+        if (RequestForm.Refusal(request, MaxOperations, RefusesUnknownCompares) is { } malformed)
             return malformed;
 
         // Only a write has a size limit. etcd checks it after the token, and before the permissions.

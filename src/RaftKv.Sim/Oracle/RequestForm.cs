@@ -6,16 +6,15 @@ namespace RaftKv.Sim.Oracle;
 /// <summary>The checks that etcd makes of a request before it looks at the caller or at the keys.</summary>
 internal static class RequestForm
 {
-    public static EtcdError? Refusal(IMessage request, int maxOperations) =>
+    public static EtcdError? Refusal(IMessage request, int maxOperations, bool refusesUnknownCompares = false) =>
         Malformed(request, maxOperations) ?? request switch
         {
             TxnRequest txn when WritesOf(txn.Success) is null || WritesOf(txn.Failure) is null =>
                 EtcdError.DuplicateKey,
-            TxnRequest txn when HasUnknownCompare(txn) => EtcdError.InvalidCompare,
+            TxnRequest txn when refusesUnknownCompares && HasUnknownCompare(txn) => EtcdError.InvalidCompare,
             _ => null,
         };
 
-    /// <summary>This refusal is RaftKv's own. Only a newer client could send such a compare.</summary>
     private static bool HasUnknownCompare(TxnRequest txn) =>
         txn.Compare.Any(compare => !Enum.IsDefined(compare.Result) || !Enum.IsDefined(compare.Target))
         || txn.Success.Concat(txn.Failure).Any(inner => inner.RequestTxn is { } nested && HasUnknownCompare(nested));

@@ -12,7 +12,11 @@ internal sealed class StoreRules(SeedConfiguration configuration)
     private static readonly Caller _root = new(Accounts.Root);
     private static readonly EtcdError[] _errorsOfKeys = [EtcdError.EmptyKey, EtcdError.LeaseNotFound];
 
-    private readonly EtcdModel _model = new() { MaxOperations = configuration.Etcd!.Limits.MaxTransactionOperations };
+    private readonly EtcdModel _model = new()
+    {
+        MaxOperations = configuration.Etcd!.Limits.MaxTransactionOperations,
+        RefusesUnknownCompares = true,
+    };
 
     /// <summary>Whether the model knows a request, and the request may change its state.</summary>
     public static bool Writes(IMessage request) => Knows(request) && !EtcdModel.IsReadOnly(request);
@@ -21,7 +25,8 @@ internal sealed class StoreRules(SeedConfiguration configuration)
     public static bool Knows(IMessage request) => MethodPaths.Of(request).Split('/')[1] is "etcdserverpb.KV"
         or "etcdserverpb.Lease" or "etcdserverpb.Auth" or "v3lockpb.Lock" or "v3electionpb.Election";
 
-    public bool IsMalformed(IMessage request) => RequestForm.Refusal(request, _model.MaxOperations) is not null;
+    public bool IsMalformed(IMessage request) =>
+        RequestForm.Refusal(request, _model.MaxOperations, _model.RefusesUnknownCompares) is not null;
 
     /// <summary>The least true time in which the servers' clocks count some seconds.</summary>
     public long ShortestTicks(long seconds) =>
