@@ -51,13 +51,14 @@ internal static class KeyOperations
     {
         var (clerk, key, text) = (job.Clerk, job.Draw.Key(), job.Draw.Text());
         var (value, isText) = (Encoding.UTF8.GetBytes(text), job.Draw.OneIn(2));
+        // A call with text must send the request with bytes, and the other way round.
         return job.Draw.OneIn(2)
             ? job.CallAsync(
-                KvRequest.Put(key, value),
+                isText ? KvRequest.Put(key, value) : KvRequest.Put(key, text),
                 () => isText ? clerk.PutAsync(key, text, job.Token) : clerk.PutAsync(key, value, job.Token),
                 (revision, result) => revision == result.Revision)
             : job.CallAsync(
-                KvRequest.Append(key, value),
+                isText ? KvRequest.Append(key, value) : KvRequest.Append(key, text),
                 () => isText ? clerk.AppendAsync(key, text, job.Token) : clerk.AppendAsync(key, value, job.Token),
                 (revision, result) => revision == result.Revision);
     }
@@ -79,7 +80,9 @@ internal static class KeyOperations
         var (key, text, isText) = (job.Draw.Key(), job.Draw.Text(), job.Draw.OneIn(2));
         var (expected, value) = (job.Draw.Expected(key), Encoding.UTF8.GetBytes(text));
         return job.CallAsync(
-            KvRequest.CompareAndSwap(key, expected, value),
+            isText
+                ? KvRequest.CompareAndSwap(key, expected, value)
+                : KvRequest.CompareAndSwap(key, TextOf(expected), text),
             () => isText
                 ? job.Clerk.CompareAndSwapAsync(key, TextOf(expected), text, job.Token)
                 : job.Clerk.CompareAndSwapAsync(key, expected, value, job.Token),

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Sim.Workload;
 
@@ -16,7 +17,7 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
     private readonly WorkloadSettings _settings = configuration.Workload;
 
     /// <summary>The highest revision that a stale read has got from each incarnation of a server.</summary>
-    private readonly Dictionary<(string Server, int Generation), long> _shown = [];
+    private readonly Dictionary<KvServer, long> _shown = [];
 
     public Task PutAsync(Job job)
     {
@@ -89,12 +90,14 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
     private async Task ReadStaleAsync(Job job)
     {
         var address = job.Draw.Any([.. job.Client.Servers]);
-        var host = cluster.Hosts.First(each => each.Name == address);
-        var incarnation = (address, host.Generation);
-        var floor = _shown.GetValueOrDefault(incarnation);
+        var (position, host) = cluster.Hosts.Index().First(each => each.Item.Name == address);
+        // A side group also restarts while its process goes on.
+        var incarnation = cluster.ServersOn(position).FirstOrDefault(server => server.Group == job.Client.Group);
+        var generation = host.Generation;
+        var floor = incarnation is null ? 0 : _shown.GetValueOrDefault(incarnation);
         job.Cancellation.CancelAfter(configuration.ElectionTimeout * 10);
         var answer = await ReadAsync(job, new ReadOptions { Consistency = ReadConsistency.Stale, Servers = [address] });
-        if (host.Generation != incarnation.Generation)
+        if (incarnation is not { Replica.IsStopped: false } || host.Generation != generation)
             return;
         job.Require(
             answer.Revision >= floor, "stale reads of one server do not go back",

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
@@ -167,6 +168,12 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         _ => KvRequest.Scan(new KvScan { Prefix = new string('z', Limits.MaxKeyBytes + 1) }),
     };
 
+    /// <summary>The overload for text gets the values of an even length.</summary>
+    private static KvCompare CompareValue(KvKey key, KvRelation relation, ReadOnlyMemory<byte> value) =>
+        value.Length % 2 == 0 && Utf8.IsValid(value.Span)
+            ? KvCompare.Of(key, relation, Encoding.UTF8.GetString(value.Span))
+            : KvCompare.Of(key, relation, value);
+
     private static KvRequest Within(int transactions, KvRequest request) =>
         transactions == 0 ? request : KvRequest.Transact(new([], [Within(transactions - 1, request)], []));
 
@@ -186,7 +193,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
             (KvTarget.Value, 0L), (KvTarget.Version, item.Version), (KvTarget.CreateRevision, item.CreateRevision),
             (KvTarget.ModRevision, item.ModRevision), (KvTarget.Lease, item.Lease));
         var compare = target != KvTarget.Value ? KvCompare.Of(key, target, relation, number + Any(0, 0, 1, -1))
-            : Expected(key) is { } value ? KvCompare.Of(key, relation, value)
+            : Expected(key) is { } value ? CompareValue(key, relation, value)
             : new KvCompare(key, null) { Relation = relation };
         return OneIn(5) ? compare with { Key = "", Range = Outside(Range()) } : compare;
     }
