@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Scenarios.Documents;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -9,7 +10,16 @@ namespace RaftKv.Scenarios.Node;
 [Collection(nameof(RealProcesses))]
 public sealed class TerminalTests : IDisposable
 {
-    private static readonly string[] _simulator = ["dotnet", typeof(RaftKv.Sim.Simulation).Assembly.Location];
+    // The copy beside the tests lacks the libraries that the tests get from ASP.NET Core.
+    private static readonly string[] _simulator =
+    [
+        "dotnet",
+        Path.Combine(
+            Repository.Root, "src/RaftKv.Sim",
+            Path.GetRelativePath(Path.Combine(Repository.Root, "tests/System"), AppContext.BaseDirectory),
+            "RaftKv.Sim.dll"),
+    ];
+
     private static readonly string[] _checker =
         ["dotnet", typeof(HistoryChecker.Commands.CommandLine).Assembly.Location];
 

@@ -84,7 +84,7 @@ public sealed class MemberComparisonTests
         for (var i = 0; i < Calls; i++)
         {
             var list = (MemberListResponse)(await connection.CallAsync(new MemberListRequest(), tokens[0])).Response!;
-            var request = Draw(draw, list.Members);
+            var request = Draw(draw, list.Members, host: $"127.0.0.{2 + i}");
             // For the other calls, etcd 3.4 checks more before the user, or less.
             var isNarrow = draw.Chance(0.2) && request is StatusRequest or MemberListRequest or MemberRemoveRequest;
             var answer = await connection.CallAsync(request, tokens[isNarrow ? 1 : 0]);
@@ -94,13 +94,17 @@ public sealed class MemberComparisonTests
         return answers;
     }
 
-    private IMessage Draw(FieldValues draw, IList<Member> members)
+    /// <summary>
+    /// Each call needs a host of its own. etcd makes a member's id from its URL and the present second, and refuses the
+    /// id of a removed member.
+    /// </summary>
+    private IMessage Draw(FieldValues draw, IList<Member> members, string host)
     {
         var voter = members.Single(member => !member.IsLearner);
         var learner = members.FirstOrDefault(member => member.IsLearner);
         var id = draw.OneOf(voter.ID, learner?.ID ?? 2, learner?.ID ?? 2, 2UL);
         var url = draw.OneOf(
-            $"http://127.0.0.1:{_port}", $"http://127.0.0.1:{_port + 1}", voter.PeerURLs[0], "http://127.0.0.1", "x");
+            $"http://{host}:{_port}", $"http://{host}:{_port + 1}", voter.PeerURLs[0], "http://127.0.0.1", "x");
         return draw.Below(9) switch
         {
             // etcd takes only one learner.
