@@ -10,18 +10,16 @@ namespace RaftKv.Mutation;
 /// <param name="After">The changed code.</param>
 internal sealed record Mutant(int Id, string Place, string Before, string After)
 {
-    private const long DrawSeed = 1;
-
-    /// <summary>Draws a random sample with a fixed seed.</summary>
+    /// <summary>Draws a random sample that a seed decides.</summary>
     /// <remarks>
-    /// The draw depends on the file and the change, not on the line. So the sample stays almost the same when the code
-    /// changes, and the list of explained survivors stays useful.
+    /// The draw depends on the file and the change, not on the line. So the sample of a seed stays almost the same when
+    /// the code changes.
     /// </remarks>
-    public static Mutant[] Draw(IEnumerable<Mutant> mutants, int count) =>
+    public static Mutant[] Draw(IEnumerable<Mutant> mutants, int count, long seed) =>
     [
         .. mutants.GroupBy(mutant => $"{mutant.Place.Split(':')[0]}\t{mutant.Before}\t{mutant.After}")
             .SelectMany(alike => alike.Select((mutant, number) => (Mutant: mutant, Name: $"{alike.Key}\t{number}")))
-            .OrderBy(each => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(each.Name), DrawSeed))
+            .OrderBy(each => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(each.Name), seed))
             .Take(count).Select(each => each.Mutant),
     ];
 }

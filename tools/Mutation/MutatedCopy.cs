@@ -7,13 +7,15 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace RaftKv.Mutation;
 
-/// <summary>A copy of the repository, built with all mutants that compile.</summary>
+/// <summary>A copy of the repository, built with a sample of mutants.</summary>
 internal sealed partial class MutatedCopy(string directory)
 {
-    private static readonly string[] _folders = ["Consensus", "Storage"];
+    private readonly HashSet<int> _planted = [];
 
-    private readonly HashSet<int> _invalid = [];
+    /// <summary>How many mutants the code has.</summary>
+    public int Population { get; private set; }
 
+    /// <summary>The mutants that were drawn and compile, in the order of the draw.</summary>
     public IReadOnlyList<Mutant> Mutants { get; private set; } = [];
 
     /// <summary>Starts this program, built together with the mutants and the tests.</summary>
@@ -35,15 +37,13 @@ internal sealed partial class MutatedCopy(string directory)
     }
 
     /// <summary>Copies the last commit of a repository and builds it with mutants.</summary>
-    public static MutatedCopy Build(string repository, string directory)
+    public static MutatedCopy Build(string repository, string directory, int count, long draw)
     {
         var copy = new MutatedCopy(directory);
         _ = Run("git", ["clone", "--quiet", "--shared", repository, directory]);
         if (!Directory.Exists(Path.Combine(directory, "src/RaftKv")))
             throw new InvalidOperationException($"{repository} is not the root of a clone of RaftKv.");
-        copy.Mutate();
-        while (copy.LeaveOutErrors(copy.Compile("src/RaftKv")))
-            copy.Mutate();
+        copy.Plant(count, draw);
         // The reference puts this program beside the tests, where it loads them and the mutated store.
         var (tests, tool) = (Path.Combine(directory, "tests/Scenarios"), Path.Combine(directory, "tools/Mutation"));
         _ = Run("dotnet", ["add", tests, "reference", tool]);
@@ -57,14 +57,14 @@ internal sealed partial class MutatedCopy(string directory)
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false",
     ]);
 
-    private void Mutate()
+    private void Plant(int count, long draw)
     {
         File.WriteAllText(Path.Combine(directory, "src/RaftKv/MutantSwitch.cs"), """
             namespace RaftKv;
 
-            internal static class MutantSwitch
+            public static class MutantSwitch
             {
-                public static readonly bool[] Reached = new bool[100_000];
+                public static readonly bool[] Reached = new bool[200_000];
                 public static int Active;
 
                 public static bool Is(int mutant)
@@ -75,20 +75,39 @@ internal sealed partial class MutatedCopy(string directory)
             }
 
             """);
-        var mutants = new List<Mutant>();
-        var nextId = 1;
-        foreach (var file in _folders
-            .SelectMany(folder => Directory.GetFiles(Path.Combine(directory, "src/RaftKv", folder), "*.cs"))
-            .Order(StringComparer.Ordinal))
+        var sources = new Sources(directory);
+        var all = Mutate(sources);
+        var drawn = Mutant.Draw(all, count, draw);
+        _planted.UnionWith(drawn.Select(mutant => mutant.Id));
+        Mutate(sources);
+        foreach (var project in Sources.Projects)
         {
-            var original = Run("git", ["-C", directory, "show", $"HEAD:./{Path.GetRelativePath(directory, file)}"]);
-            var mutator = new Mutator(Path.GetRelativePath(directory, file), nextId, _invalid);
-            File.WriteAllText(file, mutator.Visit(CSharpSyntaxTree.ParseText(original).GetRoot())!.ToFullString());
-            mutants.AddRange(mutator.Mutants);
-            nextId = mutator.NextId;
+            while (LeaveOutErrors(Compile($"src/{project}")))
+                Mutate(sources);
         }
 
-        Mutants = mutants;
+        Population = all.Count;
+        Mutants = [.. drawn.Where(mutant => _planted.Contains(mutant.Id))];
+    }
+
+    /// <summary>Writes the planted mutants into the files.</summary>
+    /// <returns>All mutants, planted or not.</returns>
+    private List<Mutant> Mutate(Sources sources)
+    {
+        var mutants = new List<Mutant>();
+        foreach (var model in sources.Files)
+        {
+            var file = model.SyntaxTree.FilePath;
+            var name = Path.GetRelativePath(directory, file);
+            var mutator = new Mutator(name, model, mutants.Count + 1, _planted.Contains);
+            var code = mutator.Visit(model.SyntaxTree.GetRoot())!.ToFullString();
+            // A project whose files are untouched is not compiled again.
+            if (code != File.ReadAllText(file))
+                File.WriteAllText(file, code);
+            mutants.AddRange(mutator.Mutants);
+        }
+
+        return mutants;
     }
 
     /// <summary>Finds the mutants that do not compile.</summary>
@@ -108,7 +127,7 @@ internal sealed partial class MutatedCopy(string directory)
                 ? [own]
                 : [.. place.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes()
                     .Select(IdOf).OfType<int>()];
-            var added = mutants.Count(_invalid.Add);
+            var added = mutants.Count(_planted.Remove);
             if (added == 0 && errors.Length == 1)
                 throw new InvalidOperationException($"No mutant causes this error: {error.Value}");
         }

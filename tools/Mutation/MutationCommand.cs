@@ -1,20 +1,20 @@
 using System.Collections.Concurrent;
 using System.CommandLine;
-using System.Globalization;
 
 namespace RaftKv.Mutation;
 
 /// <summary>
-/// Draws mutants of the consensus core and the storage. A sweep judges all of them, and unit tests judge those that the
-/// sweep misses.
+/// Draws mutants of the code that the sweep runs. The sweep judges all of them, and unit tests can judge those that it
+/// misses.
 /// </summary>
 internal static class MutationCommand
 {
     public static int Run(string[] arguments)
     {
-        var count = Number("--mutants", 500, "How many mutants to draw.");
-        var runs = Number("--runs", 20, "How many seeds that reach a mutant it must pass to survive.");
-        var seeds = Number("--seeds", 300, "The seeds from which to take them: 1 to N.");
+        var count = Number("--mutants", 150, "How many mutants to judge.");
+        var draw = Number("--draw", 1, "Another number draws other mutants.");
+        var runs = Number("--runs", 50, "How many seeds that reach a mutant it must pass to survive.");
+        var seeds = Number("--seeds", 1000, "The seeds from which to take them: 1 to N.");
         var output = new Option<string>("--output", "-o")
         {
             Description = "The file for the table of mutants.",
@@ -22,8 +22,8 @@ internal static class MutationCommand
         };
         var tests = new Option<string>("--tests")
         {
-            Description = "The namespaces in tests/Scenarios whose tests judge, with commas between them.",
-            DefaultValueFactory = _ => "Consensus,Storage,Scripts,Replicas,Operations,Releases",
+            Description = "The namespaces in tests/Scenarios whose tests judge the survivors, such as Rpc,Storage.",
+            DefaultValueFactory = _ => "",
         };
         var file = new Argument<string>("FILE") { Description = "The mutants that each seed reaches." };
         var ids = new Argument<int[]>("ID") { Description = "The mutants to judge." };
@@ -38,40 +38,44 @@ internal static class MutationCommand
         var judgeTests = new Command("judge-tests", "Judge mutants by unit tests.") { tests, file, ids };
         judgeTests.SetAction(parsed => TestJudge.Run(
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(','), parsed.GetRequiredValue(ids)));
-        var root = new RootCommand("Counts how many small changes of Consensus/ and Storage/ tests and sweeps notice.")
+        var root = new RootCommand("Counts how many small mistakes in the libraries the sweep notices.")
         {
-            count, runs, seeds, tests, output, reach, judge, reachTests, judgeTests,
+            count, draw, runs, seeds, tests, output, reach, judge, reachTests, judgeTests,
         };
         root.SetAction(parsed => Score(
-            parsed.GetValue(count), parsed.GetValue(runs), parsed.GetValue(seeds), parsed.GetRequiredValue(tests),
-            parsed.GetRequiredValue(output)));
+            parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(runs), parsed.GetValue(seeds),
+            parsed.GetRequiredValue(tests), parsed.GetRequiredValue(output)));
         return root.Parse(arguments).Invoke();
     }
 
     private static Option<int> Number(string name, int normal, string description) =>
         new(name) { Description = description, DefaultValueFactory = _ => normal };
 
-    private static int Score(int count, int runs, int seeds, string tests, string output)
+    private static int Score(int count, int draw, int runs, int seeds, string tests, string output)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-mutants").FullName;
         try
         {
-            var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory);
-            var (byTests, bySeeds) = (Path.Combine(directory, "tests.tsv"), Path.Combine(directory, "seeds.txt"));
-            RunToEnd(copy, "reach-tests", "--tests", tests, byTests);
+            // Some do not compile, and no seed reaches some.
+            var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory, 2 * count, draw);
+            var bySeeds = Path.Combine(directory, "seeds.txt");
             RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
-            var drawn = Mutant.Draw(copy.Mutants, count);
-            Console.WriteLine($"{copy.Mutants.Count} mutants compile, of which {drawn.Length} are drawn");
+            var reached = File.ReadLines(bySeeds).SelectMany(line => line.Split(' ')).ToHashSet();
+            var runnable = copy.Mutants.Where(mutant => reached.Contains($"{mutant.Id}")).ToArray();
+            var judged = runnable.Take(count).ToArray();
+            Console.WriteLine(
+                $"The code has {copy.Population} mutants. Of {2 * count} drawn, {copy.Mutants.Count} compile and "
+                + $"{runnable.Length} are reached. The first {judged.Length} are judged.");
+
             using var table = new StreamWriter(output) { AutoFlush = true };
             table.WriteLine("place\tbefore\tafter\tnoticed by");
-            var afterSweep = Survivors(copy, drawn, table, "judge", "--runs", $"{runs}", bySeeds);
-            var survivors = Survivors(copy, afterSweep, table, "judge-tests", "--tests", tests, byTests);
+            var survivors = Survivors(copy, judged, table, "judge", "--runs", $"{runs}", bySeeds);
+            Console.WriteLine($"The sweep notices {judged.Length - survivors.Length}.");
+            if (tests.Length > 0)
+                survivors = SurvivorsOfTests(copy, survivors, table, tests, Path.Combine(directory, "tests.tsv"));
             foreach (var mutant in survivors)
                 Write(table, mutant, "");
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"The sweep notices {drawn.Length - afterSweep.Length}, unit tests notice "
-                + $"{afterSweep.Length - survivors.Length} more, and {survivors.Length} survive. See {output}."));
+            Console.WriteLine($"{survivors.Length} survive. See {output}.");
             return 0;
         }
         catch (InvalidOperationException failure)
@@ -83,6 +87,15 @@ internal static class MutationCommand
         {
             Directory.Delete(directory, recursive: true);
         }
+    }
+
+    private static Mutant[] SurvivorsOfTests(
+        MutatedCopy copy, Mutant[] mutants, TextWriter table, string tests, string reachFile)
+    {
+        RunToEnd(copy, "reach-tests", "--tests", tests, reachFile);
+        var survivors = Survivors(copy, mutants, table, "judge-tests", "--tests", tests, reachFile);
+        Console.WriteLine($"Unit tests notice {mutants.Length - survivors.Length} more.");
+        return survivors;
     }
 
     private static void RunToEnd(MutatedCopy copy, params string[] command)

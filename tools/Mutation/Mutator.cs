@@ -6,13 +6,15 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace RaftKv.Mutation;
 
 /// <summary>
-/// Writes all mutants of a file into its code, each behind a switch, so that one build serves them all:
+/// Lists the mutants of a file, and writes some into its code, each behind a switch, so that one build serves them all:
 /// <c>a &lt; b</c> becomes <c>(Switch.Is(7) ? a &lt;= b : a &lt; b)</c>.
 /// </summary>
 /// <param name="file">The name of the file.</param>
+/// <param name="model">The meaning of its code.</param>
 /// <param name="nextId">The id of the first mutant.</param>
-/// <param name="invalid">The ids of mutants that do not compile. They are left out.</param>
-internal sealed class Mutator(string file, int nextId, IReadOnlySet<int> invalid) : CSharpSyntaxRewriter
+/// <param name="isPlanted">Whether the mutant with an id is written into the code.</param>
+internal sealed class Mutator(string file, SemanticModel model, int nextId, Predicate<int> isPlanted)
+    : CSharpSyntaxRewriter
 {
     /// <summary>The class with the switch, which <see cref="MutatedCopy"/> adds to the project.</summary>
     public const string Switch = "global::RaftKv.MutantSwitch.Is";
@@ -21,15 +23,36 @@ internal sealed class Mutator(string file, int nextId, IReadOnlySet<int> invalid
         [["<", "<="], [">", ">="], ["==", "!="], ["&&", "||"], ["+", "-"], ["Min", "Max"], ["true", "false"]];
 
     private readonly List<Mutant> _mutants = [];
+    private readonly WrongVariable _wrongVariable = new(model);
 
     public IReadOnlyList<Mutant> Mutants => _mutants;
 
-    /// <summary>The id after the last one of this file.</summary>
-    public int NextId => nextId;
+    public override SyntaxNode? VisitBinaryExpression(BinaryExpressionSyntax node)
+    {
+        var visited = base.VisitBinaryExpression(node)!;
+        if (Opposite(node.OperatorToken.Text) is { } opposite)
+            visited = Replace(node, visited, $"{node.Left} {opposite} {node.Right}");
+        if (node.OperatorToken.Text is not ("&&" or "||"))
+            return visited;
 
-    public override SyntaxNode? VisitBinaryExpression(BinaryExpressionSyntax node) => Replace(
-        node, base.VisitBinaryExpression(node)!, Opposite(node.OperatorToken.Text) is { } opposite
-            ? $"{node.Left} {opposite} {node.Right}" : null);
+        // One of two conditions is forgotten.
+        visited = Replace(node, visited, $"{node.Left}");
+        return Replace(node, visited, $"{node.Right}");
+    }
+
+    public override SyntaxNode? VisitIdentifierName(IdentifierNameSyntax node) =>
+        Replace(node, node, _wrongVariable.For(node));
+
+    public override SyntaxNode? VisitMemberAccessExpression(MemberAccessExpressionSyntax node) =>
+        Replace(node, base.VisitMemberAccessExpression(node)!, _wrongVariable.For(node));
+
+    public override SyntaxNode? VisitIfStatement(IfStatementSyntax node)
+    {
+        var visited = (IfStatementSyntax)base.VisitIfStatement(node)!;
+        var isGuard = node is { Else: null, Statement: ReturnStatementSyntax or ThrowStatementSyntax
+            or ContinueStatementSyntax or BreakStatementSyntax };
+        return isGuard && !SetsVariable(node.Condition) ? Removable(node, visited) : visited;
+    }
 
     public override SyntaxNode? VisitPrefixUnaryExpression(PrefixUnaryExpressionSyntax node) => Replace(
         node, base.VisitPrefixUnaryExpression(node)!,
@@ -47,15 +70,13 @@ internal sealed class Mutator(string file, int nextId, IReadOnlySet<int> invalid
 
     public override SyntaxNode? VisitExpressionStatement(ExpressionStatementSyntax node)
     {
+        if (IsLogging(node))
+            return node;
         var visited = (ExpressionStatementSyntax)base.VisitExpressionStatement(node)!;
         // The code after it may need the local variables that it declares or sets.
         var mayGo = !SetsVariable(node)
             && (node.Expression is not AssignmentExpressionSyntax { Left: var target } || IsMember(target));
-        return mayGo && Add(node, $"{node}", "(removed)") is { } id
-            // The outer braces keep a following "else" with its own "if".
-            ? SyntaxFactory.ParseStatement($"{{ if (!{Switch}({id})) {{ {visited.WithoutTrivia()} }} }}")
-                .WithTriviaFrom(node)
-            : visited;
+        return mayGo ? Removable(node, visited) : visited;
     }
 
     // These run once for all mutants, must be constants, or only make texts.
@@ -96,6 +117,20 @@ internal sealed class Mutator(string file, int nextId, IReadOnlySet<int> invalid
             .WithTriviaFrom(node);
     }
 
+    private StatementSyntax Removable(StatementSyntax node, StatementSyntax visited)
+    {
+        if (Add(node, $"{node}", "(removed)") is not { } id)
+            return visited;
+        // The outer braces keep a following "else" with its own "if".
+        return SyntaxFactory.ParseStatement($"{{ if (!{Switch}({id})) {{ {visited.WithoutTrivia()} }} }}")
+            .WithTriviaFrom(node);
+    }
+
+    private bool IsLogging(ExpressionStatementSyntax node) =>
+        node.Expression is InvocationExpressionSyntax call
+        && model.GetSymbolInfo(call).Symbol is IMethodSymbol method
+        && method.GetAttributes().Any(attribute => attribute.AttributeClass?.Name == "LoggerMessageAttribute");
+
     private static string? Opposite(string token) =>
         _opposites.FirstOrDefault(pair => pair.Contains(token))?.First(other => other != token);
 
@@ -113,11 +148,9 @@ internal sealed class Mutator(string file, int nextId, IReadOnlySet<int> invalid
     private string? Add(SyntaxNode node, string before, string after)
     {
         var id = nextId++;
-        if (invalid.Contains(id))
-            return null;
         var line = node.GetLocation().GetLineSpan().StartLinePosition.Line + 1;
         _mutants.Add(new Mutant(id, $"{file}:{line}", OneLine(before), OneLine(after)));
-        return id.ToString(CultureInfo.InvariantCulture);
+        return isPlanted(id) ? id.ToString(CultureInfo.InvariantCulture) : null;
     }
 
     private static string OneLine(string code) =>

@@ -12,6 +12,7 @@ public sealed class MutatorTests
         class Counter
         {
             private int _count;
+            private int _limit;
 
             public void Add(int more)
             {
@@ -20,20 +21,41 @@ public sealed class MutatorTests
                 else
                     _count += more;
             }
+
+            public void Set(int count, bool isForced)
+            {
+                if (count > _limit && !isForced)
+                    return;
+                _count = count;
+            }
         }
         """;
 
     [Fact]
     public void Every_mutant_has_a_switch_and_says_what_it_changes()
     {
-        var mutator = new Mutator("Counter.cs", nextId: 7, invalid: new HashSet<int>());
+        var (code, mutants) = Mutate(_ => true);
 
-        var code = mutator.Visit(CSharpSyntaxTree.ParseText(Code).GetRoot())!.ToFullString();
-
-        Assert.All(mutator.Mutants, mutant => Assert.Contains(
+        Assert.All(mutants, mutant => Assert.Contains(
             $"{Mutator.Switch}({mutant.Id})", code, StringComparison.Ordinal));
-        Assert.Contains(new Mutant(8, "Counter.cs:7", "more < 0", "more <= 0"), mutator.Mutants);
-        Assert.Contains(mutator.Mutants, mutant => mutant is { Before: "_count += more;", After: "(removed)" });
+        Assert.Contains(new Mutant(8, "Counter.cs:8", "more < 0", "more <= 0"), mutants);
+        Assert.Contains(mutants, mutant => mutant is { Before: "_count += more;", After: "(removed)" });
+    }
+
+    [Theory]
+    [InlineData("if (count > _limit && !isForced) return;", "(removed)")]
+    [InlineData("count > _limit && !isForced", "count > _limit")]
+    [InlineData("count", "_limit")]
+    public void A_guard_a_condition_or_the_right_variable_is_forgotten(string before, string after) =>
+        Assert.Contains((before, after), Mutate(_ => true).Mutants.Select(mutant => (mutant.Before, mutant.After)));
+
+    [Fact]
+    public void Mutants_that_are_not_planted_keep_their_ids_and_change_nothing()
+    {
+        var (code, mutants) = Mutate(_ => false);
+
+        Assert.Equal(Code, code);
+        Assert.Equal(Mutate(_ => true).Mutants, mutants);
     }
 
     [Fact]
@@ -43,8 +65,9 @@ public sealed class MutatorTests
         var added = new Mutant(1, "A.cs:1", "new", "y");
         var moved = before.Select(mutant => mutant with { Id = mutant.Id + 1, Place = $"A.cs:{mutant.Id + 1}" });
 
-        var drawn = Mutant.Draw(before, 20).Select(mutant => mutant.Id).ToArray();
-        var drawnLater = Mutant.Draw([added, .. moved], 21).Except([added]).Take(20).Select(mutant => mutant.Id - 1);
+        var drawn = Mutant.Draw(before, 20, 1).Select(mutant => mutant.Id).ToArray();
+        var drawnLater = Mutant.Draw([added, .. moved], 21, 1)
+            .Except([added]).Take(20).Select(mutant => mutant.Id - 1);
 
         Assert.Equal(drawn, drawnLater);
         Assert.NotEqual(drawn.Order(), drawn);
@@ -53,12 +76,18 @@ public sealed class MutatorTests
     [Fact]
     public void An_else_stays_with_its_own_if()
     {
-        var mutator = new Mutator("Counter.cs", nextId: 1, invalid: new HashSet<int>());
-
-        var code = mutator.Visit(CSharpSyntaxTree.ParseText(Code).GetRoot())!.ToFullString();
+        var (code, _) = Mutate(_ => true);
 
         var outer = CSharpSyntaxTree.ParseText(code).GetRoot().DescendantNodes().OfType<IfStatementSyntax>().First();
         Assert.Contains("more <", $"{outer.Condition}", StringComparison.Ordinal);
         Assert.Contains("_count += more", $"{outer.Else}", StringComparison.Ordinal);
+    }
+
+    private static (string Code, IReadOnlyList<Mutant> Mutants) Mutate(Predicate<int> isPlanted)
+    {
+        var tree = CSharpSyntaxTree.ParseText(Code);
+        var model = Sources.Compile("Counter", tree).GetSemanticModel(tree);
+        var mutator = new Mutator("Counter.cs", model, nextId: 7, isPlanted);
+        return (mutator.Visit(tree.GetRoot())!.ToFullString(), mutator.Mutants);
     }
 }
