@@ -21,6 +21,10 @@ jobs:
             run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 -o artifacts/mutants.tsv
           - name: planted-bugs
             run: tools/PlantedBugs/run
+          - name: planted-bugs-of-the-core
+            run: tools/PlantedBugs/run --explore
+          - name: explore
+            run: dotnet run --project src/RaftKv.Sim -- explore --seed $((GITHUB_RUN_ID % 1000000)) --depth 2 --steps 2000000000 -o artifacts/explore.html
     steps:
       - uses: actions/checkout@v4
         with:
@@ -36,5 +40,6 @@ jobs:
           name: ${{ matrix.name }}
           path: |
             artifacts/*.tsv
+            artifacts/explore.*
             artifacts/planted-bugs/*/*.txt
           if-no-files-found: ignore

@@ -45,6 +45,9 @@ public abstract class Scenario
         return ScenarioCommandLine.Run(root, arguments, output, error);
     }
 
+    /// <summary>Another scenario whose schedule files this one's commands take, too; null if there is none.</summary>
+    internal virtual Scenario? Related(string name) => null;
+
     /// <summary>The schedule that a sweep runs for a seed.</summary>
     internal Schedule ScheduleOf(ulong seed) =>
         new(this, seed, DrawSettings(new Decisions(seed).Stream(Concern.Configuration)));

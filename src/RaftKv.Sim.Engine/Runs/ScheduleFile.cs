@@ -101,6 +101,7 @@ internal sealed record ScheduleFile
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each, FolderOf(path)));
             if (programs is not null)
                 scenario = new ProgramScenario(programs, scenario.Command);
+            scenario = scenario.Related(read.Scenario) ?? scenario;
             if (read.Scenario != scenario.Name)
                 throw new InvalidDataException(
                     $"{path} is a schedule of the scenario '{read.Scenario}', but this program runs "

@@ -18,6 +18,10 @@ internal static class SimCommandLine
         raftkv-sim sweep --seeds 1..100000 --shard 0/4 --json > part0.txt
         raftkv-sim merge part0.txt part1.txt part2.txt part3.txt
         raftkv-sim minimize 68 -o small.json
+        raftkv-sim explore
+        raftkv-sim explore --seed 7 --steps 1000000000
+        raftkv-sim explore --depth 2 --steps 1000000000
+        raftkv-sim replay failures/explore.json --trace
         raftkv-sim cause 68
         raftkv-sim debug 7 --at 1.5
         raftkv-sim run system.json --seeds 1..20 --reports 1
@@ -41,6 +45,7 @@ internal static class SimCommandLine
             "Simulates RaftKv clusters under random faults, and checks that they stay correct.",
             error => ServerProgram.Find(error, RealCluster.Project) is { } server ? RealCluster.Of(server) : null);
         root.Add(PlayCommand.Create());
+        root.Add(ExploreCommand.Create());
         root.Add(CoverageCommand.Create());
         root.Add(SteerCommand.Create());
         root.Add(BenchCommand.Create());

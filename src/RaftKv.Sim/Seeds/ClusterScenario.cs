@@ -44,6 +44,9 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
         _ => "consensus",
     };
 
+    internal override Scenario? Related(string name) =>
+        name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
+
     internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>

@@ -21,6 +21,18 @@ internal static class PropertyText
             + "counts only after the flush.",
         "a match index is true" =>
             "A leader counts an entry for a follower only if that follower has it on disk.",
+        "nobody is elected during a lease" or "a fast failover breaks no lease" =>
+            "A leader with a lease answers reads alone. So a server that has answered it votes for nobody else for an "
+            + "election time-out, and the lease ends before that, even if the clocks drift.",
+        "a candidate has the pre-votes of a quorum" =>
+            "A new term deposes the leader. So a server raises its term only when a majority has said, in this "
+            + "pre-election, that it hears no leader.",
+        "a leader that serves reads knows what is committed" =>
+            "A new leader does not know how far its predecessor has committed. So reads wait until it has committed "
+            + "an entry of its own term.",
+        "a leader's view of its followers is true" or "a follower's view of its leader is true" =>
+            "Reads and commits rely on what a server knows about the others. So it forgets that with each new term, "
+            + "and ignores messages of earlier terms.",
         "election safety" or "a leader has the votes of a quorum" or "one vote per term" =>
             "A term has at most one leader. So a server votes once in a term, and its vote is on disk before it "
             + "leaves. A candidate needs the votes of a majority in this term.",

@@ -13,6 +13,9 @@ public sealed partial class Raft
     private LogIndex _origin;
     private ReadOnlyMemory<byte> _opening;
 
+    /// <summary>Whether a leader has told this server to start its last election.</summary>
+    internal bool IsTransfer => _isTransfer;
+
     /// <summary>Sets the data of this server's first entry as a leader, if no leader has written one before.</summary>
     /// <param name="origin">The last index of the log before the first election.</param>
     /// <param name="data">The data. The core does not interpret it.</param>

@@ -7,6 +7,9 @@ public sealed partial class Raft
     private LogIndex _agreed;
     private Term _agreedTerm;
 
+    /// <summary>The last index up to which this log is known to match that of the current term's leader.</summary>
+    internal LogIndex AgreedIndex => _agreedTerm == Term ? _agreed : LogIndex.Zero;
+
     private void OnAppendEntries(in Message message)
     {
         if (message.Term < Term)

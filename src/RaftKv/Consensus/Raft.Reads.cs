@@ -14,7 +14,10 @@ public sealed partial class Raft
     /// <summary>
     /// Until an entry of its own term is committed, a leader does not know the latest committed index (§6.4, step 1).
     /// </summary>
-    private bool KnowsWhatIsCommitted => CommitIndex >= _firstOwnIndex;
+    internal bool KnowsWhatIsCommitted => CommitIndex >= _firstOwnIndex;
+
+    /// <summary>Whether this server leads, and believes that nobody else can be elected at this time.</summary>
+    internal bool HoldsLease(long now) => Role == Role.Leader && _lease.IsHeld(_rounds, now);
 
     private void OnRead(long number, bool byLease)
     {
@@ -112,8 +115,7 @@ public sealed partial class Raft
             return;
         var index = message.ReadIndexReply.Index;
         // The response also tells what is committed. The next AppendEntries may be a heartbeat interval away.
-        if (_agreedTerm == Term)
-            CommitTo(LogIndex.Min(index, _agreed));
+        CommitTo(LogIndex.Min(index, AgreedIndex));
         var status = index > LogIndex.Zero ? ReadStatus.Ready : ReadStatus.NoLeader;
         while (_reads.TryTake(message.Number, out var read))
             _effects.Reads.Add(new(read.Number, status, index));

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Sim.Search;
 
 namespace RaftKv.Scenarios.Consensus;
 
@@ -30,7 +31,7 @@ internal sealed class TestServer
 
     public Raft Raft { get; }
 
-    public TestDisk Disk { get; } = new();
+    public CoreDisk Disk { get; } = new();
 
     public long Now { get; set; }
 

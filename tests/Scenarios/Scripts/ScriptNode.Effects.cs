@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
-using RaftKv.Scenarios.Consensus;
+using RaftKv.Sim.Search;
 
 namespace RaftKv.Scenarios.Scripts;
 

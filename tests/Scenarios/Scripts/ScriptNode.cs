@@ -1,5 +1,6 @@
+using System.IO.Hashing;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Consensus;
+using RaftKv.Sim.Search;
 
 namespace RaftKv.Scenarios.Scripts;
 
@@ -38,7 +39,7 @@ internal sealed partial class ScriptNode
 
     public Raft Raft { get; private set; }
 
-    public TestDisk Disk { get; } = new();
+    public CoreDisk Disk { get; } = new();
 
     /// <summary>True if writes and applies wait for a command of the script.</summary>
     public bool Asynchronous { get; init; }
@@ -117,13 +118,16 @@ internal sealed partial class ScriptNode
             _applied = _applied.Next;
             var entry = Raft.Log[_applied];
             Transcript.Event(Raft.Id, "apply", Wording.Of(entry));
-            _state = RandomClusterChecks.Hash(_state, entry);
+            _state = Hash(_state, entry);
             _world.Checks.Applied(Raft, entry, _state);
         }
 
         Step(Input.Applied(last));
         return true;
     }
+
+    private static ulong Hash(ulong state, in LogEntry entry) =>
+        XxHash3.HashToUInt64(entry.Data.Span, (long)state ^ entry.Term.Value ^ ((long)entry.Kind << 32));
 
     private (Raft Raft, StateWatch Watch) Start()
     {

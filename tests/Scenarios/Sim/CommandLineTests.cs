@@ -24,6 +24,8 @@ public sealed class CommandLineTests
     [InlineData("timeline 7 -o no-such-folder/run.html", "Cannot use a file: ")]
     [InlineData("steer --unreached no-such-folder/list.txt", "Cannot use a file: ")]
     [InlineData("steer --unreached ", "Cannot use a file: ")]
+    [InlineData("explore --steps 0", "--steps must be a whole number from 1 to")]
+    [InlineData("explore --depth 9", "--depth")]
     [InlineData("bench --rounds 1", "--rounds")]
     [InlineData("swep", "swep")]
     public void Wrong_usage_is_explained_in_one_line_and_exits_with_2(string arguments, string named)

@@ -14,6 +14,7 @@ internal sealed class ClusterChecks
     private readonly LogMatching _logMatching = new();
     private readonly ElectionSafety _elections;
     private readonly StateMachineSafety _stateMachines;
+    private readonly Beliefs _beliefs;
 
     /// <param name="nodes">The number of servers that have the ids from 1 on. Others may come later.</param>
     /// <param name="situations">The situations of the run; null: the checks have their own.</param>
@@ -24,6 +25,7 @@ internal sealed class ClusterChecks
         _committed = new CommittedLog(_nodes);
         _elections = new ElectionSafety(_committed);
         _stateMachines = new StateMachineSafety(_committed);
+        _beliefs = new Beliefs(_nodes, _elections, _committed);
     }
 
     /// <summary>Raised when a node begins to lead a term.</summary>
@@ -34,6 +36,9 @@ internal sealed class ClusterChecks
 
     /// <summary>The last index that any node has reported committed.</summary>
     public LogIndex LastCommitted => _committed.LastIndex;
+
+    /// <summary>The term of the entry at <see cref="LastCommitted"/>.</summary>
+    public Term LastCommittedTerm => _committed.TermAt(LastCommitted);
 
     /// <summary>The number of terms that had a leader.</summary>
     public int LedTerms => _elections.Terms;
@@ -49,7 +54,7 @@ internal sealed class ClusterChecks
     /// </summary>
     public void Repaired(NodeId id, SnapshotId snapshot)
     {
-        _nodes[id] = new NodeView(id);
+        _nodes[id] = new NodeView(id) { Answered = _nodes[id].Answered };
         BeginsWith(id, snapshot);
         Situations.Reach(Situation.DamagedLogRepaired);
     }
@@ -73,9 +78,13 @@ internal sealed class ClusterChecks
     ];
 
     /// <summary>Checks a node that has recovered from its disk.</summary>
-    public void Started(Raft raft, in ReplicaState state)
+    /// <param name="raft">Its core.</param>
+    /// <param name="state">The state of its state machine.</param>
+    /// <param name="holdsLease">See <see cref="NodeView.HoldsLease"/>.</param>
+    public void Started(Raft raft, in ReplicaState state, Func<bool>? holdsLease = null)
     {
         var node = _nodes[raft.Id];
+        _beliefs.Started(node);
         DurablePromises.Restarted(node, raft);
         // Observe checks the recovered entries again.
         node.TruncateTo(LogIndex.Max(raft.FirstIndex, new LogIndex(1)).Previous);
@@ -88,6 +97,7 @@ internal sealed class ClusterChecks
         node.Commit = raft.CommitIndex;
         node.Applied = LogIndex.Zero;
         _stateMachines.Restored(node, raft.Snapshot.Index, state);
+        node.HoldsLease = holdsLease;
         Observe(raft);
     }
 
@@ -108,6 +118,7 @@ internal sealed class ClusterChecks
             Elected?.Invoke(node.Id);
         }
 
+        _beliefs.Observe(node, raft);
         node.Term = raft.Term;
         node.Role = raft.Role;
         if (raft.Role == Role.Leader && raft.CommitIndex > node.Commit && node.LastTermOfCommit < raft.Term)
@@ -137,7 +148,9 @@ internal sealed class ClusterChecks
     /// <summary>Checks a message that a node is about to send.</summary>
     public void Sending(Raft raft, in Message message)
     {
-        DurablePromises.Sending(_nodes[raft.Id], raft, message);
+        var node = _nodes[raft.Id];
+        DurablePromises.Sending(node, raft, message);
+        _beliefs.Sending(node, message);
         if (message.Kind != MessageKind.VoteReply || !message.VoteReply.Granted)
             return;
         if (_nodes[message.From].BeforeDiskLoss is not null)

@@ -15,6 +15,9 @@ internal sealed class ElectionSafety(CommittedLog committed)
     /// <summary>The number of terms that had a leader.</summary>
     public int Terms => _leaders.Count;
 
+    /// <summary>The leader of a term; none if it has had no leader.</summary>
+    public NodeId LeaderOf(Term term) => _leaders.GetValueOrDefault(term.Value);
+
     /// <summary>Counts a vote that a node is about to send.</summary>
     public void Voted(Term term, NodeId candidate, NodeId voter)
     {

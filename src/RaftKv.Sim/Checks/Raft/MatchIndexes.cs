@@ -13,8 +13,9 @@ internal static class MatchIndexes
     /// <summary>Checks what a leader knows about its followers.</summary>
     public static void Observe(NodeView node, Raft leader, NodeViews nodes)
     {
-        foreach (var follower in leader.Followers)
+        for (var position = 0; position < leader.Followers.Count; position++)
         {
+            var follower = leader.Followers[position];
             var (match, view) = (follower.Match, nodes[follower.Id]);
             // A newer leader may have replaced the entries since, and a lost disk has none.
             if (view.Term > leader.Term || view.BeforeDiskLoss is not null)

@@ -42,6 +42,15 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The durable term and vote.</summary>
     public HardState DurableHardState { get; set; }
 
+    /// <summary>The newest heartbeat round that the node has answered.</summary>
+    public (Term Term, long Round) Answered { get; set; }
+
+    /// <summary>The number of the last pre-election of this incarnation; null: it has had none.</summary>
+    public long? PreElection { get; set; }
+
+    /// <summary>Tells whether the node holds a lease now, by its own clock; null: its clock is unknown.</summary>
+    public Func<bool>? HoldsLease { get; set; }
+
     /// <summary>The term of the entry at <paramref name="index"/>; 0 if the log is shorter.</summary>
     public Term TermAt(LogIndex index) => index.Value < _terms.Count ? _terms[(int)index.Value] : Term.Zero;
 

@@ -13,6 +13,7 @@ namespace RaftKv.Sim;
 internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<ReplicaState> state) : ReplicaObserver
 {
     private Raft? _raft;
+    private Func<bool>? _holdsLease;
     private (Role Role, Term Term, LogIndex Commit) _traced;
     private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm, LogIndex Durable)? _shape;
     private NodeState? _shown;
@@ -29,6 +30,9 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
             if (failure is IOException)
                 TurnEnded();
         };
+        // After a power loss, the host's clock may begin anew.
+        var loop = scheduler.Current;
+        _holdsLease = () => loop is { IsStopped: false } && server.Replica.HoldsLease;
         Started(server.Replica.Raft);
     }
 
@@ -37,7 +41,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         _raft = raft;
         Show(raft);
-        checks.Started(raft, state());
+        checks.Started(raft, state(), _holdsLease);
         TurnEnded();
     }
 

@@ -42,7 +42,7 @@ internal static class PlayCommand
     {
         if (schedule.Scenario is not ClusterScenario)
         {
-            io.Error.WriteLine("This is a run of compiled programs, and play shows only clusters. Use timeline.");
+            io.Error.WriteLine("This is no run of a whole cluster, and play shows only those. Use timeline.");
             return ExitCode.WrongUsage;
         }
 

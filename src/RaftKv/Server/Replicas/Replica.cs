@@ -79,6 +79,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>How long the oldest write that is not durable yet has been waiting for the disk.</summary>
     public TimeSpan DiskDelay => TimeSpan.FromTicks(_raft.DiskDelay(Now()));
 
+    /// <summary>Whether the core holds a lease now.</summary>
+    internal bool HoldsLease => _raft.HoldsLease(Now());
+
     internal ReplicaNotices Notices { get; }
 
     /// <summary>The requests that wait for the end of a failover.</summary>

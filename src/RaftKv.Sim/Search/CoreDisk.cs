@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Sim.Search;
 
 /// <summary>A simple disk for the core. Writes wait in a queue and become durable in order.</summary>
-internal sealed class TestDisk
+internal sealed class CoreDisk
 {
     private readonly List<StorageWrite> _queued = [];
     private readonly SortedList<long, LogEntry> _entries = [];
@@ -48,15 +48,8 @@ internal sealed class TestDisk
         _queued.Clear();
     }
 
-    /// <summary>Stores a received snapshot. It is in force once a write refers to it.</summary>
+    /// <summary>Stores the file of a snapshot. It is in force once a write refers to it.</summary>
     public void Receive(SnapshotId snapshot, Configuration configuration) => _received[snapshot] = configuration;
-
-    /// <summary>A received snapshot becomes durable by itself, not through the queue.</summary>
-    public void Store(SnapshotId snapshot, Configuration configuration)
-    {
-        if (snapshot.Index > Snapshot.Index)
-            (Snapshot, Configuration) = (snapshot, configuration);
-    }
 
     /// <summary>True if the entry is durable.</summary>
     public bool Holds(LogIndex index, Term term) =>
@@ -94,6 +87,12 @@ internal sealed class TestDisk
                     _entries.RemoveAt(0);
                 break;
         }
+    }
+
+    private void Store(SnapshotId snapshot, Configuration configuration)
+    {
+        if (snapshot.Index > Snapshot.Index)
+            (Snapshot, Configuration) = (snapshot, configuration);
     }
 
     private Configuration ConfigurationAt(SnapshotId snapshot)

@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Sim.Search;
 
 /// <summary>Copies of effects for drivers that keep them after <see cref="Effects.Clear"/>.</summary>
 internal static class KeptEntries

@@ -1,0 +1,131 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>
+/// What a core believes about other servers is true. A wrong belief mostly heals before a client sees it, so it is
+/// checked when it arises. <c>docs/testing.md</c> has a table of all beliefs.
+/// </summary>
+internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, CommittedLog committed)
+{
+    private readonly HashSet<(NodeId Candidate, NodeId Voter)> _preVotes = [];
+
+    /// <summary>The last term that had a leader, and whether that leader takes leases.</summary>
+    private (Term Term, NodeId Id, bool TakesLeases) _newestLeader;
+
+    /// <summary>Notes what a message tells its receiver.</summary>
+    public void Sending(NodeView node, in Message message)
+    {
+        switch (message.Kind)
+        {
+            case MessageKind.PreVote when message.Number != node.PreElection:
+                node.PreElection = message.Number;
+                ForgetPreVotesFor(node.Id);
+                break;
+            case MessageKind.PreVoteReply when message.PreVoteReply.Granted:
+                _preVotes.Add((message.To, message.From));
+                break;
+            case MessageKind.AppendReply when message.AppendReply.Round > 0:
+                if (node.Answered.CompareTo((message.Term, message.AppendReply.Round)) < 0)
+                    node.Answered = (message.Term, message.AppendReply.Round);
+                break;
+        }
+    }
+
+    public void Started(NodeView node)
+    {
+        node.PreElection = null;
+        ForgetPreVotesFor(node.Id);
+    }
+
+    /// <summary>Checks a node that has finished a turn. Its view still has the term from before the turn.</summary>
+    public void Observe(NodeView node, Raft raft)
+    {
+        if (raft.Role == Role.Leader)
+        {
+            CheckLeases(raft);
+            CheckCommitIndex(raft);
+            CheckFollowers(raft);
+            return;
+        }
+
+        CheckLeader(node, raft);
+        if (raft.Role == Role.Candidate && raft.Term > node.Term && raft.Options.PreVote && !raft.IsTransfer)
+            CheckPreVotes(node, raft);
+        if (raft.IsReplacingLeader && _newestLeader.TakesLeases && node.Answered.Term == _newestLeader.Term)
+            throw new InvariantViolationException("a fast failover breaks no lease",
+                $"{node.Id} stops waiting for {_newestLeader.Id}, leader of term {_newestLeader.Term}, although it has "
+                + "answered that leader, which takes leases");
+    }
+
+    private void ForgetPreVotesFor(NodeId candidate) => _preVotes.RemoveWhere(vote => vote.Candidate == candidate);
+
+    private void CheckLeases(Raft leader)
+    {
+        if (leader.Term == _newestLeader.Term)
+            return;
+        if (leader.Term > _newestLeader.Term)
+            _newestLeader = (leader.Term, leader.Id, leader.Options.LeaseReads);
+        foreach (var former in nodes)
+        {
+            if (former.Id != _newestLeader.Id && former.HoldsLease?.Invoke() == true)
+                throw new InvariantViolationException("nobody is elected during a lease",
+                    $"{former.Id}, leader of term {former.Term}, holds a lease, but {_newestLeader.Id} leads term "
+                    + $"{_newestLeader.Term}");
+        }
+    }
+
+    private void CheckCommitIndex(Raft leader)
+    {
+        if (!leader.KnowsWhatIsCommitted || leader.CommitIndex >= committed.LastIndex)
+            return;
+        var index = committed.LastCommittedBefore(leader.Term);
+        if (leader.CommitIndex < index)
+            throw new InvariantViolationException("a leader that serves reads knows what is committed",
+                $"{leader.Id}, leader of term {leader.Term}, would read at index {leader.CommitIndex}, but entry "
+                + $"{index} was committed in an earlier term");
+    }
+
+    private void CheckFollowers(Raft leader)
+    {
+        for (var position = 0; position < leader.Followers.Count; position++)
+        {
+            var follower = leader.Followers[position];
+            var view = nodes[follower.Id];
+            if (view.BeforeDiskLoss is not null)
+                continue;
+            if (follower.Round > 0 && view.Answered.CompareTo((leader.Term, follower.Round)) < 0)
+                throw new InvariantViolationException("a leader's view of its followers is true",
+                    $"{leader.Id}, leader of term {leader.Term}, believes that {view.Id} has answered round "
+                    + $"{follower.Round}, but its last answer was to round {view.Answered.Round} of term "
+                    + $"{view.Answered.Term}");
+            if (follower.HasLostEntries)
+                throw new InvariantViolationException("a leader's view of its followers is true",
+                    $"{leader.Id}, leader of term {leader.Term}, believes that {view.Id} has lost entry "
+                    + $"{follower.Match}, but that server has its disk");
+        }
+    }
+
+    private void CheckLeader(NodeView node, Raft raft)
+    {
+        if (raft.Leader == NodeId.None)
+            return;
+        if (raft.Leader != elections.LeaderOf(raft.Term))
+            throw new InvariantViolationException("a follower's view of its leader is true",
+                $"{node.Id} follows {raft.Leader}, which was not elected in term {raft.Term}");
+        var leader = nodes[raft.Leader];
+        var agreed = raft.AgreedIndex;
+        if (leader.Role == Role.Leader && leader.Term == raft.Term && node.TermAt(agreed) != leader.TermAt(agreed))
+            throw new InvariantViolationException("a follower's view of its leader is true",
+                $"{node.Id} believes that it has the log of {leader.Id} up to entry {agreed}, but it has term "
+                + $"{node.TermAt(agreed)} there, and the leader has term {leader.TermAt(agreed)}");
+    }
+
+    private void CheckPreVotes(NodeView node, Raft candidate)
+    {
+        if (!ConfigurationSafety.IsAgreed(node, voter => voter == node.Id || _preVotes.Contains((node.Id, voter))))
+            throw new InvariantViolationException("a candidate has the pre-votes of a quorum",
+                $"{node.Id} stands for term {candidate.Term}, but no quorum has granted a pre-vote since it asked");
+    }
+}

@@ -1,0 +1,102 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftKv.Sim.Reports;
+using RaftKv.Sim.Search;
+using RaftKv.Terminals;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary><c>explore</c>: searches the consensus core alone for a schedule that violates a property.</summary>
+internal static class ExploreCommand
+{
+    private const long DefaultSteps = 12_000_000;
+    private const long MostSteps = 1_000_000_000_000;
+    private const int MostDepth = 3;
+
+    public static Command Create()
+    {
+        var steps = new Option<long>("--steps")
+        {
+            Description = "The number of steps of all schedules together.",
+            HelpName = "N",
+            DefaultValueFactory = _ => DefaultSteps,
+            CustomParser = NumberOption.Parser("--steps", 1, MostSteps),
+        };
+        var depth = NumberOption.Count(
+            "--depth", "First run all schedules with up to this many deviations.", 0, MostDepth, usual: 1);
+        var seed = NumberOption.Count("--seed", "Another seed gives another search.", 0, int.MaxValue, usual: 1);
+        var page = new Option<string>("--output", "-o")
+        {
+            Description = "Where to write the page of a finding. Its schedule is written beside it.",
+            HelpName = "FILE",
+            DefaultValueFactory = _ => "failures/explore.html",
+        };
+        var command = new Command("explore", "Search the consensus core alone for a schedule that violates a property.")
+        {
+            steps, depth, seed, page,
+        };
+        command.SetAction(parsed =>
+        {
+            var output = parsed.InvocationConfiguration.Output;
+            var explorer = new Explorer((ulong)parsed.GetValue(seed), parsed.GetValue(steps));
+            var isComplete = Search(explorer, parsed.GetValue(depth), parsed.GetValue(steps), output);
+            return explorer.Finding is { } finding
+                ? Report(finding, parsed.GetRequiredValue(page), output)
+                : Conclude(isComplete, output);
+        });
+        return command;
+    }
+
+    /// <returns>Whether the search has exhausted the depth and spent its steps.</returns>
+    private static bool Search(Explorer explorer, int depth, long steps, TextWriter output)
+    {
+        var exhausted = (Depth: -1, Schedules: 0L);
+        using (new Interruption(explorer.Stop))
+        using (new ProgressBar(output, _ => ProgressOf(explorer, steps)))
+        {
+            while (exhausted.Depth < depth && explorer.Exhaust(exhausted.Depth + 1))
+                exhausted = (exhausted.Depth + 1, explorer.Schedules);
+            explorer.Search();
+        }
+
+        if (exhausted.Depth > 0)
+        {
+            output.WriteLine(
+                $"Exhausted: 3 voters with up to {SweepReport.Count(exhausted.Depth, "deviation")} at any step, and "
+                + $"faults of {Explorer.ExhaustedDurationMs} ms ({SweepReport.Count(exhausted.Schedules, "schedule")}).");
+        }
+
+        output.WriteLine(
+            $"Searched: {SweepReport.Count(explorer.Schedules, "schedule")}, "
+            + $"{SweepReport.Count(explorer.Steps, "step")}, {SweepReport.Count(explorer.States, "abstract state")}.");
+        return exhausted.Depth == depth && explorer.Steps >= steps;
+    }
+
+    private static Progress ProgressOf(Explorer explorer, long steps) => new(
+        (double)explorer.Steps / steps,
+        $"{SweepReport.Count(explorer.Schedules, "schedule")}, {SweepReport.Count(explorer.States, "abstract state")}");
+
+    private static int Conclude(bool isComplete, TextWriter output)
+    {
+        var verdict = isComplete
+            ? ScenarioCommandLine.Paint(output, "PASSED", SeedVerdict.Passed)
+            : ScenarioCommandLine.Paint(output, "UNDECIDED", SeedVerdict.Undecided);
+        output.WriteLine(isComplete
+            ? $"{verdict}: no property violated."
+            : $"{verdict}: no property violated, but the search was interrupted, or --depth needs more --steps.");
+        return isComplete ? ExitCode.Good : ExitCode.Undecided;
+    }
+
+    private static int Report(CoreFinding finding, string page, TextWriter output)
+    {
+        var schedule = CoreScenario.Reduce(new Schedule(CoreScenario.Instance, finding.Seed, finding.Settings));
+        var verdict = ScenarioCommandLine.Paint(output, "FAILED", SeedVerdict.Failed);
+        output.WriteLine($"{verdict}: {schedule.Run().Violation}");
+        foreach (var deviation in ((CoreSettings)schedule.Settings).Deviations)
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{deviation.At / 1e3,9:F3} s  {deviation}"));
+        FailureReport.Write(schedule, page, timeLimit: FailureReport.AutomaticTimeLimit);
+        var file = ThisProgram.Quote(Path.ChangeExtension(page, ".json"));
+        output.WriteLine($"{page} explains it. Run it again: {schedule.Scenario.Command} replay {file}");
+        return ExitCode.Violation;
+    }
+}

@@ -1,0 +1,160 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Search;
+
+/// <summary>
+/// One run of a cluster of cores. A step is a millisecond in which something happens. When all deviations are over, the
+/// cluster must converge, and commit one more write.
+/// </summary>
+internal sealed class CoreCluster
+{
+    private const int TimeoutsToConverge = 50;
+
+    private readonly Effects _effects = new();
+    private readonly List<Deviation> _deviations = [];
+    private int _begunDeviations;
+    private int _calmFrom = CoreSettings.HeartbeatMs + 2;
+    private LogIndex? _committedBeforeLastWrite;
+
+    /// <param name="settings">The cluster and its deviations.</param>
+    /// <param name="decisions">The source of the election time-outs.</param>
+    /// <param name="situations">Receives the situations that the run reaches.</param>
+    /// <param name="trace">Receives the events; null: nothing does.</param>
+    public CoreCluster(CoreSettings settings, Decisions decisions, Situations situations, CoreTrace? trace = null)
+    {
+        Settings = settings;
+        Trace = trace;
+        Checks = new ClusterChecks(settings.Servers, situations);
+        Network = new CoreNetwork(settings.Servers, trace);
+        foreach (var deviation in settings.Deviations)
+            Plan(deviation);
+
+        var founders = settings.Founders();
+        var founding = new LogEntry(new(1), Term.Zero, EntryKind.Configuration, ConfigurationCodec.Encode(founders));
+        Servers = new CoreServer[settings.Servers];
+        for (var number = 1; number <= Servers.Length; number++)
+        {
+            var id = new NodeId(number);
+            var first = founders.Find(id) is null ? RecoveredState.Fresh : new(default, SnapshotId.None, [founding]);
+            var entropy = decisions.Stream(Concern.Entropy, number);
+            Servers[number - 1] = new CoreServer(this, settings.OptionsOf(id), entropy, first);
+        }
+    }
+
+    public CoreSettings Settings { get; }
+
+    public CoreServer[] Servers { get; }
+
+    public CoreNetwork Network { get; }
+
+    public ClusterChecks Checks { get; }
+
+    public CoreTrace? Trace { get; }
+
+    /// <summary>The time of the next step, in milliseconds.</summary>
+    public int Now { get; private set; }
+
+    public int Steps { get; private set; }
+
+    /// <summary>The deviations of the settings, and those that were planned since.</summary>
+    public IReadOnlyList<Deviation> Deviations => _deviations;
+
+    /// <summary>Whether a deviation may be planned for now. It would have prevented an earlier last write.</summary>
+    public bool MayDeviate => _committedBeforeLastWrite is null;
+
+    public bool HasLostDisk { get; set; }
+
+    public bool HasDemoted { get; set; }
+
+    public bool HasEnded { get; private set; }
+
+    /// <summary>The settings that repeat this run.</summary>
+    public CoreSettings Schedule() => Settings with { Deviations = [.. _deviations] };
+
+    public void Plan(Deviation deviation)
+    {
+        _deviations.Add(deviation);
+        _calmFrom = Math.Max(_calmFrom, deviation.Until + 1);
+    }
+
+    /// <summary>Runs everything that is due now, and moves on to the time of the next step.</summary>
+    public void Step()
+    {
+        Steps++;
+        while (_begunDeviations < _deviations.Count && _deviations[_begunDeviations].At <= Now)
+        {
+            var deviation = _deviations[_begunDeviations++];
+            Trace?.Begin(deviation);
+            FaultModel.Apply(deviation, this);
+        }
+
+        Network.Deliver(Servers, Now);
+        var next = _begunDeviations < _deviations.Count ? _deviations[_begunDeviations].At : int.MaxValue;
+        foreach (var server in Servers)
+        {
+            if (server.NextTurn <= Now)
+                server.Turn(_effects);
+        }
+
+        if (Now >= _calmFrom)
+            Converge();
+        foreach (var server in Servers)
+            next = Math.Min(next, server.NextTurn);
+        // A cluster without timers needs a step for the check of convergence.
+        Now = Math.Clamp(Math.Min(next, Network.NextArrival), Now + 1, Now + CoreSettings.ElectionTimeoutMs);
+    }
+
+    /// <summary>A command that no other write of the run has, and that is no command of the store.</summary>
+    public Input NewWrite(int number) =>
+        Input.Propose(0, new byte[] { byte.MaxValue, (byte)(Now >> 8), (byte)Now, (byte)number });
+
+    private void Converge()
+    {
+        var leader = NewestLeader();
+        // A voter without its disk never catches up, and the others may be no quorum.
+        var timeouts = HasLostDisk ? 3 : TimeoutsToConverge;
+        if (leader is not null && HaveAllCommitted(leader.Raft))
+        {
+            _committedBeforeLastWrite ??= Checks.LastCommitted;
+            HasEnded = Checks.LastCommitted > _committedBeforeLastWrite;
+            leader.Post(NewWrite(0));
+        }
+        else if (Now > _calmFrom + (timeouts * CoreSettings.ElectionTimeoutMs))
+        {
+            HasEnded = true;
+            if (!HasLostDisk)
+                throw new InvariantViolationException("convergence after the faults",
+                    $"{timeouts} election time-outs after the last deviation, "
+                    + (leader is null ? "no server leads" : FollowerText.Of(leader.Raft)));
+        }
+    }
+
+    /// <summary>Without CheckQuorum, a leader that was removed while it was cut off never steps down.</summary>
+    private CoreServer? NewestLeader()
+    {
+        CoreServer? newest = null;
+        foreach (var server in Servers)
+        {
+            if (server.Raft.Role == Role.Leader && (newest is null || server.Raft.Term > newest.Raft.Term))
+                newest = server;
+        }
+
+        return newest;
+    }
+
+    private bool HaveAllCommitted(Raft leader)
+    {
+        var members = leader.Configuration.Members;
+        for (var position = 0; position < members.Count; position++)
+        {
+            var member = Servers[members[position].Id.Value - 1].Raft;
+            if (member.Term != leader.Term || member.CommitIndex != leader.LastIndex)
+                return false;
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,260 @@
+using System.Runtime.InteropServices;
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Search;
+
+/// <summary>
+/// Drives one core as a replica does, and reports to the same checks. Its state machine has no content, and its
+/// snapshots have one or two pieces of one byte.
+/// </summary>
+internal sealed class CoreServer
+{
+    private static readonly byte[] _piece = [0];
+
+    private readonly CoreCluster _cluster;
+    private readonly RaftOptions _options;
+    private readonly RandomBelow _random;
+    private readonly List<Input> _inbox = [];
+    private readonly Queue<OutboundMessage> _heldMessages = [];
+    private readonly Queue<Func<Input>> _snapshotWork = [];
+    private (SnapshotId Snapshot, long Pieces) _received;
+    private LogIndex _applied;
+    private long _durableToken;
+    private int _writesInFlush;
+    private int _wakeAt;
+
+    public CoreServer(CoreCluster cluster, RaftOptions options, IDecisions entropy, RecoveredState first)
+    {
+        _cluster = cluster;
+        _options = options;
+        _random = exclusiveMax => entropy.Choose("entropy", exclusiveMax);
+        Disk.Load(first);
+        Raft = Start();
+    }
+
+    /// <summary>The core of the latest incarnation.</summary>
+    public Raft Raft { get; private set; }
+
+    public CoreDisk Disk { get; private set; } = new();
+
+    public CoreClock Clock { get; } = new();
+
+    public bool IsUp { get; private set; }
+
+    /// <summary>The end of a pause, or the time of the restart.</summary>
+    public int StoppedUntil { get; set; }
+
+    public int DiskBusyUntil { get; set; }
+
+    public int StateMachineBusyUntil { get; set; }
+
+    public int NextTurn => Math.Max(_wakeAt, StoppedUntil);
+
+    public bool HoldsLease => Raft.HoldsLease(Clock.TicksAt(_cluster.Now));
+
+    public bool HasSnapshotWork => _snapshotWork.Count > 0;
+
+    private ClusterChecks Checks => _cluster.Checks;
+
+    public void Post(in Input input)
+    {
+        _inbox.Add(input);
+        Wake();
+    }
+
+    public void Wake() => _wakeAt = _cluster.Now;
+
+    /// <param name="survivors">How many of the unflushed writes reach the disk.</param>
+    /// <param name="until">The time of the restart.</param>
+    public void Crash(int survivors, int until)
+    {
+        _cluster.Trace?.Crashed(Raft.Id);
+        Disk.Crash(Math.Min(survivors, Disk.Queued.Count));
+        IsUp = false;
+        StoppedUntil = until;
+        _inbox.Clear();
+        _heldMessages.Clear();
+        _snapshotWork.Clear();
+        _received = default;
+        _durableToken = 0;
+        _writesInFlush = 0;
+        Wake();
+    }
+
+    public void LoseDisk()
+    {
+        Crash(survivors: 0, until: _cluster.Now);
+        Disk = new CoreDisk();
+        Checks.DiskLost(Raft.Id);
+    }
+
+    /// <summary>Begins a snapshot of the applied entries.</summary>
+    public void TakeSnapshot(int keptEntries)
+    {
+        if (_applied <= Raft.Snapshot.Index)
+            return;
+        var snapshot = new SnapshotId(_applied, Raft.Log.TermAt(_applied));
+        var compactThrough = LogIndex.Max(LogIndex.Zero, _applied - keptEntries);
+        Disk.Receive(snapshot, Raft.ConfigurationAt(_applied));
+        _snapshotWork.Enqueue(() => Input.SnapshotTaken(snapshot, compactThrough));
+        Wake();
+    }
+
+    /// <summary>Gives the core all inputs that have arrived, and carries out its effects.</summary>
+    public void Turn(Effects effects)
+    {
+        if (!IsUp)
+            Raft = Start();
+        var now = Clock.TicksAt(_cluster.Now);
+        var isStateMachineFree = StateMachineBusyUntil <= _cluster.Now;
+        if (_writesInFlush > 0 && DiskBusyUntil <= _cluster.Now)
+            EndFlush();
+        if (isStateMachineFree && _snapshotWork.TryDequeue(out var work))
+            _inbox.Add(work());
+
+        // A timer may fire before or after the other inputs. A deviation that is 1 ms longer gets the other order.
+        if (Raft.NextDeadline <= now)
+            _inbox.Insert(_cluster.Now % 2 == 0 ? 0 : _inbox.Count, Input.TimePassed);
+        foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
+            Raft.Step(now, input, effects);
+        _inbox.Clear();
+        Raft.Step(now, Input.BatchEnd, effects);
+        _cluster.Trace?.Show(Raft);
+
+        CarryOut(effects);
+        if (isStateMachineFree)
+            ApplyCommitted(now, effects);
+        Checks.Observe(Raft);
+        CheckDisk();
+        if (_writesInFlush == 0)
+            _writesInFlush = Disk.Queued.Count;
+        _wakeAt = Math.Max(_cluster.Now + 1, NextWork());
+    }
+
+    private Raft Start()
+    {
+        var raft = new Raft(_options, Disk.Recover(), _random, Clock.TicksAt(_cluster.Now));
+        IsUp = true;
+        _applied = raft.AppliedIndex;
+        _cluster.Trace?.Started(raft);
+        Checks.Started(raft, default, () => HoldsLease);
+        if (!raft.IsBlank)
+            Post(Input.Gone(NodeId.None));
+        return raft;
+    }
+
+    private int NextWork()
+    {
+        var next = Clock.TimeOf(Raft.NextDeadline);
+        if (_writesInFlush > 0)
+            next = Math.Min(next, DiskBusyUntil);
+        if (HasSnapshotWork || _applied < Raft.CommitIndex)
+            next = Math.Min(next, StateMachineBusyUntil);
+        return next;
+    }
+
+    private void EndFlush()
+    {
+        _durableToken = Disk.Flush(_writesInFlush);
+        _writesInFlush = 0;
+        _inbox.Add(Input.Persisted(_durableToken));
+    }
+
+    private void CarryOut(Effects effects)
+    {
+        foreach (var notice in effects.Notices)
+        {
+            if (notice.IsRefusal)
+                throw new InvariantViolationException("messages make sense", $"{Raft.Id} refused {notice}");
+        }
+
+        foreach (var write in effects.Writes)
+            Disk.Write(write);
+        while (_heldMessages.TryPeek(out var held) && held.After <= _durableToken)
+            Send(_heldMessages.Dequeue().Message);
+        foreach (ref readonly var outbound in CollectionsMarshal.AsSpan(effects.Messages))
+        {
+            if (outbound.After <= _durableToken)
+                Send(outbound.Message.Keep());
+            else
+                _heldMessages.Enqueue(outbound);
+        }
+
+        foreach (var read in effects.Reads)
+            CheckRead(read);
+        foreach (var read in effects.SnapshotReads)
+            _snapshotWork.Enqueue(() => ReadPiece(read));
+        foreach (var message in effects.SnapshotChunks)
+            _snapshotWork.Enqueue(() => StorePiece(message));
+        if (effects.Restore is { } snapshot)
+        {
+            _applied = snapshot.Index;
+            Checks.Restored(Raft, _applied, default);
+        }
+
+        effects.Clear();
+    }
+
+    private void Send(in Message message)
+    {
+        Checks.Sending(Raft, message);
+        _cluster.Network.Send(message, _cluster.Now);
+    }
+
+    private void ApplyCommitted(long now, Effects effects)
+    {
+        if (_applied == Raft.CommitIndex)
+            return;
+        while (_applied < Raft.CommitIndex)
+        {
+            _applied = _applied.Next;
+            Checks.Applied(Raft, Raft.Log[_applied], default);
+        }
+
+        Raft.Step(now, Input.Applied(_applied), effects);
+    }
+
+    private Input ReadPiece(SnapshotRead read)
+    {
+        var offset = read.Snapshot == Raft.Snapshot ? read.Offset : 0;
+        var pieces = 1 + (Raft.Snapshot.Index.Value % 2);
+        return Input.SnapshotRead(read, new InstallSnapshot(Raft.Snapshot, offset, pieces, _piece));
+    }
+
+    private Input StorePiece(Message message)
+    {
+        var piece = message.InstallSnapshot;
+        if (piece.Snapshot != _received.Snapshot)
+            _received = (piece.Snapshot, 0);
+        if (piece.Offset == _received.Pieces)
+            _received.Pieces++;
+        var isComplete = _received.Pieces >= piece.TotalBytes;
+        if (isComplete)
+            Disk.Receive(piece.Snapshot, piece.Configuration!);
+        return Input.SnapshotStored(message, _received.Pieces, isComplete);
+    }
+
+    /// <summary>The number of a read is the last index that was committed when it began.</summary>
+    private void CheckRead(in ReadResult read)
+    {
+        if (read.ByLease)
+            Checks.Situations.Reach(Situation.ReadByLease);
+        if (read.Status == ReadStatus.Ready && read.Index.Value < read.ReadNumber)
+            throw new InvariantViolationException("a read sees what was committed before it",
+                $"{Raft.Id} reads at index {read.Index}, but entry {read.ReadNumber} was committed before the read");
+    }
+
+    /// <summary>The other checks take the core's word for what is durable, until it restarts.</summary>
+    private void CheckDisk()
+    {
+        var index = Raft.DurableIndex;
+        var hasEntries = index < Raft.Log.BaseIndex || Disk.Holds(index, Raft.Log.TermAt(index));
+        if (!hasEntries || Raft.DurableHardState != Disk.HardState)
+            throw new InvariantViolationException("durable state survives",
+                $"{Raft.Id} believes that entry {index} and {Raft.DurableHardState} are on its disk, but a power loss "
+                + "would leave something else");
+    }
+}

@@ -1,0 +1,81 @@
+namespace RaftKv.Sim.Search;
+
+/// <summary>What the fault model allows, and what clients and operators can ask of the core.</summary>
+internal enum DeviationKind
+{
+    Delay,
+    Repeat,
+    Cut,
+    Stall,
+    Isolate,
+    Crash,
+    Pause,
+    SlowDisk,
+    SlowApply,
+
+    // The kinds from here on have no duration.
+    Heal,
+    LoseDisk,
+    SlowClock,
+    FastClock,
+    TimeOut,
+    Refusal,
+    Write,
+    Read,
+    LeaseRead,
+    Snapshot,
+    AnnounceCommit,
+    Transfer,
+    Add,
+    Promote,
+    Demote,
+    Remove,
+    Replace,
+}
+
+/// <summary>A departure from the calm run, in which nobody calls, and each message and each flush takes 1 ms.</summary>
+/// <param name="At">The time in milliseconds.</param>
+/// <param name="Kind">What happens.</param>
+/// <param name="Server">The id of the server, or of the sender on a link.</param>
+/// <param name="Other">The id of a second server, or of the receiver on a link; 0: none.</param>
+/// <param name="Count">A number of writes or entries.</param>
+/// <param name="For">The duration in milliseconds.</param>
+internal sealed record Deviation(int At, DeviationKind Kind, int Server, int Other = 0, int Count = 0, int For = 0)
+{
+    public bool HasDuration => Kind < DeviationKind.Heal;
+
+    public int Until => At + For;
+
+    public override string ToString() => Kind switch
+    {
+        DeviationKind.Delay => $"the message from n{Server} to n{Other} is {For} ms late",
+        DeviationKind.Repeat => $"the message from n{Server} to n{Other} arrives again after {For} ms",
+        DeviationKind.Cut => $"the link from n{Server} to n{Other} loses all messages for {For} ms",
+        DeviationKind.Stall => $"the link from n{Server} to n{Other} holds all messages for {For} ms",
+        DeviationKind.Isolate when Other == 0 => $"n{Server} is cut off for {For} ms",
+        DeviationKind.Isolate => $"n{Server} and n{Other} are cut off from the others for {For} ms",
+        DeviationKind.Crash when Count == 0 => $"n{Server} loses power for {For} ms",
+        DeviationKind.Crash => $"n{Server} loses power for {For} ms; {Count} of its unflushed writes survive",
+        DeviationKind.Pause => $"n{Server} stands still for {For} ms",
+        DeviationKind.SlowDisk => $"n{Server} completes no flush for {For} ms",
+        DeviationKind.SlowApply => $"n{Server} applies no entry and works on no snapshot for {For} ms",
+        DeviationKind.Heal => "all links work again, and all late messages arrive",
+        DeviationKind.LoseDisk => $"n{Server} restarts with an empty disk",
+        DeviationKind.SlowClock => $"the clock of n{Server} runs {CoreSettings.DriftPercent} % slow from now on",
+        DeviationKind.FastClock => $"the clock of n{Server} runs {CoreSettings.DriftPercent} % fast from now on",
+        DeviationKind.TimeOut => $"the clock of n{Server} jumps to its next time-out",
+        DeviationKind.Refusal => $"the leader of n{Server} seems to refuse connections",
+        DeviationKind.Write => $"n{Server} gets {Count} {(Count == 1 ? "write" : "writes")}",
+        DeviationKind.Read => $"n{Server} gets a read",
+        DeviationKind.LeaseRead => $"n{Server} gets a read that a lease may confirm",
+        DeviationKind.Snapshot => $"n{Server} takes a snapshot, and keeps {Count} of its entries",
+        DeviationKind.AnnounceCommit => $"n{Server} announces its commit index",
+        DeviationKind.Transfer => $"n{Server} is asked to transfer leadership to n{Other}",
+        DeviationKind.Add => $"n{Server} is asked to add n{Other} as a learner",
+        DeviationKind.Promote => $"n{Server} is asked to promote n{Other}",
+        DeviationKind.Demote => $"n{Server} is asked to demote n{Other}",
+        DeviationKind.Remove => $"n{Server} is asked to remove n{Other}",
+        DeviationKind.Replace => $"n{Server} is asked to replace n{Other} with its learners",
+        _ => $"{Kind}",
+    };
+}

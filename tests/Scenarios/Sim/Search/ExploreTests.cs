@@ -1,0 +1,95 @@
+using RaftKv.Sim;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.Reports;
+using RaftKv.Sim.Search;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim.Search;
+
+public sealed class ExploreTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("explore");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public void A_short_search_reaches_the_hard_situations_and_finds_no_violation()
+    {
+        var explorer = new Explorer(seed: 2, budget: 1_000_000);
+
+        explorer.Search();
+
+        if (explorer.Finding is { } finding)
+            Assert.Fail($"{ScheduleOf(finding.Settings, finding.Seed).Run().Violation}. Run 'explore --seed 2 --depth 0'.");
+        HashSet<Situation> hard =
+        [
+            Situation.EntriesReplaced, Situation.SnapshotReceived, Situation.ElectedWithEntriesOfSeveralTerms,
+            Situation.ElectedWhileMembersChange, Situation.LeaderRemovesItself, Situation.ReadByLease,
+        ];
+        Assert.Superset(hard, explorer.Situations.Reached.ToHashSet());
+    }
+
+    [Fact]
+    public void The_command_says_what_it_has_exhausted_and_repeats_itself()
+    {
+        var (exitCode, output) = Run("explore", "--steps", "100000");
+
+        Assert.Equal(ExitCode.Good, exitCode);
+        Assert.Matches(@"^Exhausted: 3 voters with up to 1 deviation .*\(\d{4} schedules\)", output);
+        Assert.Contains("PASSED", output, StringComparison.Ordinal);
+        Assert.Equal(output, Run("explore", "--steps", "100000").Output);
+    }
+
+    [Fact]
+    public void A_depth_that_the_steps_do_not_exhaust_is_no_pass()
+    {
+        var (exitCode, output) = Run("explore", "--steps", "1000");
+
+        Assert.Equal(ExitCode.Undecided, exitCode);
+        Assert.DoesNotContain("Exhausted", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_failing_schedule_is_reduced_drawn_and_replayed()
+    {
+        Deviation[] needed = [new(60, DeviationKind.Isolate, Server: 1, For: 600)];
+        Deviation[] all = [new(20, DeviationKind.Write, Server: 1, Count: 3), .. needed, new(70, DeviationKind.Read, 2)];
+        var failing = ScheduleOf(CoreSettings.Default with { Deviations = all }) with { Until = "Leader in term 2" };
+        var page = Path.Combine(_folder.FullName, "finding.html");
+
+        var reduced = CoreScenario.Reduce(failing);
+        FailureReport.Write(reduced, page);
+
+        Assert.Equal(needed, ((CoreSettings)reduced.Settings).Deviations);
+        Assert.Contains("n1 is cut off for 600 ms", File.ReadAllText(page), StringComparison.Ordinal);
+        var (exitCode, output) = Run("replay", Path.ChangeExtension(page, ".json"));
+        Assert.Equal(ExitCode.Violation, exitCode);
+        Assert.Contains($"trace hash {reduced.Run().TraceHash:x32}", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, 1, 10, "'voters' must be from 1 to 7")]
+    [InlineData(3, 9, 10, "'n9 gets a read' is out of range")]
+    [InlineData(3, 1, -1, "'n1 gets a read' is out of range")]
+    public void A_schedule_file_with_values_out_of_range_is_refused(int voters, int server, int at, string problem)
+    {
+        var settings = CoreSettings.Default with { Voters = voters, Deviations = [new(at, DeviationKind.Read, server)] };
+        var file = Path.Combine(_folder.FullName, "edited.json");
+        ScheduleFile.Of(ScheduleOf(settings), ScheduleOf(CoreSettings.Default).Run(), []).Write(file);
+
+        var (exitCode, output) = Run("replay", file);
+
+        Assert.Equal(ExitCode.WrongUsage, exitCode);
+        Assert.Contains(problem, output, StringComparison.Ordinal);
+    }
+
+    private static Schedule ScheduleOf(CoreSettings settings, ulong seed = 1) =>
+        new(CoreScenario.Instance, seed, settings);
+
+    private static (int ExitCode, string Output) Run(params string[] arguments)
+    {
+        using var output = new StringWriter();
+        return (SimCommandLine.Run(arguments, output, output), $"{output}");
+    }
+}
