@@ -4,8 +4,8 @@ using System.CommandLine;
 namespace RaftKv.Mutation;
 
 /// <summary>
-/// Draws mutants of the code that the sweep runs. The sweep judges all of them, and unit tests can judge those that it
-/// misses.
+/// Draws mutants of the code that the sweep runs. The sweep judges all of them, the search those of the core that it
+/// misses, and unit tests can judge the rest.
 /// </summary>
 internal static class MutationCommand
 {
@@ -32,6 +32,8 @@ internal static class MutationCommand
         var judge = new Command("judge", "Judge mutants by seeds.") { runs, file, ids };
         judge.SetAction(parsed => Judge.Run(
             parsed.GetRequiredValue(file), parsed.GetValue(runs), parsed.GetRequiredValue(ids)));
+        var search = new Command("search", "Judge mutants of the core by the search.") { ids };
+        search.SetAction(parsed => SearchJudge.Run(parsed.GetRequiredValue(ids)));
         var reachTests = new Command("reach-tests", "Find out which mutants each unit test reaches.") { tests, file };
         reachTests.SetAction(parsed => TestJudge.Reach(
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(',')));
@@ -40,7 +42,7 @@ internal static class MutationCommand
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(','), parsed.GetRequiredValue(ids)));
         var root = new RootCommand("Counts how many small mistakes in the libraries the sweep notices.")
         {
-            count, draw, runs, seeds, tests, output, reach, judge, reachTests, judgeTests,
+            count, draw, runs, seeds, tests, output, reach, judge, search, reachTests, judgeTests,
         };
         root.SetAction(parsed => Score(
             parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(runs), parsed.GetValue(seeds),
@@ -71,6 +73,7 @@ internal static class MutationCommand
             table.WriteLine("place\tbefore\tafter\tnoticed by");
             var survivors = Survivors(copy, judged, table, "judge", "--runs", $"{runs}", bySeeds);
             Console.WriteLine($"The sweep notices {judged.Length - survivors.Length}.");
+            survivors = SurvivorsOfSearch(copy, survivors, table);
             if (tests.Length > 0)
                 survivors = SurvivorsOfTests(copy, survivors, table, tests, Path.Combine(directory, "tests.tsv"));
             foreach (var mutant in survivors)
@@ -87,6 +90,14 @@ internal static class MutationCommand
         {
             Directory.Delete(directory, recursive: true);
         }
+    }
+
+    private static Mutant[] SurvivorsOfSearch(MutatedCopy copy, Mutant[] mutants, TextWriter table)
+    {
+        var ofCore = Array.FindAll(mutants, mutant => mutant.Place.Contains("Consensus", StringComparison.Ordinal));
+        var survivors = Survivors(copy, ofCore, table, "search");
+        Console.WriteLine($"The search notices {ofCore.Length - survivors.Length} more.");
+        return [.. mutants.Except(ofCore), .. survivors];
     }
 
     private static Mutant[] SurvivorsOfTests(

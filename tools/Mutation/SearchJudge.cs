@@ -1,0 +1,31 @@
+using RaftKv.Sim;
+using RaftKv.Sim.Search;
+
+namespace RaftKv.Mutation;
+
+/// <summary>Runs a short search of the core with one mutant after another.</summary>
+internal static class SearchJudge
+{
+    private const long Steps = 3_000_000;
+
+    /// <summary>The search needs a quarter of this CPU time.</summary>
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
+
+    /// <summary>Prints a line for each mutant: the violated property; nothing if the search passed.</summary>
+    public static int Run(IEnumerable<int> mutants)
+    {
+        foreach (var mutant in mutants)
+        {
+            Judge.Active = mutant;
+            using var watch = new Judge.Watch(_patience, () => Console.WriteLine("search: does not end"));
+            var explorer = new Explorer(seed: 1, Steps);
+            explorer.Search();
+            Console.WriteLine(explorer.Finding is { } finding ? $"search: {PropertyOf(finding)}" : "");
+        }
+
+        return 0;
+    }
+
+    private static string? PropertyOf(CoreFinding finding) =>
+        new Schedule(CoreScenario.Instance, finding.Seed, finding.Settings).Run().Property;
+}
