@@ -12,21 +12,24 @@ internal sealed partial class MutatedCopy(string directory)
 {
     private readonly HashSet<int> _planted = [];
 
+    /// <summary>The project in whose folder this program runs, and the name of its assembly.</summary>
+    private (string Project, string Name) _host = ("tools/Mutation", "Mutation");
+
     /// <summary>How many mutants the code has.</summary>
     public int Population { get; private set; }
 
     /// <summary>The mutants that were drawn and compile, in the order of the draw.</summary>
     public IReadOnlyList<Mutant> Mutants { get; private set; } = [];
 
-    /// <summary>Starts this program, built together with the mutants and the tests.</summary>
+    /// <summary>Starts this program, built together with the mutants.</summary>
     public Process Start(params string[] arguments)
     {
-        var folder = Path.Combine(directory, "tests/Scenarios/bin/Release/net10.0");
-        // Both files must be the tests' own: their dependencies leave out what their frameworks have.
+        var folder = Path.Combine(directory, _host.Project, "bin/Release/net10.0");
+        // Both files must be the host's own: its dependencies leave out what its frameworks have.
         return Process.Start(new ProcessStartInfo("dotnet",
         [
-            "exec", "--depsfile", Path.Combine(folder, "RaftKv.Scenarios.deps.json"),
-            "--runtimeconfig", Path.Combine(folder, "RaftKv.Scenarios.runtimeconfig.json"),
+            "exec", "--depsfile", Path.Combine(folder, $"{_host.Name}.deps.json"),
+            "--runtimeconfig", Path.Combine(folder, $"{_host.Name}.runtimeconfig.json"),
             Path.Combine(folder, "Mutation.dll"), .. arguments,
         ])
         {
@@ -44,11 +47,18 @@ internal sealed partial class MutatedCopy(string directory)
         if (!Directory.Exists(Path.Combine(directory, "src/RaftKv")))
             throw new InvalidOperationException($"{repository} is not the root of a clone of RaftKv.");
         copy.Plant(count, draw);
-        // The reference puts this program beside the tests, where it loads them and the mutated store.
-        var (tests, tool) = (Path.Combine(directory, "tests/Scenarios"), Path.Combine(directory, "tools/Mutation"));
-        _ = Run("dotnet", ["add", tests, "reference", tool]);
-        copy.LeaveOutErrors(copy.Compile("tests/Scenarios"));
+        copy.LeaveOutErrors(copy.Compile("tools/Mutation"));
         return copy;
+    }
+
+    /// <summary>Builds the unit tests, too.</summary>
+    public void AddTests()
+    {
+        // The reference puts this program beside the tests, where it loads them and the mutated store.
+        var tests = Path.Combine(directory, "tests/Scenarios");
+        _ = Run("dotnet", ["add", tests, "reference", Path.Combine(directory, "tools/Mutation")]);
+        LeaveOutErrors(Compile("tests/Scenarios"));
+        _host = ("tests/Scenarios", "RaftKv.Scenarios");
     }
 
     private string Compile(string project) => Run("dotnet",

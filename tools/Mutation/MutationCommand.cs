@@ -103,6 +103,7 @@ internal static class MutationCommand
     private static Mutant[] SurvivorsOfTests(
         MutatedCopy copy, Mutant[] mutants, TextWriter table, string tests, string reachFile)
     {
+        copy.AddTests();
         RunToEnd(copy, "reach-tests", "--tests", tests, reachFile);
         var survivors = Survivors(copy, mutants, table, "judge-tests", "--tests", tests, reachFile);
         Console.WriteLine($"Unit tests notice {mutants.Length - survivors.Length} more.");
