@@ -48,6 +48,14 @@ internal static class Escapes
         return 0;
     }
 
+    public static int LeaveCall()
+    {
+        Console.WriteLine($"a finalizer has run: {AppContext.TryGetSwitch("finalized", out _)}");
+        Connection.Call();
+        GC.Collect();
+        return 0;
+    }
+
     public static int Use(string feature)
     {
         var other = Path.Combine(AppContext.BaseDirectory, "xunit.assert.dll");
@@ -77,9 +85,11 @@ internal static class Escapes
         Marshal.GetDelegateForFunctionPointer<Function>(
             NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), function))(first, second, third);
 
-    private sealed class TemporaryFile(string path)
+    private sealed class TemporaryFile(string path) : SafeHandle(0, ownsHandle: true)
     {
-        ~TemporaryFile()
+        public override bool IsInvalid => false;
+
+        protected override bool ReleaseHandle()
         {
             try
             {
@@ -89,6 +99,22 @@ internal static class Escapes
             {
                 AppContext.SetSwitch("refused", true);
             }
+
+            return true;
         }
+    }
+
+    /// <summary>Fails its waiting call when it is collected, as a connection of StackExchange.Redis does.</summary>
+    private sealed class Connection
+    {
+        private readonly TaskCompletionSource _answer = new();
+
+        ~Connection()
+        {
+            AppContext.SetSwitch("finalized", true);
+            _answer.SetException(new ObjectDisposedException(nameof(Connection)));
+        }
+
+        public static async void Call() => await new Connection()._answer.Task;
     }
 }

@@ -44,6 +44,8 @@ internal static class Program
                 return await Machine.SendRememberedAsync();
             case "calls-natively":
                 return Escapes.CallNatively(args[3], int.Parse(args[4]));
+            case "leaves-a-call":
+                return Escapes.LeaveCall();
             case "leaves-a-file":
                 return Escapes.LeaveTemporaryFile(args[3]);
             case "uses":

@@ -56,6 +56,19 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         Assert.Contains(trace, line => line.Text == "a finalizer was refused: True");
     }
 
+    [Fact]
+    public void No_finalizer_continues_a_program_after_its_seed()
+    {
+        var options = Options("leaves-a-call", Folder);
+        using var worker = new WorkerProcess(PrivateRuntime.Prepare(), options);
+        Assert.Null(worker.Run(1).Violation);
+        Assert.Null(worker.Run(2).Violation);
+
+        var trace = worker.Run(options.ScheduleOf(3), TextWriter.Null, recordsIncidents: false).Trace;
+
+        Assert.Contains(trace, line => line.Text == "a finalizer has run: False");
+    }
+
     [Theory]
     [InlineData("udp", "does not support UDP. Use TCP")]
     [InlineData("mapping", "does not support memory-mapped files (MMap). Use FileStream")]
