@@ -39,8 +39,18 @@ internal sealed class OperationBudget
     /// <summary>Ends the operation at once.</summary>
     public CancellationToken Stop { get; }
 
-    /// <summary>How long a server may wait before it answers.</summary>
+    /// <summary>How long the servers of all attempts together may wait before they answer.</summary>
     public TimeSpan Wait { get; init; }
+
+    /// <summary>How long the server of the next attempt may wait, in the whole milliseconds of a request.</summary>
+    public TimeSpan WaitLeft
+    {
+        get
+        {
+            var left = Wait - _time.GetElapsedTime(_began);
+            return left > TimeSpan.Zero ? RoundUp(left) : TimeSpan.Zero;
+        }
+    }
 
     /// <summary>The last problem of each server.</summary>
     public ServerProblems Problems { get; } = new();

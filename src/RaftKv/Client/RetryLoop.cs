@@ -62,7 +62,7 @@ internal sealed class RetryLoop : IDisposable
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand command, OperationBudget budget, Func<bool>? isNeeded = null) =>
         SettleAsync(
-            (channel, timeout) => channel.CallAsync(command, timeout, budget.Stop), budget,
+            (channel, timeout) => channel.CallAsync(WithWaitLeft(command, budget), timeout, budget.Stop), budget,
             isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
@@ -85,7 +85,7 @@ internal sealed class RetryLoop : IDisposable
             var address = budget.Servers?.Current ?? _leader.Current;
             var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
             // A server that has not welcomed us yet may hang. Move on soon, while this connection continues to open.
-            var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.Wait;
+            var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.WaitLeft;
             var timeout = left < patience ? left : patience;
             var call = attempt(channel, timeout);
             var waits = isProbed && !call.IsCompleted;
@@ -123,6 +123,11 @@ internal sealed class RetryLoop : IDisposable
 
         return (null, inDoubt);
     }
+
+    /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>
+    private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait == TimeSpan.Zero
+        ? command
+        : command with { Request = command.Request with { Time = budget.WaitLeft } };
 
     private static bool LeavesDoubt(in RpcResult result) => result.Outcome switch
     {

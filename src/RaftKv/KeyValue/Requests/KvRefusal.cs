@@ -36,7 +36,8 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.LeaseExists => Text($"lease {Actual:x} exists already"),
         KvReason.KeyNotFound => "a Put keeps the value or lease of a key that does not exist",
         KvReason.TooManyKeys => Text($"the range has {Actual} keys; at most {Limit} can be deleted at a time"),
-        KvReason.NoHistory => "the store keeps no history yet; upgrade all nodes",
+        KvReason.NoHistory =>
+            "the store keeps no history yet; wait until the node has started, or else upgrade all nodes",
         KvReason.Sharded => "the store has shards; this client is too old for it",
         KvReason.PermissionDenied => Text($"permission denied: lease {Actual:x} has keys of other users"),
         KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota or "

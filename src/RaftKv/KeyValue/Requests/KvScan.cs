@@ -71,9 +71,12 @@ public sealed record KvScan
 
     /// <inheritdoc/>
     public override string ToString() =>
-        ((KvKey)$"{Prefix}*").Quoted() + (From.Length > 0 ? $" from {From.Quoted()}" : "")
-        + (To is null ? "" : $" to {To.Quoted()}") + (Limit > 0 ? $", {Limit} at most" : "")
+        (Single?.Quoted() ?? Bounds()) + (Limit > 0 ? $", {Limit} at most" : "")
         + (Revision > 0 ? $" at revision {Revision}" : "");
+
+    private string Bounds() =>
+        ((KvKey)$"{Prefix}*").Quoted() + (From.Length > 0 ? $" from {From.Quoted()}" : "")
+        + (To is null ? "" : $" to {To.Quoted()}");
 }
 
 /// <summary>A key and its value. Revisions, versions and leases are 0 until the store keeps history.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Sim;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
 
@@ -151,6 +152,47 @@ public sealed class WatchTests
 
         lab.Await("the server forgets the watch", () => server.Watches.Count == 0, _patience);
     });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_watch_that_loses_its_server_waits_only_for_the_rest_of_its_time(bool hangs) => KvLab.Run(3, lab =>
+    {
+        var client = lab.NewClient();
+        lab.Put(client, "other", "1");
+        var options = new ClerkOptions
+        {
+            Endpoints = [lab.AddressOf(0), lab.AddressOf(1), lab.AddressOf(2)],
+            ClusterId = SimCluster.ClusterId,
+            OperationTimeout = TimeSpan.FromSeconds(10),
+        };
+        var wait = TimeSpan.FromSeconds(30);
+        var watch = client.Begin(async () =>
+        {
+            await using var clerk = new Clerk(client.Host.Platform!, options);
+            var began = client.Time.GetTimestamp();
+            var events = await clerk.ReadEventsAsync(KvScan.Of("quiet"), fromRevision: 1, wait);
+            Assert.Empty(events.Changes);
+            Assert.InRange(client.Time.GetElapsedTime(began), wait, wait + options.OperationTimeout);
+        });
+        lab.Sleep(wait / 2);
+        var host = lab.Hosts[Enumerable.Range(0, 3).Single(server => lab.ServerOf(server)!.Watches.Count == 1)];
+
+        if (hangs)
+            host.Pause();
+        else
+            host.Crash(isPowerLoss: false);
+
+        lab.Await("the end of the watch", () => watch.IsDone, _patience);
+        if (hangs)
+            host.Resume();
+        else
+            host.Start();
+    });
+
+    [Fact]
+    public void A_message_about_the_watch_of_one_key_names_that_key() =>
+        Assert.Equal("Watch of 'b'", $"{KvRequest.Watch(KvScan.Of("b"), 1, TimeSpan.Zero)}");
 
     private static void Do(KvLab lab, KvClient client, Func<Clerk, Task> work)
     {
