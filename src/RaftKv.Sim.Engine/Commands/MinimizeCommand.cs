@@ -22,6 +22,7 @@ internal static class MinimizeCommand
         {
             var missing = schedule.Until is { } text ? $", and no line of its trace contains '{text}'" : "";
             output.WriteLine($"Seed {schedule.Seed} passes{missing}; there is nothing to minimize.");
+            ScheduleArgument.ExplainPass(schedule, output);
             return ExitCode.Good;
         }
 

@@ -39,6 +39,8 @@ internal static class ReportCommand
                 isWritten = FailureReport.Write(schedule, page, escapes, limit, () => interruption.HasOccurred);
             parsed.InvocationConfiguration.Output.WriteLine(
                 isWritten ? $"wrote {page}" : $"Seed {schedule.Seed} passes; there is nothing to report.");
+            if (!isWritten)
+                ScheduleArgument.ExplainPass(schedule, parsed.InvocationConfiguration.Output);
             return isWritten ? ExitCode.Violation : ExitCode.Good;
         });
         return command;

@@ -46,6 +46,15 @@ internal static class ScheduleArgument
         return command;
     }
 
+    /// <summary>Call this when a schedule has passed. The user may have given its file to the wrong program.</summary>
+    public static void ExplainPass(Schedule schedule, TextWriter output)
+    {
+        if (schedule.RecordedViolation.Length == 0)
+            return;
+        output.WriteLine($"The file records a violation of '{schedule.RecordedViolation}'. "
+            + "The code has changed since then, or another build wrote the file.");
+    }
+
     private static Schedule? Parse(ArgumentResult result, Scenario scenario)
     {
         var text = result.Tokens[0].Value;

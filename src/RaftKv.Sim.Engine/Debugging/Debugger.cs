@@ -11,11 +11,12 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
         until TEXT     continue until a trace line contains TEXT
         at SECONDS     continue until this time
         nodes          show all hosts, with the last state of each server
+        logs           show the last entries in the log of each server
         messages       show the messages on their way, with their times of arrival
         links          show the links that are down or held
         disks          show the files of each server
         branch N       use other random choices from here on; each number N gives another future
-        run            continue to the end
+        run, quit      continue to the end
         """;
 
     private Func<bool> _stops = () => world.Now >= from;
@@ -53,11 +54,14 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
                 world.Decisions.DrawAnew(future);
                 output.WriteLine($"From here on, the run uses the random choices of future {future}.");
                 return false;
-            case ["run"]:
+            case ["run" or "quit"]:
                 _stops = () => false;
                 return true;
             case ["nodes"]:
                 ShowNodes();
+                return false;
+            case ["logs"]:
+                ShowLogs();
                 return false;
             case ["messages"]:
                 ShowMessages();
@@ -68,8 +72,11 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
             case ["disks"]:
                 ShowDisks();
                 return false;
-            default:
+            case ["help"]:
                 output.WriteLine(Help);
+                return false;
+            default:
+                output.WriteLine($"'{string.Join(' ', words)}' is no command. 'help' lists them.");
                 return false;
         }
     }
@@ -85,14 +92,32 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
     {
         foreach (var node in world.Nodes)
         {
-            // The trace has no line for most changes of a log, so its last state may be old.
-            var states = (world.Trace.States ?? []).Where(change => change.Node == node.Name)
-                .GroupBy(change => change.Part).OrderBy(part => part.Key)
-                .Select(part => $"{(part.Key == 0 ? "" : $"group {part.Key}: ")}{part.Last().State}");
+            var states = StatesOf(node).Select(each => $"{each.Group}{each.State}");
             var how = node.IsPaused ? "paused" : node.IsRunning ? "runs" : "down";
             output.WriteLine($"{node.Name,-6} {how,-7} {string.Join("; ", states)}".TrimEnd());
         }
     }
+
+    private void ShowLogs()
+    {
+        foreach (var node in world.Nodes)
+        {
+            foreach (var (group, state) in StatesOf(node))
+            {
+                foreach (var (index, term, text) in state.Log)
+                {
+                    var mark = index <= state.Commit ? "committed" : "";
+                    output.WriteLine($"{node.Name,-6} {group}{index,4}  term {term,-3} {mark,-9}  {text}");
+                }
+            }
+        }
+    }
+
+    /// <summary>The last state of each group of a host. The trace has no line for most changes of a log.</summary>
+    private IEnumerable<(string Group, NodeState State)> StatesOf(SimNode node) =>
+        (world.Trace.States ?? []).Where(change => change.Node == node.Name)
+            .GroupBy(change => change.Part).OrderBy(part => part.Key)
+            .Select(part => (part.Key == 0 ? "" : $"group {part.Key}: ", part.Last().State));
 
     private void ShowMessages()
     {

@@ -16,6 +16,9 @@ internal sealed record Schedule(
     /// <summary>Another future, which begins in the middle of the run; null: none.</summary>
     public Branch? Branch { get; init; }
 
+    /// <summary>The property that the run violated when its file was written; empty: none.</summary>
+    public string RecordedViolation { get; init; } = "";
+
     /// <summary>Runs the schedule.</summary>
     /// <param name="trace">Receives the trace. Null: no trace is recorded, which is faster.</param>
     /// <param name="escapes">The detector of this thread; null: none.</param>

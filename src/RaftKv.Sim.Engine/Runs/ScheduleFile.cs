@@ -131,7 +131,10 @@ internal sealed record ScheduleFile
         scenario, Seed, (ScenarioSettings)Settings.Deserialize(scenario.SettingsType, Json)!,
         Incidents?.Select(line => line is null ? throw new JsonException("An incident is null.") : new PlannedIncident(
             new Incident(line.Concern, line.Lane, line.Number), (long)(line.At * TimeSpan.TicksPerSecond))).ToArray(),
-        Noise, Until);
+        Noise, Until)
+    {
+        RecordedViolation = Violates,
+    };
 
     private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
 

@@ -151,6 +151,49 @@ public sealed class WhatHappenedTests : IDisposable
     }
 
     [Fact]
+    public void The_debugger_shows_logs_names_an_unknown_command_and_quits()
+    {
+        var scenario = new Scripted(run =>
+        {
+            var state = new NodeState("Leader", 2) { Log = [new(1, 1, "x = 1"), new(2, 2, "x = 2")], Commit = 1 };
+            run.Describe(Started(run, "a"), () => state);
+            run.World.After(TimeSpan.FromSeconds(1), () => { });
+            run.World.After(TimeSpan.FromSeconds(2), () => { });
+            run.World.RunFor(TimeSpan.FromSeconds(3));
+        });
+        using var output = new StringWriter { NewLine = "\n" };
+        var commands = new StringReader("logs\nlgos\nquit\nnodes\n");
+
+        scenario.ScheduleOf(1).Run(
+            TextWriter.Null, prepare: world => new Debugger(world, TimeSpan.FromSeconds(1), commands, output).Attach());
+
+        Assert.Matches("a +1 +term 1 +committed +x = 1\na +2 +term 2 +x = 2\n", $"{output}");
+        Assert.Contains("'lgos' is no command", $"{output}", StringComparison.Ordinal);
+        Assert.Equal("nodes", commands.ReadLine());
+    }
+
+    [Theory]
+    [InlineData("replay")]
+    [InlineData("minimize")]
+    [InlineData("report")]
+    public void A_command_says_when_a_file_records_a_violation_that_this_program_does_not_have(string command)
+    {
+        var file = _directory.File("small.json");
+        var faulty = new Scripted(run => run.Fail("nothing is lost", "x is lost"));
+        var correct = new Scripted(run =>
+        {
+            Started(run, "a");
+            run.World.RunFor(TimeSpan.FromSeconds(1));
+        });
+        faulty.RunCommandLine(["minimize", "1", "-o", file], TextWriter.Null, TextWriter.Null);
+        using var output = new StringWriter();
+
+        Assert.Equal(ExitCode.Good, correct.RunCommandLine([command, file], output, output));
+
+        Assert.Contains("records a violation of 'nothing is lost'", $"{output}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_trace_begins_with_its_legend_and_has_the_settings_on_request()
     {
         var scenario = new Scripted(run => Started(run, "a"));
