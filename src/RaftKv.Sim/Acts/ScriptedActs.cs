@@ -178,11 +178,17 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
             world.After(settings.ElectionTimeout, () => StopWhenRemoved(server));
     }
 
-    private void Call(Func<Job, Task> call) => Client().Run(job =>
+    private void Call(Func<Job, Task> call)
     {
-        job.Cancellation.CancelAfter(settings.ElectionTimeout * TimeoutsOfCall);
-        return call(job);
-    });
+        // The call begins in a later event, and its line in the trace describes this action.
+        var incident = world.Trace.Incident;
+        Client().Run(job =>
+        {
+            world.Trace.Incident = incident;
+            job.Cancellation.CancelAfter(settings.ElectionTimeout * TimeoutsOfCall);
+            return call(job);
+        });
+    }
 
     private StoreClient Client()
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Serialization;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
@@ -11,6 +12,10 @@ internal sealed record EntryText(string Label, string Text)
 {
     private const int ShownBytes = 160;
 
+    /// <summary>The client and the number of its request, which all retries share; null: it has none.</summary>
+    [JsonIgnore]
+    public (ClientId Client, RequestId Number)? Request { get; init; }
+
     /// <summary>Names an entry. Entries with the same index and term are equal in all logs.</summary>
     public static string IdOf(long index, long term) => $"{index}@{term}";
 
@@ -22,7 +27,10 @@ internal sealed record EntryText(string Label, string Text)
             return Of(members);
         try
         {
-            return Of(KvCommand.Decode(entry.Data).Request);
+            var command = KvCommand.Decode(entry.Data);
+            var text = Of(command.Request);
+            var isNumbered = command.ClientId != default && command.RequestId != default;
+            return isNumbered ? text with { Request = (command.ClientId, command.RequestId) } : text;
         }
         catch (InvalidDataException)
         {

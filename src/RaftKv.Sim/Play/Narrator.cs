@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Play;
@@ -7,6 +8,7 @@ namespace RaftKv.Sim.Play;
 internal sealed class Narrator(SimWorld world, Film film)
 {
     private readonly HashSet<(Term, string)> _said = [];
+    private readonly HashSet<(ClientId, RequestId)> _addedRequests = [];
 
     public List<Sentence> Sentences { get; } = [];
 
@@ -88,7 +90,7 @@ internal sealed class Narrator(SimWorld world, Film film)
         }
 
         for (var index = firstNew; raft.Role == Role.Leader && index <= after.Last; index++)
-            Say(Topic.Append, $"{raft.Id} adds entry {index} to its log: {EntryOf(after, index).Text}.");
+            ExplainAddition(raft, index, EntryOf(after, index));
 
         if (after.Snapshot > Math.Max(before.Snapshot, before.Commit))
         {
@@ -105,6 +107,13 @@ internal sealed class Narrator(SimWorld world, Film film)
             var stored = Entries(after, Math.Max(before.Durable + 1, after.First), after.Durable);
             Say(Topic.Append, $"{raft.Id} has {stored} on its disk. Only now does it tell the leader.");
         }
+    }
+
+    private void ExplainAddition(Raft raft, long index, EntryText entry)
+    {
+        var isRetry = entry.Request is { } request && !_addedRequests.Add(request);
+        var remark = isRetry ? " This is a retry of the client. A request takes effect at most once." : "";
+        Say(Topic.Append, $"{raft.Id} adds entry {index} to its log: {entry.Text}.{remark}");
     }
 
     private void ExplainCommit(Raft raft, ServerFrame before, ServerFrame after)

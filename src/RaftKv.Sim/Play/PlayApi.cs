@@ -53,6 +53,7 @@ internal sealed class PlayApi(Schedule opened)
             result.Property,
             Rule = result.Property is { } property ? result.Vocabulary.Explain(property) : null,
             TraceHash = result.TraceHash.ToString("x32", CultureInfo.InvariantCulture),
+            opened.Scenario.Command,
             Film = film,
         };
         return JsonSerializer.Serialize(run, _json);

@@ -26,7 +26,12 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     internal override string Name => _tested?.Class.Name ?? "cluster";
 
     internal override string Command =>
-        _tested is null ? ThisProgram.ToolName ?? "dotnet run --project src/RaftKv.Sim --" : base.Command;
+        _tested is null && !IsOtherSimulator ? "dotnet run --project src/RaftKv.Sim --" : base.Command;
+
+    /// <summary>Whether this is a simulator outside the project, such as the tool or one with a planted bug.</summary>
+    private static bool IsOtherSimulator =>
+        Path.GetFileName(ThisProgram.Location) == "RaftKv.Sim.dll"
+        && !ThisProgram.Location.StartsWith(Path.GetFullPath("src/RaftKv.Sim/"), StringComparison.Ordinal);
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 

@@ -41,6 +41,16 @@ public sealed class TerminalTests : IDisposable
         Assert.Contains("Examples:", await RunAsync("", _simulator), StringComparison.Ordinal);
 
     [TerminalFact]
+    public async Task A_simulator_that_dotnet_run_would_not_start_names_itself_in_its_hints()
+    {
+        string[] minimize = ["minimize", "7", "--until", "incarnation 1", "-o", _directory.File("small.json")];
+
+        var output = await RunAsync("1", [.. _simulator, .. minimize], exitCode: 1);
+
+        Assert.Matches(@"Run it again: dotnet .*RaftKv\.Sim\.dll'? replay", output);
+    }
+
+    [TerminalFact]
     public async Task A_check_has_a_bar_and_a_colour_unless_NO_COLOR_is_set()
     {
         var file = _directory.File("bad.jsonl");

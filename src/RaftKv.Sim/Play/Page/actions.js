@@ -4,6 +4,8 @@ import {byId} from './page-shared.js';
 import {isDown} from './film.js';
 import {setText} from './panels.js';
 
+const isCount = text => /^\d{1,9}$/.test(text);
+
 // Gives each button its words and its action for the chosen server. A button without an action is disabled.
 export function drawActions(scene, user) {
   const server = scene.servers.find(each => each.name === user.chosen);
@@ -36,6 +38,12 @@ export function drawActions(scene, user) {
   setText('read-there', `Read from ${host}`);
 }
 
+// A write of a value that the run already has would look like a stale read.
+export function offerNewValue(actions) {
+  const numbers = actions.filter(action => isCount(action.value)).map(action => Number(action.value));
+  byId('value').value = Math.max(0, ...numbers) + 1;
+}
+
 export function connectClient(user) {
   const key = byId('key');
   const value = byId('value');
@@ -43,7 +51,7 @@ export function connectClient(user) {
     event.preventDefault();
     user.act({kind: 'Write', key: key.value, value: value.value});
     // Different values show which write a server has.
-    if (/^\d{1,9}$/.test(value.value)) value.value = Number(value.value) + 1;
+    if (isCount(value.value)) value.value = Number(value.value) + 1;
   };
   byId('read').onclick = () => user.act({kind: 'Read', key: key.value});
   byId('read-there').onclick = () => user.act({kind: 'Read', key: key.value, host: user.chosen});

@@ -1,7 +1,7 @@
 // The card with the text of a lesson, or with first steps.
 
 import {byId, html} from './page-shared.js';
-import {countUntil} from './film.js';
+import {countUntil, latest} from './film.js';
 import {whenChanged} from './panels.js';
 
 const firstSteps = 'Wait for a leader, and press *Write*. Then press *Cut off*, and *Write* again. When the others '
@@ -14,11 +14,14 @@ function paragraph(text, className = '') {
   return html('p', {class: className}, ...parts);
 }
 
-// `player` has the run, the time, the lesson's name and captions, and the functions open(lesson) and play().
+// `player` has the run, the time, the lesson's name and captions, and the functions open, play and goTo.
 export function drawGuide(player) {
   const {run, now, captions, isPlaying} = player;
   const number = run.lessons.findIndex(each => each.name === player.lesson);
   const reached = countUntil(captions, now);
+  const previous = latest(captions, now - 1);
+  byId('previous').hidden = !previous;
+  byId('previous').onclick = () => player.goTo(previous.at);
   whenChanged('lesson-text', [run, captions, reached, isPlaying], panel => {
     const lesson = run.lessons[number];
     const hasMore = reached < captions.length;
@@ -32,7 +35,8 @@ export function drawGuide(player) {
     } else if (captions.length) {
       texts.push(paragraph(captions[Math.max(0, reached - 1)].text));
     }
-    if (lesson && !hasMore) texts.push(paragraph(`*Try it.* ${lesson.exercise}`, 'exercise'));
+    player.showsExercise ||= !hasMore;
+    if (lesson && player.showsExercise) texts.push(paragraph(`*Try it.* ${lesson.exercise}`, 'exercise'));
     panel.replaceChildren(...texts);
 
     byId('lesson-title').textContent = lesson ? `${number + 1}. ${lesson.title}` : run.title;

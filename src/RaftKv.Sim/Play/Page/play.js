@@ -4,7 +4,7 @@ import {byId, html} from './page-shared.js';
 import {countUntil, latest, prepare, sceneAt, seconds} from './film.js';
 import {drawStage} from './stage.js';
 import {drawBands, drawChecks, drawLogs, drawStory, setText, showTips} from './panels.js';
-import {connectClient, drawActions} from './actions.js';
+import {connectClient, drawActions, offerNewValue} from './actions.js';
 import {drawGuide} from './guide.js';
 
 const second = 1e6;
@@ -21,8 +21,11 @@ const player = {
   lesson: null,
   captions: [],
   hasLeftLesson: false,
+  // An exercise may ask the user to go back, so it stays in view once it has appeared.
+  showsExercise: false,
   open,
   play,
+  goTo,
 };
 
 // Until the user has chosen a server or acted on one, the buttons are for the leader.
@@ -67,10 +70,13 @@ function notify(text, className = '') {
 function open(lesson) {
   inTurn(async () => {
     await load({lesson: lesson || null});
-    const {captions, lessons, title, whyWatchOnly} = player.run;
-    Object.assign(player, {lesson: lesson || null, captions, hasLeftLesson: false, now: captions[0]?.at ?? 0});
-    player.isPlaying = !captions.length && !matchMedia('(prefers-reduced-motion: reduce)').matches;
+    const {actions, captions, end, lessons, title, whyWatchOnly} = player.run;
+    // A saved run opens at its last action, because acting before that would discard it.
+    const now = Math.min(captions[0]?.at ?? actions.at(-1)?.at ?? 0, end);
+    Object.assign(player, {lesson: lesson || null, captions, hasLeftLesson: false, showsExercise: false, now});
+    player.isPlaying = now === 0 && !matchMedia('(prefers-reduced-motion: reduce)').matches;
     user.hasChosen = false;
+    offerNewValue(actions);
     history.replaceState(null, '', `#${lesson}`);
     byId('runs').replaceChildren(html('option', {value: ''}, title),
       ...lessons.map((each, number) => html('option', {value: each.name}, `Lesson ${number + 1}: ${each.title}`)));
@@ -120,7 +126,7 @@ function save() {
     const link = html('a', {href: URL.createObjectURL(await response.blob()), download: 'play.json'});
     link.click();
     URL.revokeObjectURL(link.href);
-    notify(`Saved as play.json. raftkv-sim replay play.json repeats it, with the trace hash ${run.traceHash}.`);
+    notify(`Saved as play.json. ${run.command} replay play.json repeats it, with the trace hash ${run.traceHash}.`);
   });
 }
 
@@ -183,7 +189,7 @@ function draw() {
   drawChecks(run, now);
   drawBands(run);
   drawGuide(player);
-  setText('play', isPlaying ? 'Pause' : 'Play');
+  setText('play', isPlaying ? 'Stop' : 'Play');
   byId('clock').textContent = seconds(now);
   Object.assign(byId('slider'), {max: run.end, value: now, ariaValueText: seconds(now)});
   byId('track').style.setProperty('--past', `${100 * now / run.end}%`);

@@ -83,6 +83,35 @@ public sealed class UserActionTests
     }
 
     [Fact]
+    public void A_schedule_names_the_writes_and_reads_of_the_user()
+    {
+        var write = Act(2000, UserActionKind.Write) with { Key = "x", Value = "1" };
+        var read = Act(3000, UserActionKind.Read) with { Key = "x" };
+        var schedule = Playground.Empty.With([write, read], _duration);
+
+        var result = schedule.Run(TextWriter.Null, recordsIncidents: true);
+
+        var file = ScheduleFile.Of(schedule with { Plan = result.Incidents }, result, result.Trace);
+        Assert.Collection(
+            file.Incidents!,
+            first => Assert.Contains("put x = \"1\"", first.What, StringComparison.Ordinal),
+            second => Assert.Contains("get x", second.What, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_second_entry_of_a_write_is_called_a_retry_and_an_equal_write_is_not()
+    {
+        var write = Act(2000, UserActionKind.Write) with { Key = "x", Value = "1" };
+        var again = write with { At = TimeSpan.FromSeconds(3) };
+
+        var film = FilmOf(_electN1, write, Act(3000, UserActionKind.CutOff, "n1"), again);
+
+        var additions = film.Sentences.Where(each => each.Text.Contains("its log: x = 1", StringComparison.Ordinal));
+        Assert.Equal(
+            [false, false, true], additions.Select(each => each.Text.Contains("a retry", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void A_dropped_message_is_lost_and_no_other()
     {
         var victim = FilmOf(_electN1).Messages.First(message => message.Kind == "append");

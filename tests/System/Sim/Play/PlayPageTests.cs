@@ -127,6 +127,40 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
     }
 
     [BrowserFact]
+    public async Task A_lesson_goes_back_to_its_previous_text_and_keeps_its_exercise_in_view()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.OpenLessonAsync("write");
+        // The lesson writes 1 and 2. A third value shows which write a server has.
+        Assert.Equal("3", await play.Page.EvaluateExpressionAsync<string>("document.querySelector('#value').value"));
+        var stops = new List<long>();
+        while ((await play.TextsAsync("#lesson .exercise")).Length == 0)
+        {
+            stops.Add(await play.NowAsync());
+            await play.ContinueAsync();
+        }
+
+        await play.ClickAsync("#previous");
+        Assert.Equal(stops[^1], await play.NowAsync());
+        await play.ClickAsync("#previous");
+        Assert.Equal(stops[^2], await play.NowAsync());
+
+        Assert.Single(await play.TextsAsync("#lesson .exercise"));
+    }
+
+    [BrowserFact]
+    public async Task A_saved_schedule_opens_at_its_last_action()
+    {
+        var crash = new UserAction { At = TimeSpan.FromSeconds(2), Kind = UserActionKind.Crash, Host = "n2" };
+        var saved = Playground.Empty.With([crash], TimeSpan.FromSeconds(6));
+
+        await using var play = await PlayPage.OpenAsync(browser, _problems, saved);
+
+        Assert.Equal(2_000_000, await play.NowAsync());
+        Assert.Single(await play.TextsAsync("#stage .Crashed"));
+    }
+
+    [BrowserFact]
     public async Task A_failed_run_shows_its_violation_at_its_end_and_not_before()
     {
         var failing = Schedule.Of(3) with { Until = "is Leader" };
