@@ -41,7 +41,7 @@ internal static class ClusterCommand
         {
             nodes, data, port, httpPort, etcdPort, shards, tls, options.Cluster,
             CreateControl("kill", "Kill a node of a running cluster, as 'kill -9' does.", data),
-            CreateControl("restart", "Start a node of a running cluster again.", data),
+            CreateControl("restart", "Start a node of a running cluster again. If it runs, kill it first.", data),
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
