@@ -125,7 +125,7 @@ internal sealed class RetryLoop : IDisposable
     }
 
     /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>
-    private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait == TimeSpan.Zero
+    private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait <= TimeSpan.Zero
         ? command
         : command with { Request = command.Request with { Time = budget.WaitLeft } };
 

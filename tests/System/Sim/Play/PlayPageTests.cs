@@ -123,7 +123,8 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
             await play.ContinueAsync();
         }
 
-        Assert.Equal($"Try it. {lesson.Exercise}", await play.TextAsync("#lesson .exercise"));
+        var exercise = lesson.Exercise.Replace("*", "", StringComparison.Ordinal);
+        Assert.Equal($"Try it. {exercise}", await play.TextAsync("#lesson .exercise"));
     }
 
     [BrowserFact]
