@@ -40,6 +40,7 @@ internal sealed partial class ClassHost(
             credentials.IsForMembers = true;
             var host = HostPort.Parse(server.Address).Host;
             _certificates = new CertificateWatch(credentials, options.CertFile, [host], _log);
+            _certificates.WarnIfUnfit(hasPeers: options.Members.Count > 1);
         }
 
         try

@@ -32,6 +32,9 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
     bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
         key == UserRules.Key && StoredUsers.IsValid(value);
 
+    bool IClientAccess.EndsTokens(KvRequest request) => request.Expected is { } before
+        && StoredUsers.Parse(before.Span)?.Secret != StoredUsers.Parse(request.Value.Span)?.Secret;
+
     KvRequest IClientAccess.Restrict(string? client, KvRequest request) =>
         Rules.Current is { Enabled: true } users && users.Users.FirstOrDefault(user => user.Name == client) is { } found
             ? new Access(users, found).Restrict(request)

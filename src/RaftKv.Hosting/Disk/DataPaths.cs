@@ -122,12 +122,14 @@ internal sealed record DataPaths(string Data, string Log)
     {
         if (HasSegments(directory) || Has(directory, $"{SnapshotHeader.Prefix}*"))
             throw new ForeignStorageException(
-                "--wal-dir", $"the node in {directory} began without it, and keeps its log there. Leave the flag out.");
+                "--wal-dir",
+                $"the node in {directory} began without it, and keeps its log there. Leave the flag out. If you have "
+                + "just restored the node, you can instead start over, and give --wal-dir to `snapshot restore`.");
         if (HasSegments(log) || Has(log, "*.wal"))
             throw new ForeignStorageException(
                 "--wal-dir",
-                $"{log} has the log of another node, or of etcd, and {directory} has no data. If that node's data is "
-                + "lost or was moved to RaftKv, give an empty directory.");
+                $"{log} has a log, but {directory} has no data. If this member has run before, look for its data: is "
+                + "--data-dir right, and the volume mounted? For a new or restored member, give another directory.");
         PrivateFiles.CreateDirectory(directory);
         using var held = FileDisk.Lock(log);
         var mark = RandomNumberGenerator.GetHexString(32);

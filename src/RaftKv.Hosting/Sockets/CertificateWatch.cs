@@ -40,6 +40,13 @@ internal sealed partial class CertificateWatch : IDisposable
         ? $"the certificate in {_file} {reason}; replace the file, which needs no restart"
         : null;
 
+    /// <summary>Logs the <see cref="Fault"/>, if there is one. The node itself sees only closed connections.</summary>
+    public void WarnIfUnfit(bool hasPeers)
+    {
+        if (Fault(hasPeers) is { } fault)
+            LogUnfit(_log, fault);
+    }
+
     /// <summary>Checks the certificate for another host from now on.</summary>
     public void Expect(string host)
     {
@@ -52,6 +59,9 @@ internal sealed partial class CertificateWatch : IDisposable
 
     [LoggerMessage(EventId = 20, EventName = "Certificate", Message = "{Expiry}")]
     private static partial void LogExpiry(ILogger logger, LogLevel level, string expiry);
+
+    [LoggerMessage(LogLevel.Warning, "Others refuse this node: {Fault}")]
+    private static partial void LogUnfit(ILogger logger, string fault);
 
     private void Read()
     {

@@ -17,8 +17,8 @@ internal readonly record struct TlsPeer(bool IsMember, string? Name = null)
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
 internal sealed class TlsHandshake(Certificates certificates)
 {
-    /// <summary>The reason for refusing a server whose certificate does not name the dialled host.</summary>
-    public const string ForAnotherHost = "it is for another host name or address";
+    /// <summary>The beginning of each <see cref="Problem"/> with a certificate that the peer has shown.</summary>
+    public const string PeerCertificate = "the peer's certificate";
 
     /// <summary>The peer, as its certificate describes it.</summary>
     public TlsPeer Peer { get; private set; } = new(IsMember: certificates.Options.TrustsEverybody);
@@ -85,13 +85,13 @@ internal sealed class TlsHandshake(Certificates certificates)
         // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
         var verdict = certificates.Anchors.Judge(certificate, chain);
         var problem = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None
-            ? ForAnotherHost
+            ? "it is for another host name or address"
             : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
         if (!isServer && !HasAllowedName(certificate))
             problem ??= "its name is not among the allowed ones";
         if (problem is not null)
         {
-            Problem = Printable($"the peer's certificate ({certificate.Subject}) is refused: {problem}");
+            Problem = Printable($"{PeerCertificate} ({certificate.Subject}) is refused: {problem}");
             return false;
         }
 

@@ -187,9 +187,10 @@ internal sealed class NodeHost : IDisposable
         {
             _handles = new FileHandleWatch(_machine.Platform.Time, reason => NodeLog.StoppedBy(log, reason));
             // The health check knows of no peers before the leader has reached a new member.
-            if (_settings?.Plan is { LacksAddress: false, Initial.Members.Count: > 1 }
-                && _certificates?.Fault(hasPeers: true) is { } unfit)
-                NodeLog.Remark(log, unfit);
+            if (_settings is null)
+                _certificates?.WarnIfUnfit(hasPeers: joins || _options.Members.Count > 1);
+            else if (_settings.Plan is { LacksAddress: false, Initial.Members.Count: > 1 })
+                _certificates?.WarnIfUnfit(hasPeers: true);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             if (NodeMemory.CapOf(options.KeyValue) is { } cap)
                 NodeLog.MemoryCap(log, cap);

@@ -61,6 +61,9 @@ internal static class SettingsFile
         if (exception is not JsonException { LineNumber: { } line, BytePositionInLine: { } column })
             return exception.Message;
         var message = exception.Message;
+        // This message of the parser quotes the whole rest of the file.
+        if (message.Contains("is an invalid JSON literal", StringComparison.Ordinal))
+            message = "this is not JSON. Names and text need double quotes.";
         foreach (var position in (string[])[" Path: ", " LineNumber: "])
             if (message.IndexOf(position, StringComparison.Ordinal) is >= 0 and var start)
                 message = message[..start];

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -27,9 +28,10 @@ public sealed class SpaceGuardTests
             Versions = ProtocolVersions.Supported with { Newest = protocol },
         };
         var (replies, store) = (new List<KvReply>(), default(KvStateMachine));
+        using var log = new FakeLogger();
         world.AddNode(self.Address, async platform =>
         {
-            var server = await KvServer.StartAsync(options, platform);
+            var server = await KvServer.StartAsync(options, platform with { Logging = log });
             await Task.Delay(TimeSpan.FromSeconds(2), platform.Time);
             var client = (await server.ExecuteAsync(Open(1))).Result.Session!.Client.Value;
             foreach (var number in (ulong[])[1, 1, 2])
@@ -42,5 +44,6 @@ public sealed class SpaceGuardTests
         Assert.Equal([KvStatus.Ok, KvStatus.Ok, KvStatus.Rejected], replies.Select(reply => reply.Status));
         Assert.Equal(reason, replies[2].Result.Refusal?.Reason);
         Assert.Equal((2L, 0, alarms), (store!.Revision, store.LeaseCount, store.Alarms.Raised.Count));
+        Assert.Single(log.Lines, line => line.Contains($"{replies[2].Result.Refusal}", StringComparison.Ordinal));
     }
 }

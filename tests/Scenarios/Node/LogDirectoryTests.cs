@@ -46,9 +46,15 @@ public sealed class LogDirectoryTests : IDisposable
     public void The_log_of_another_node_stops_the_start()
     {
         var other = _directory.File("other");
-        Refuses("has the log of another node", () => DataPaths.Assign(other, Log));
         DataPaths.Assign(other, _directory.File("other log"));
         Refuses("has the log of another node", () => DataPaths.Assign(other, Log));
+    }
+
+    [Fact]
+    public void A_log_without_its_data_directory_may_mean_a_missing_volume()
+    {
+        Directory.Delete(Data, recursive: true);
+        Refuses("is --data-dir right, and the volume mounted?", () => DataPaths.Assign(Data, Log));
     }
 
     [Fact]
@@ -57,6 +63,7 @@ public sealed class LogDirectoryTests : IDisposable
         var plain = Directory.CreateDirectory(_directory.File("plain")).FullName;
         File.WriteAllText(Path.Combine(plain, Segment), "");
         Refuses("keeps its log there", () => DataPaths.Assign(plain, _directory.File("new")));
+        Refuses("give --wal-dir to `snapshot restore`", () => DataPaths.Assign(plain, _directory.File("new")));
     }
 
     private static void Refuses(string cause, Action start) =>

@@ -124,20 +124,32 @@ public sealed class StatusReportTests
     [Fact]
     public void The_report_warns_when_the_store_is_nearly_full()
     {
-        Answer("a:1", Server(1, Role.Leader) with { StoreBytes = 41_000_000, MaxStoreBytes = 120_000_000 });
-        Answer("b:1", Server(2, Role.Follower) with { StoreBytes = 41_000_000, MaxStoreBytes = 120_000_000 });
-        Assert.Equal(["node 1: the store takes 41 of 120 MB of memory (34 %)"], _report.Remarks());
+        Answer("a:1", Server(1, Role.Leader) with { StoreBytes = 41 << 20, MaxStoreBytes = 120 << 20 });
+        Answer("b:1", Server(2, Role.Follower) with { StoreBytes = 41 << 20, MaxStoreBytes = 120 << 20 });
+        Assert.Equal(["node 1: the store takes 41 of 120 MiB (34 % of the quota)"], _report.Remarks());
 
         Answer("c:1", Server(3, Role.Leader) with
         {
             Term = new Term(9),
-            StoreBytes = 114_000_000,
-            MaxStoreBytes = 120_000_000,
+            StoreBytes = 114 << 20,
+            MaxStoreBytes = 120 << 20,
         });
         Assert.Contains(
-            "node 3: the store takes 114 of 120 MB of memory (95 %); delete keys, or raise MaxStoreMegabytes on every "
-            + "node",
+            "node 3: the store takes 114 of 120 MiB (95 % of the quota); delete keys, or raise MaxStoreMegabytes "
+            + "(--quota-backend-bytes) on every node",
             _report.Remarks());
+    }
+
+    [Fact]
+    public void The_report_advises_no_larger_quota_when_the_memory_is_full()
+    {
+        Answer("a:1", Server(1, Role.Leader) with
+        {
+            StoreBytes = 90 << 10,
+            MaxStoreBytes = 100 << 10,
+            Warnings = ["delete keys, or give that node more memory. A larger quota does not help"],
+        });
+        Assert.Equal("node 1: the store takes 90 of 100 KiB (90 % of the quota)", _report.Remarks().First());
     }
 
     [Fact]
@@ -233,13 +245,14 @@ public sealed class StatusReportTests
     }
 
     [Theory]
-    [InlineData("c:1", true)]
-    [InlineData("alias:1", false)]
-    public void A_certificate_for_another_host_is_a_fault_at_the_address_of_a_member(string address, bool isFault)
+    [InlineData("c:1", "it is for another host name or address", true)]
+    [InlineData("c:1", "its issuer (CN=other) is not among the trusted CAs", true)]
+    [InlineData("alias:1", "it is for another host name or address", false)]
+    public void A_refused_certificate_is_a_fault_at_the_address_of_a_member(string address, string why, bool isFault)
     {
         Answer("a:1", Server(1, Role.Leader));
         Answer("b:1", Server(2, Role.Follower));
-        Fail(address, "the peer's certificate (CN=c) is refused: it is for another host name or address");
+        Fail(address, $"the peer's certificate (CN=c) is refused: {why}");
         Assert.Equal(isFault, _report.Problem() is not null);
     }
 

@@ -16,6 +16,9 @@ internal sealed class MemoryNetwork : INetwork
     /// <summary>If set, connection attempts wait for this result.</summary>
     public TaskCompletionSource<bool>? Held { get; set; }
 
+    /// <summary>Why an attempt at an address without a listener fails.</summary>
+    public string Problem { get; set; } = "nobody listens";
+
     public IDisposable Listen(string address, Action<IConnection> accept)
     {
         _listeners.Add(address, accept);
@@ -32,7 +35,7 @@ internal sealed class MemoryNetwork : INetwork
                 return new ConnectResult(null, "held");
         }
         if (!_listeners.TryGetValue(address, out var accept))
-            return new ConnectResult(null, "nobody listens");
+            return new ConnectResult(null, Problem);
         var (near, far) = (new MemoryConnection(address), new MemoryConnection("dialler"));
         (near.Other, far.Other) = (far, near);
         Dialled.Add(near);

@@ -34,6 +34,16 @@ public sealed class NewMemberCheckTests : IDisposable
         Assert.StartsWith("node 1 does not answer at nowhere (", reply.Detail, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Connection refused", "start it with `serve --join`")]
+    [InlineData("the peer's certificate (CN=n) is refused: it is for another host", "its options for TLS")]
+    [InlineData("TLS failed: a corrupted frame was received", "its options for TLS")]
+    public void The_advice_fits_the_failure(string problem, string advice)
+    {
+        _world.Network.Problem = problem;
+        Assert.EndsWith(advice, Check(1, "nowhere")!.Detail, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Only_a_few_checks_of_new_nodes_run_at_a_time()
     {

@@ -141,8 +141,12 @@ public sealed class NodeHealthTests : IDisposable
         _options.UseTls(company.Files(caFile, "a.node"));
         if (members > 1)
             _options.Members["2"] = $"127.0.0.1:{_port + 3}";
+        _options.LogDirectory = _directory.File("logs");
         await NodeHost.InitAsync(_options);
         await RunAsync(() => AnswersAsync(_options.HttpPort, "readyz", status, line));
+        var log = await File.ReadAllTextAsync(Directory.GetFiles(_options.LogDirectory).Single());
+        var isFit = line.StartsWith("[+]", StringComparison.Ordinal);
+        Assert.Equal(!isFit, log.Contains(isFit ? "replace the file" : line, StringComparison.Ordinal));
     }
 
     [Theory]

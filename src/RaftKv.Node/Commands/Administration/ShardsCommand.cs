@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftKv.Client;
 using RaftKv.Maintenance;
+using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Terminals;
 
@@ -69,7 +70,8 @@ internal static class ShardsCommand
         var (_, status, failure) = await ServerAnswer.AskAsync(clerk, node.Address, cancellationToken);
         if (status is null)
             throw new ClerkUnavailableException(
-                $"Node {node.Id} does not answer at {node.Address}. Start it with `serve --join`. {failure!.Message}");
+                $"Node {node.Id} does not answer at {node.Address} ({failure!.Message}); "
+                + $"{NewMemberCheck.Advice(failure.Message)}.");
         if (status.Id.Value != node.Id)
             throw new KvRejectedException($"{status.Id.Name} is at {node.Address}, not node {node.Id}.");
     }

@@ -26,11 +26,16 @@ internal static class StatusRemarks
         if (server.Role != Role.Leader || server.MaxStoreBytes == 0)
             yield break;
         var percent = 100 * server.StoreBytes / server.MaxStoreBytes;
-        var advice = percent < 80 ? "" : "; delete keys, or raise MaxStoreMegabytes on every node";
+        var lacksMemory = server.Warnings.Any(
+            warning => warning.EndsWith(MemoryGuard.QuotaDoesNotHelp, StringComparison.Ordinal));
+        var advice = percent < 80 || lacksMemory
+            ? ""
+            : "; delete keys, or raise MaxStoreMegabytes (--quota-backend-bytes) on every node";
+        var (unit, name) = server.MaxStoreBytes >= 1 << 20 ? (1 << 20, "MiB") : (1 << 10, "KiB");
         yield return string.Create(
             CultureInfo.InvariantCulture,
-            $"{server.Id.Name}: the store takes {Progress(server.StoreBytes, server.MaxStoreBytes)} of memory "
-            + $"({percent} %){advice}");
+            $"{server.Id.Name}: the store takes {server.StoreBytes / unit} of {server.MaxStoreBytes / unit} {name} "
+            + $"({percent} % of the quota){advice}");
     }
 
     private static IEnumerable<string> Disk(ServerStatus server) => !ClusterStatus.HasStuckDisk(server) ? [] :

@@ -46,7 +46,7 @@ internal sealed class StatusReport : ClusterStatus
     /// <summary>A certificate must name the address of its member, but no other address that a client uses.</summary>
     protected override bool HasBadCertificate(ServerAnswer answer) => answer.Failure?.Message is { } why
         && (why.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal)
-            || (why.Contains(TlsHandshake.ForAnotherHost, StringComparison.Ordinal)
+            || (why.Contains(TlsHandshake.PeerCertificate, StringComparison.Ordinal)
                 && Members.Members.Any(member => member.Address == answer.Address)));
 
     private static string Aligned(string cell, int column, int[] widths, string[] row)

@@ -30,6 +30,9 @@ public interface IClientAccess
     /// <param name="value">The value.</param>
     internal bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
 
+    /// <summary>Whether a request replaces the secret that signs auth tokens.</summary>
+    internal bool EndsTokens(KvRequest request) => false;
+
     /// <summary>Adds <see cref="KvRequest.Forbidden"/> to a request that was just permitted.</summary>
     internal KvRequest Restrict(string? client, KvRequest request) => request;
 

@@ -12,9 +12,7 @@ namespace RaftKv.Server;
 /// </remarks>
 internal static class InternalKeys
 {
-    /// <summary>Tells a user why a request that reaches these keys is denied.</summary>
-    public const string OnlyForRoot =
-        @"keys that begin with '\0raftkv/' need the role root; begin a range at the key '\x01'";
+    private const string OnlyForRoot = @"keys that begin with '\0raftkv/' need the role root";
 
     private const string Reserved = @"keys that begin with '\0raftkv/' belong to the cluster itself";
 
@@ -23,6 +21,10 @@ internal static class InternalKeys
 
     /// <summary>The first key after them.</summary>
     public static KvKey End { get; } = KvKey.AfterInternal;
+
+    /// <summary>Tells a user why a request that reaches these keys is denied.</summary>
+    public static string WhyDenied(KvRequest request) =>
+        request.Key.IsInternal ? OnlyForRoot : $@"{OnlyForRoot}; begin a range at the key '\x01'";
 
     /// <summary>Whether a range may contain an internal key.</summary>
     public static bool Overlaps(KvScan range) => range.CoversInternalKeys;

@@ -315,6 +315,7 @@ public sealed class KvServer : IDisposable
         if (outcome.Result.Status == default)
             throw new InvariantViolationException(
                 "every command has a result", $"{command.Operation} was applied without one");
+        Memory.WarnIfFull(outcome.Result);
         return new KvReply(outcome.Result);
     }
 

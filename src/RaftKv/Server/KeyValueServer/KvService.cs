@@ -27,8 +27,21 @@ internal sealed class KvService(KvServer server) : IRpcService
         if (answer.Status == KvStatus.Ok)
             answer = Review(request, answer, reply);
         server.Operations.Add(command.Operation, answer.Status);
+        if (request.Key.IsInternal)
+            Audit(request, answer, reply);
         reply.Send(answer);
         command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
+    }
+
+    /// <summary>Logs who reads or replaces the users here. The etcd API of a member logs its own callers.</summary>
+    private void Audit(KvRequest request, KvReply answer, RpcReply caller)
+    {
+        if (caller is { IsToMember: true, IsToEtcdApi: true } || answer.Status == KvStatus.NotLeader)
+            return;
+        var isDenied = answer.Status == KvStatus.Rejected;
+        var endsTokens = !isDenied && server.Node.Access?.EndsTokens(request) == true;
+        var call = endsTokens ? "Ending all tokens" : $"{request.Operation} of an internal key";
+        server.Node.Audit.Add(caller.Client, call, answer, isDenied);
     }
 
     /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
@@ -56,7 +69,7 @@ internal sealed class KvService(KvServer server) : IRpcService
         var isPermitted = access.Permits(caller.ClientName, request);
         var refusal = access.Refusal(isPermitted, caller.ClientName, administers: false);
         if (isPermitted == false && InternalKeys.AreReachedBy(request))
-            return new KvReply(KvStatus.Rejected, $"{refusal!.Detail}: {InternalKeys.OnlyForRoot}");
+            return new KvReply(KvStatus.Rejected, $"{refusal!.Detail}: {InternalKeys.WhyDenied(request)}");
         return refusal;
     }
 

@@ -13,6 +13,9 @@ namespace RaftKv.Server;
 /// <param name="options">The options of the store.</param>
 internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 {
+    /// <summary>The end of <see cref="Warning"/>.</summary>
+    public const string QuotaDoesNotHelp = "A larger quota does not help";
+
     /// <summary>A history that the leader compacts by itself gets this part of the store's memory.</summary>
     private const int HistoryPart = 7;
 
@@ -68,7 +71,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         return string.Create(
             CultureInfo.InvariantCulture,
             $"keys and short values fill {100 * (share - room) / share} % of the {share >> 20} MiB that {member.Name} "
-            + $"has for them; delete keys, or give that node more memory. A larger quota does not help");
+            + $"has for them; delete keys, or give that node more memory. {QuotaDoesNotHelp}");
     }
 
     /// <summary>Logs that the memory is full, unless it has done so recently.</summary>
@@ -76,13 +79,26 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     public NodeId Warn()
     {
         var (member, bytes) = Smallest();
+        if (TakeLog() is { } log)
+            LogFull(log, MemoryAccount.StoreShareOf(bytes) >> 20, member);
+        return member;
+    }
+
+    /// <summary>Logs that a full store has refused a write, unless there was a warning recently.</summary>
+    public void WarnIfFull(KvResult result)
+    {
+        if (result.Refusal is { Reason: KvReason.StoreFull or KvReason.NoSpace } refusal && TakeLog() is { } log)
+            LogRefusal(log, refusal);
+    }
+
+    /// <summary>The log for one warning; <see langword="null"/> if the last one is too recent.</summary>
+    private ILogger? TakeLog()
+    {
         var time = server.Node.Time;
         if (_warnedAt is { } last && time.GetElapsedTime(last) < _warningInterval)
-            return member;
+            return null;
         _warnedAt = time.GetTimestamp();
-        var log = server.Node.Platform.Logging.CreateLogger("RaftKv.Memory");
-        LogFull(log, MemoryAccount.StoreShareOf(bytes) >> 20, member);
-        return member;
+        return server.Node.Platform.Logging.CreateLogger("RaftKv.Memory");
     }
 
     /// <summary>The member with the least memory, and its limit; 0 if none has a limit.</summary>
@@ -118,4 +134,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         "keys, short values and the index of the history have filled the {Megabytes} MiB that {Member} has for them, "
         + "so the store refuses to grow. Delete keys and compact, or give that member more memory")]
     private static partial void LogFull(ILogger logger, long megabytes, NodeId member);
+
+    [LoggerMessage(LogLevel.Warning, "writes are refused: {Refusal}")]
+    private static partial void LogRefusal(ILogger logger, KvRefusal refusal);
 }

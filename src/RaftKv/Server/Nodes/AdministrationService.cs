@@ -60,12 +60,7 @@ internal sealed class AdministrationService(
         _lastBusy = answer.Status == KvStatus.Busy ? (client, request) : null;
         if (_lastBusy is not null && _lastBusy == before)
             return;
-        if (answer.Status == KvStatus.Ok)
-            node.Audit.Succeeded(client, request);
-        else if (isDenied)
-            node.Audit.Denied(client, request, $"{answer.Status}", answer.Detail ?? "");
-        else
-            node.Audit.Failed(client, request, $"{answer.Status}", answer.Detail ?? "");
+        node.Audit.Add(client, request, answer, isDenied);
     }
 
     private async Task<KvReply> TransferAsync(IReplica replica, NodeId successor) =>

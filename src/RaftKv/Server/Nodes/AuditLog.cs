@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 
 namespace RaftKv.Server;
@@ -32,6 +33,15 @@ internal sealed partial class AuditLog(NodePlatform platform)
     /// <summary>Records a call of somebody who has not shown the permission for it.</summary>
     public void Denied(string client, string request, string outcome, string detail) =>
         Add(_denials, client, request, outcome, detail);
+
+    /// <summary>Records a call at the node's own port.</summary>
+    public void Add(string client, string request, KvReply answer, bool isDenied)
+    {
+        if (answer.Status == KvStatus.Ok)
+            Succeeded(client, request);
+        else
+            Add(isDenied ? _denials : _failures, client, request, $"{answer.Status}", answer.Detail ?? "");
+    }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Client}: {Request}: {Outcome} {Detail}")]
     private static partial void LogCall(ILogger logger, string client, string request, string outcome, string detail);

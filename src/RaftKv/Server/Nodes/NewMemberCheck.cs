@@ -43,6 +43,12 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
         }
     }
 
+    /// <summary>What to do about a new node that does not answer. If TLS has failed, the node already runs.</summary>
+    public static string Advice(string failure) =>
+        failure.Contains("certificate", StringComparison.Ordinal) || failure.Contains("TLS", StringComparison.Ordinal)
+            ? "correct its certificate, or its options for TLS"
+            : "start it with `serve --join`";
+
     private async Task<KvReply?> AskAsync(RpcIdentity identity, MemberChange added, TimeSpan patience)
     {
         using var channel = new RpcChannel(platform, identity, added.Address, added.Id, options.ForOneCall(patience));
@@ -56,7 +62,7 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
             // The node may be starting. The Clerk retries until its time-out.
             _ => new KvReply(
                 KvStatus.Busy,
-                $"{added.Id.Name} does not answer at {added.Address} ({result.Reason}); start it with `serve --join`"),
+                $"{added.Id.Name} does not answer at {added.Address} ({result.Reason}); {Advice($"{result.Reason}")}"),
         };
     }
 }

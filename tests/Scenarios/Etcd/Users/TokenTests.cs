@@ -42,6 +42,8 @@ public sealed class TokenTests
 
         Assert.Equal(GrpcStatus.Unauthenticated, (await byToken)?.Status);
         Assert.False(byCertificate.IsCompleted);
+        var audited = Assert.Single(lab.Log.Lines, line => line.Contains("Ending all", StringComparison.Ordinal));
+        Assert.Matches("root at .*: Ending all tokens: Ok", audited);
         Assert.Equal(
             GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
         var next = await lab.LogInAsync("root", RootPassword);
@@ -56,8 +58,11 @@ public sealed class TokenTests
         await lab.AddUserAsync("eve", all);
         await using var eve = await lab.ConnectAsync("eve");
 
-        await Assert.ThrowsAsync<KvRejectedException>(
+        var refusal = await Assert.ThrowsAsync<KvRejectedException>(
             () => TokenSecret.ReplaceAsync(eve, lab.Platform.Entropy, default));
+
+        Assert.Matches("eve at .*: Get of an internal key: Rejected permission denied", lab.Log.Lines[^1]);
+        Assert.DoesNotContain("range", refusal.Message, StringComparison.Ordinal);
     });
 
     [Fact]
