@@ -57,7 +57,7 @@ internal sealed class ClassMethod
         var value = new ArrayBufferWriter<byte>();
         foreach (var parameter in _parameters)
         {
-            var bytes = _serializer.Serialize(arguments[parameter.Position], parameter.ParameterType);
+            var bytes = Serialize(arguments[parameter.Position], parameter);
             var writer = new SpanWriter(value.GetSpan(SpanWriter.MaxVarintBytes + bytes.Length));
             writer.Bytes(bytes);
             value.Advance(writer.Written);
@@ -157,4 +157,16 @@ internal sealed class ClassMethod
 
     private static KvResult Result(byte[] bytes) =>
         bytes.Length <= MaxResultBytes ? new KvResult(KvStatus.Ok, bytes) : new KvResult(KvStatus.Ok);
+
+    private byte[] Serialize(object? argument, ParameterInfo parameter)
+    {
+        try
+        {
+            return _serializer.Serialize(argument, parameter.ParameterType);
+        }
+        catch (NotSupportedException problem)
+        {
+            throw new NotSupportedException($"{this}, argument {parameter.Name}: {problem.Message}", problem);
+        }
+    }
 }

@@ -39,6 +39,8 @@ public sealed class ReplicatedClient<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="CommandRefusedException">The method has refused the call.</exception>
     /// <exception cref="ArgumentException">The expression has another form.</exception>
+    /// <exception cref="NotSupportedException">An argument cannot be stored; nothing was sent.</exception>
+    /// <exception cref="InvalidOperationException">The method has run, but its result exceeds 1 MiB.</exception>
     public async Task<TResult> CallAsync<TResult>(
         Expression<Func<T, TResult>> call, CancellationToken cancellationToken = default) =>
         (TResult)(await SendAsync(call, cancellationToken))!;

@@ -52,6 +52,9 @@ internal sealed class CollectionShape : Shape
     /// <summary>Whether equal collections may list their items in different orders.</summary>
     public bool IsUnordered { get; }
 
+    /// <summary>Whether <see cref="Add"/> calls methods of the keys, which may read any of their fields.</summary>
+    public bool ComparesObjects => _comparer is not null && Of(ItemTypes[0]) is not LeafShape;
+
     protected override IEnumerable<(string Field, Type Type)> Parts => ItemTypes.Select(type => ("", type));
 
     /// <returns><see langword="null"/> if the type is no collection that can be stored.</returns>

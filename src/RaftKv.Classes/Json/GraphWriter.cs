@@ -9,6 +9,10 @@ namespace RaftKv.Classes.Json;
 /// Writes a value as JSON, so that equal values give equal bytes: fields by name, and hash tables by key. Objects and
 /// collections are numbered as they begin. One that occurs again is written as its number, so it stays shared.
 /// </summary>
+/// <remarks>
+/// A walk through objects that refer to each other can be as deep as there are objects. So a deep one is written
+/// empty, and a later line has its number and its content.
+/// </remarks>
 internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
 {
     public const string Reference = "$ref";
@@ -16,10 +20,17 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
     public const string Comparer = "$comparer";
     public const string Items = "$items";
 
+    /// <summary>The depth from which the content of a value with an identity goes into a later line.</summary>
+    private const int DeferralDepth = 64;
+
+    /// <summary>The nesting of values without an identity for which there is always room.</summary>
+    private const int PromisedDepth = 400;
+
     private static readonly JsonWriterOptions _options = new() { Encoder = LeafShape.Options.Encoder };
 
     private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
     private readonly List<string> _path = [];
+    private readonly Queue<object> _deferred = [];
     private int _count;
 
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
@@ -31,6 +42,14 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         try
         {
             writer.Write(value, type);
+            while (writer._deferred.TryDequeue(out var deferred))
+            {
+                json.Flush();
+                json.Reset();
+                bytes.Write("\n"u8);
+                type = deferred.GetType();
+                writer.WriteDeferred(deferred);
+            }
         }
         catch (NotSupportedException problem)
         {
@@ -66,7 +85,11 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
     private void Write(object? value, Type type)
     {
         if (json.CurrentDepth >= Shape.MaxDepth - 2)
-            throw new NotSupportedException($"the value is nested more than {Shape.MaxDepth} deep");
+        {
+            throw new NotSupportedException($"records, structs or arrays are nested more than {PromisedDepth} deep; "
+                + "keep them in a list, or link them by a class with a field that is not readonly");
+        }
+
         if (value is DateTime { Kind: DateTimeKind.Local })
             throw new NotSupportedException("a local DateTime differs between servers; use UTC or a DateTimeOffset");
         if (value is null)
@@ -78,7 +101,7 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         switch (Shape.Of(type))
         {
             case LeafShape leaf:
-                JsonSerializer.Serialize(json, value, leaf.Type, LeafShape.Options);
+                leaf.Write(json, value);
                 break;
             case CollectionShape collection:
                 WriteCollection(value, collection);
@@ -97,6 +120,13 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         json.WriteStartObject();
         if (shape != declared)
             json.WriteString(Subtype, shape.Type.Name);
+        if (!TryDefer(value, shape.HasIdentity))
+            WriteFields(value, shape);
+        json.WriteEndObject();
+    }
+
+    private void WriteFields(object value, ObjectShape shape)
+    {
         foreach (var (name, field) in shape.Fields)
         {
             json.WritePropertyName(name);
@@ -104,19 +134,16 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
             Write(field.GetValue(value), field.FieldType);
             _path.RemoveAt(_path.Count - 1);
         }
-
-        json.WriteEndObject();
     }
 
     private void WriteCollection(object value, CollectionShape shape)
     {
         // Behind an interface, a collection is only its items. The runtime shares empty arrays.
-        if (TryWriteReference(value, value.GetType() == shape.Type && value is not Array { Length: 0 }))
+        var hasIdentity = value.GetType() == shape.Type && value is not Array { Length: 0 };
+        if (TryWriteReference(value, hasIdentity))
             return;
-        // A key may refer to its own table, whose order is being decided.
-        var items = isSortKey && shape.IsUnordered ? [] : shape.ItemsOf(value);
-        if (shape.IsUnordered)
-            items = SortedByKey(items, shape.ItemTypes[0]);
+        // The reader cannot create an array before it knows the length.
+        var items = TryDefer(value, hasIdentity && value is not Array) ? [] : ItemsOf(value, shape);
         if (shape.ComparerOf(value) is not { } comparer)
         {
             WriteItems(items, shape.ItemTypes);
@@ -128,6 +155,14 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         json.WritePropertyName(Items);
         WriteItems(items, shape.ItemTypes);
         json.WriteEndObject();
+    }
+
+    private List<DictionaryEntry> ItemsOf(object collection, CollectionShape shape)
+    {
+        if (!shape.IsUnordered)
+            return shape.ItemsOf(collection);
+        // A key may refer to its own table, whose order is being decided.
+        return isSortKey ? [] : SortedByKey(shape.ItemsOf(collection), shape.ItemTypes[0]);
     }
 
     private void WriteItems(List<DictionaryEntry> items, Type[] types)
@@ -145,6 +180,34 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
             Write(key, types[0]);
             Write(value, types[1]);
             json.WriteEndArray();
+        }
+
+        json.WriteEndArray();
+    }
+
+    /// <summary>A value without an identity is written each time that it occurs, so a cycle would never end.</summary>
+    private bool TryDefer(object value, bool hasIdentity)
+    {
+        if (!hasIdentity || json.CurrentDepth < DeferralDepth)
+            return false;
+        _deferred.Enqueue(value);
+        return true;
+    }
+
+    private void WriteDeferred(object value)
+    {
+        json.WriteStartArray();
+        json.WriteNumberValue(_numbers[value]);
+        var shape = Shape.Of(value.GetType());
+        if (shape is CollectionShape collection)
+        {
+            WriteItems(ItemsOf(value, collection), collection.ItemTypes);
+        }
+        else
+        {
+            json.WriteStartObject();
+            WriteFields(value, (ObjectShape)shape);
+            json.WriteEndObject();
         }
 
         json.WriteEndArray();

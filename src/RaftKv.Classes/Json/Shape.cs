@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -8,7 +9,7 @@ namespace RaftKv.Classes.Json;
 /// <summary>How the values of one type are stored: as a leaf of System.Text.Json, by items, or by fields.</summary>
 internal abstract class Shape
 {
-    /// <summary>The deepest nesting of objects and collections. The stack of a loop has room for it.</summary>
+    /// <summary>The deepest nesting in a line of JSON. The stack of a loop has room for it.</summary>
     public const int MaxDepth = 500;
 
     private static readonly ConcurrentDictionary<Type, Shape> _known = [];
@@ -61,7 +62,10 @@ internal abstract class Shape
     }
 }
 
-/// <summary>A value that System.Text.Json writes as a number or a string.</summary>
+/// <summary>
+/// A value that System.Text.Json writes as a number or a string. It would replace half of a surrogate pair, so such
+/// text is an array of its code units.
+/// </summary>
 internal sealed class LeafShape(Type type) : Shape
 {
     private static readonly Type[] _others =
@@ -74,12 +78,30 @@ internal sealed class LeafShape(Type type) : Shape
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        MaxDepth = MaxDepth,
     };
-
-    public Type Type => type;
 
     protected override IEnumerable<(string Field, Type Type)> Parts => [];
 
     public static bool Fits(Type type) =>
         (type.IsPrimitive && type != typeof(nint) && type != typeof(nuint)) || type.IsEnum || _others.Contains(type);
+
+    public void Write(Utf8JsonWriter json, object value)
+    {
+        if (value is string or char && !IsUnicode(value.ToString()!))
+            JsonSerializer.Serialize(json, value.ToString()!.Select(unit => (int)unit), Options);
+        else
+            JsonSerializer.Serialize(json, value, type, Options);
+    }
+
+    public object Read(JsonElement json)
+    {
+        if (json.ValueKind != JsonValueKind.Array || (type != typeof(string) && type != typeof(char)))
+            return json.Deserialize(type, Options)!;
+        var text = string.Concat(json.EnumerateArray().Select(unit => (char)unit.GetUInt16()));
+        return type == typeof(char) ? text.Single() : text;
+    }
+
+    private static bool IsUnicode(string text) => !text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
+        || Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text;
 }

@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using RaftKv.Classes;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
@@ -23,10 +24,6 @@ public sealed class ClassTest<T>
 
     private ClassTest(ClassUnderTest tested) => _tested = tested;
 
-    private ClusterScenario Scenario => _tested.Calls.Count > 0
-        ? new ClusterScenario(_tested)
-        : throw new InvalidOperationException($"The test has no calls. Add one with {nameof(Call)}.");
-
     /// <summary>Adds a command or a query that clients call. All calls are equally likely.</summary>
     /// <param name="call">
     /// One call of a public method, such as <c>(shop, draw) => shop.Buy(draw.Choose("item", 5))</c>. Draw from few
@@ -50,11 +47,17 @@ public sealed class ClassTest<T>
     }
 
     /// <summary>Runs seeds one after the other on the current thread, until one fails.</summary>
-    /// <exception cref="ClassTestException">A seed has failed, or the class uses the clock or chance.</exception>
+    /// <exception cref="ClassTestException">
+    /// A seed has failed, the class uses the clock or chance, or a method has refused every call.
+    /// </exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
-        var scenario = Scenario;
+        var hasAccepted = new OrderedDictionary<ClassMethod, bool>();
+        var scenario = ScenarioOf(_tested with
+        {
+            Called = (method, isAccepted) => hasAccepted[method] = isAccepted || hasAccepted.GetValueOrDefault(method),
+        });
         using var escapes = new EscapeDetector();
         for (var done = 0UL; done <= lastSeed - firstSeed; done++)
         {
@@ -68,11 +71,21 @@ public sealed class ClassTest<T>
             if ((ClassMistakes.OfMachine(scan) ?? ClassMistakes.OfProcess(scan)) is var (property, advice))
                 throw new ClassTestException(null, $"{property}: no seed shows a difference, but {advice}");
         }
+
+        if (hasAccepted.FirstOrDefault(method => !method.Value).Key is { } untested)
+        {
+            throw new ClassTestException(
+                null, $"{untested} has refused every call, so its work is not tested. Draw arguments that it accepts.");
+        }
     }
 
     /// <inheritdoc cref="Sim.Scenario.RunCommandLine"/>
     public int RunCommandLine(string[] arguments, TextWriter? output = null, TextWriter? error = null) =>
-        Scenario.RunCommandLine(arguments, output, error);
+        ScenarioOf(_tested).RunCommandLine(arguments, output, error);
+
+    private static ClusterScenario ScenarioOf(ClassUnderTest tested) => tested.Calls.Count > 0
+        ? new ClusterScenario(tested)
+        : throw new InvalidOperationException($"The test has no calls. Add one with {nameof(Call)}.");
 }
 
 /// <summary>A <see cref="ClassTest{T}"/> has failed.</summary>
@@ -80,6 +93,6 @@ public sealed class ClassTest<T>
 /// <param name="message">The violated property, the call after which it was violated, and the likely cause.</param>
 public sealed class ClassTestException(ulong? seed, string message) : Exception(message)
 {
-    /// <summary>The seed; null if the mistake was found in the code alone.</summary>
+    /// <summary>The seed; null if no single seed shows the mistake.</summary>
     public ulong? Seed { get; } = seed;
 }

@@ -44,7 +44,7 @@ public sealed class ProofTests
 
     [Fact]
     public void A_hash_code_of_the_process_is_named() =>
-        Finds<HashesText>(ClassMistakes.HashOrder, "String.GetHashCode");
+        Finds<HashesText>("a class does not depend on a hash code", "String.GetHashCode");
 
     [Fact]
     public void A_static_field_is_named() => Finds<CountsStatically>(ClassMistakes.StaticField, "._next");
@@ -90,6 +90,21 @@ public sealed class ProofTests
     [Fact]
     public void A_test_without_calls_does_not_pass() =>
         Assert.Throws<InvalidOperationException>(() => new ClassTest<Bookings>().Run());
+
+    [Fact]
+    public void A_test_does_not_pass_if_a_method_refuses_every_call()
+    {
+        var failure = Assert.Throws<ClassTestException>(() => TestOf<NeedsLargeNumber>().Run(lastSeed: 1));
+        Assert.Contains("NeedsLargeNumber.Add has refused every call", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_argument_that_cannot_be_sent_is_named()
+    {
+        var test = new ClassTest<Stamped>().Call((it, _) => it.Stamp(DateTime.UnixEpoch.ToLocalTime()));
+        var failure = Assert.Throws<ClassTestException>(() => test.Run(lastSeed: 1));
+        Assert.Contains("Stamped.Stamp, argument time: ", failure.Message, StringComparison.Ordinal);
+    }
 
     private static ClassTest<T> TestOf<T>()
         where T : Subject, new() =>
@@ -248,6 +263,18 @@ public sealed class ProofTests
             _sum += number;
             return _sum > 30 ? throw new CommandRefusedException("too much") : _sum;
         }
+    }
+
+    private sealed class NeedsLargeNumber : Subject
+    {
+        public override int Add(int number) => number < 100 ? throw new CommandRefusedException("too small") : number;
+    }
+
+    private sealed class Stamped
+    {
+        private DateTime _time;
+
+        public DateTime Stamp(DateTime time) => _time = time > _time ? time : _time;
     }
 
     private sealed class Divides : Subject

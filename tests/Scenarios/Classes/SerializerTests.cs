@@ -68,15 +68,86 @@ public sealed class SerializerTests
     }
 
     [Fact]
-    public void A_long_chain_is_stored_or_refused_but_never_unreadable()
+    public void A_chain_of_objects_may_have_any_length()
     {
         var last = new Folder();
-        for (var length = 1; length < 490; length++)
-            last = new Folder { Parent = last };
-        Assert.NotNull(Copy(last).Parent);
-        for (var length = 0; length < 10_000; length++)
-            last = new Folder { Parent = last };
-        Assert.Throws<NotSupportedException>(() => Copy(last));
+        for (var number = 1; number <= 10_000; number++)
+            last = new Folder { Parent = last, Favourite = new Link(number) };
+
+        var copy = Copy(last);
+
+        for (var number = 10_000; number >= 1; number--)
+        {
+            Assert.Equal(number, Assert.IsType<Link>(copy.Favourite).Target);
+            copy = copy.Parent!;
+        }
+
+        Assert.Null(copy.Parent);
+    }
+
+    /// <summary>No path is long in such a graph, but a depth-first walk visits all users before it returns.</summary>
+    [Fact]
+    public void A_graph_of_friends_comes_back_with_the_same_bytes()
+    {
+        var users = Enumerable.Range(0, 1000).Select(number => new User { Number = number }).ToList();
+        foreach (var user in users)
+        {
+            user.Friends[1] = users[(user.Number + 1) % users.Count];
+            user.Friends[2] = users[user.Number * 7 % users.Count];
+        }
+
+        var copy = Copy(users);
+
+        Assert.All(copy, user => Assert.Same(copy[user.Number * 7 % copy.Count], user.Friends[2]));
+        Assert.Equal(_serializer.Serialize(users, users.GetType()), _serializer.Serialize(copy, copy.GetType()));
+    }
+
+    [Fact]
+    public void A_set_finds_a_key_that_refers_to_the_set()
+    {
+        var alice = new User { Number = 1 };
+        var bob = new User { Number = 2 };
+        alice.Followers.Add(bob);
+        bob.Followers.Add(alice);
+
+        var copy = Copy(alice);
+
+        Assert.True(Assert.Single(copy.Followers).Followers.TryGetValue(alice, out var found));
+        Assert.Same(copy, found);
+    }
+
+    [Fact]
+    public void A_chain_of_records_is_stored_up_to_its_limit_wherever_it_begins()
+    {
+        for (var depth = 0; depth < 100; depth++)
+        {
+            var folder = new Folder { Changes = ChainOf(400) };
+            for (var level = 0; level < depth; level++)
+                folder = new Folder { Parent = folder };
+
+            var copy = Copy(folder);
+
+            while (copy.Parent is not null)
+                copy = copy.Parent;
+            Assert.Equal(ChainOf(400), copy.Changes);
+        }
+
+        var refusal = Assert.Throws<NotSupportedException>(() => Copy(ChainOf(10_000)));
+        Assert.StartsWith("Change.Before.Before", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("nested more than 400 deep", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>The first character of a name, or a shortened title, may be half of an emoji.</summary>
+    [Fact]
+    public void Half_of_a_surrogate_pair_comes_back()
+    {
+        var cut = "a\U0001F600"[..2];
+        HashSet<char> initials = ["\U0001F600"[0], "\U0001F914"[0], 'a'];
+
+        Assert.Equal(cut, Copy(cut));
+        Assert.Equal(cut, Copy(new Order(cut, [])).Name);
+        Assert.Equal(initials.Order(), Copy(initials).Order());
+        Assert.Equal(cut[1], Copy<char?>(cut[1]));
     }
 
     [Theory]
@@ -95,7 +166,27 @@ public sealed class SerializerTests
     private static T Copy<T>(T value) =>
         (T)_serializer.Deserialize(_serializer.Serialize(value, typeof(T)), typeof(T))!;
 
+    private static Change? ChainOf(int length) =>
+        Enumerable.Range(1, length).Aggregate((Change?)null, (before, number) => new Change(number, before));
+
     private sealed record Order(string Name, List<double> Prices);
+
+    private sealed record Change(int Number, Change? Before);
+
+    private sealed class User
+    {
+        public HashSet<User> Followers { get; } = [];
+
+        public Dictionary<int, User> Friends { get; } = [];
+
+        public string Name { get; set; } = "";
+
+        public int Number { get; init; }
+
+        public override bool Equals(object? obj) => obj is User other && other.Number == Number;
+
+        public override int GetHashCode() => Number;
+    }
 
     private abstract class Entry;
 
@@ -111,6 +202,8 @@ public sealed class SerializerTests
         public Folder? Parent { get; init; }
 
         public Entry? Favourite { get; set; }
+
+        public Change? Changes { get; init; }
     }
 
     private sealed class Holder<T>

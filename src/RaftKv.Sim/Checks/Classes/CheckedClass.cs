@@ -72,6 +72,7 @@ internal sealed class CheckedClass(ScenarioRun run, ClassUnderTest tested) : IHo
             run.Fail("a method throws nothing but CommandRefusedException", $"in {step}, {own.Result.Detail}");
         if (!own.Result.Succeeded && change is not null)
             run.Fail("a refused command changes nothing", $"{step} throws after it has changed {change}");
+        tested.Called?.Invoke(tested.Class.MethodOf(call), own.Result.Succeeded);
         if (isFirst && !call.IsReadOnly)
             Add(own, step);
         return own;

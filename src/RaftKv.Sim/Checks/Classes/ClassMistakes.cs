@@ -9,6 +9,7 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     public const string Clock = "a class does not read the clock";
     public const string Chance = "a class draws no random number or Guid";
     public const string HashOrder = "a class does not depend on the order of a hash table";
+    public const string ProcessHash = "a class does not depend on a hash code";
     public const string StaticField = "a class keeps no state in a static field";
     public const string ForgottenField = "a snapshot forgets no field";
     public const string WritingQuery = "a query changes nothing";
@@ -35,7 +36,7 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
 
     /// <summary>Like <see cref="OfMachine"/>, for a hash code.</summary>
     public static (string Property, string Advice)? OfProcess(CodeScan scan) => scan.ProcessHash is { } hash
-        ? (HashOrder, $"{scan.Name} uses {hash}, which may give each process another number. Use XxHash3 or SHA256.")
+        ? (ProcessHash, $"{scan.Name} uses {hash}, which may give each process another number. Use XxHash3 or SHA256.")
         : null;
 
     /// <summary>Names the most likely mistake.</summary>

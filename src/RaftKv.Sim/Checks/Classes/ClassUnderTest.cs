@@ -28,6 +28,9 @@ internal sealed record ClassUnderTest
 
     public IReadOnlyList<(string Name, Func<object, bool> Holds)> Invariants { get; init; } = [];
 
+    /// <summary>Is told of each call that a server runs, and whether the method has accepted it.</summary>
+    public Action<ClassMethod, bool>? Called { get; init; }
+
     /// <summary>Adds a call. Its arguments take random choices from the second parameter of the expression.</summary>
     /// <exception cref="ArgumentException">The expression has another form.</exception>
     public ClassUnderTest WithCall<T>(Expression<Action<T, IDecisions>> call)
