@@ -93,7 +93,7 @@ public sealed class SimService
 
     /// <summary>
     /// Runs each copy once with other arguments before its first start, for example to migrate a database. There are no
-    /// faults yet, and the databases run already.
+    /// faults yet, and the databases run already. The setups of all copies and services run at the same time.
     /// </summary>
     /// <inheritdoc cref="WithArguments"/>
     public SimService WithSetup(string arguments)

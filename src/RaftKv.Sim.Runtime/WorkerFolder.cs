@@ -11,6 +11,7 @@ namespace RaftKv.Sim.Runtime;
 internal sealed class WorkerFolder
 {
     private const string Target = ".NETCoreApp,Version=v10.0";
+    private const string Web = "Microsoft.AspNetCore.App";
 
     private readonly Dictionary<string, JsonNode> _frameworks = [];
     private readonly JsonObject _properties = [];
@@ -32,8 +33,14 @@ internal sealed class WorkerFolder
             _frameworks[(string)framework!["name"]!] = RolledForward(framework);
         foreach (var (name, value) in options["configProperties"]?.AsObject() ?? [])
             _properties[name] = value?.DeepClone();
-        var (copy, replacements) =
-            ProgramCopy.Prepare(program, FoldersOf(wanted.Select(framework => (string)framework!["name"]!)));
+        var names = wanted.Select(framework => (string)framework!["name"]!).ToList();
+        if (FoldersOf([Web]) is [_, var web] && TakesPackagesFrom(web, program))
+        {
+            names.Add(Web);
+            AddWeb(Path.GetFileName(web));
+        }
+
+        var (copy, replacements) = ProgramCopy.Prepare(program, FoldersOf(names));
         // A self-contained program brings a whole runtime, which has no hooks.
         foreach (var file in included is null ? replacements : [])
             Share(file);
@@ -82,6 +89,21 @@ internal sealed class WorkerFolder
         }
     }
 
+    /// <summary>
+    /// Returns whether a program's folder lacks a package that a framework contains. The build of a test project with
+    /// ASP.NET Core leaves out such packages, also those of a worker that does not use this framework.
+    /// </summary>
+    private static bool TakesPackagesFrom(string framework, string program)
+    {
+        var dependencies = Path.ChangeExtension(program, ".deps.json");
+        if (!File.Exists(dependencies))
+            return false;
+        var libraries = JsonNode.Parse(File.ReadAllText(dependencies))?["libraries"]?.AsObject() ?? [];
+        var folder = Path.GetDirectoryName(dependencies)!;
+        return libraries.Select(library => $"{library.Key.Split('/')[0]}.dll")
+            .Any(file => File.Exists(Path.Combine(framework, file)) && !File.Exists(Path.Combine(folder, file)));
+    }
+
     private static string Dependencies(string main, IEnumerable<AssemblyFile> files) => new JsonObject
     {
         ["runtimeTarget"] = new JsonObject { ["name"] = Target },
@@ -126,10 +148,9 @@ internal sealed class WorkerFolder
             || assembly.Location.StartsWith(RuntimeEnvironment.GetRuntimeDirectory(), StringComparison.Ordinal))
             return;
         // In a test project with ASP.NET Core, the simulator and the programs get some packages from that framework.
-        const string Web = "Microsoft.AspNetCore.App";
         if (Directory.GetParent(assembly.Location) is { Parent.Name: Web } web)
         {
-            _frameworks.TryAdd(Web, new JsonObject { ["name"] = Web, ["version"] = web.Name });
+            AddWeb(web.Name);
             return;
         }
 
@@ -137,6 +158,9 @@ internal sealed class WorkerFolder
         foreach (var reference in assembly.GetReferencedAssemblies())
             AddWithReferences(Assembly.Load(reference), seen);
     }
+
+    private void AddWeb(string version) =>
+        _frameworks.TryAdd(Web, new JsonObject { ["name"] = Web, ["version"] = version });
 
     private void Share(AssemblyFile file)
     {

@@ -145,6 +145,12 @@ internal sealed class ProgramSimulation
             ExpectSuccess(host, "programs succeed");
         }
 
+        if (_world.Failure is not null && _setups.Count > 1)
+        {
+            var hosts = string.Join(", ", _setups.Select(setup => setup.Host.Node.Name));
+            Unsupported.Hint($"this has happened in the setup, which runs on {hosts} at once.");
+        }
+
         _world.Network.SetConditions(network);
         return _world.Failure is null;
     }

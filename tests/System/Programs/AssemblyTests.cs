@@ -42,6 +42,28 @@ public sealed class AssemblyTests
         Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
     }
 
+    /// <summary>
+    /// The folder of a test project with a web service lacks the worker's packages that ASP.NET Core contains, except
+    /// for those that are newer.
+    /// </summary>
+    [Fact]
+    public void A_worker_runs_from_the_folder_of_a_test_that_has_ASP_NET_Core()
+    {
+        using var worker = Compile("""
+            return Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder().Services.Count > 0 ? 0 : 1;
+            """);
+        File.Copy(
+            typeof(Microsoft.Extensions.DependencyInjection.IServiceCollection).Assembly.Location,
+            Beside(worker, Abstractions));
+        File.WriteAllText(Path.ChangeExtension(worker.Assembly, ".runtimeconfig.json"), """
+            { "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "10.0.0" } } }
+            """);
+        WriteDependencies(worker, "program", Abstractions, "Microsoft.Extensions.Hosting");
+        var options = new ProgramOptions { Program = worker.Assembly, Nodes = 1, Faults = FaultKinds.None };
+
+        Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
+    }
+
     /// <summary>The framework loads the type, and the two programs have different assemblies of that name.</summary>
     [Fact]
     public void An_assembly_that_is_loaded_by_name_is_rewritten_and_belongs_to_its_program()
@@ -145,6 +167,24 @@ public sealed class AssemblyTests
 
     private static string Beside(PageProgram program, string name) =>
         Path.Combine(Path.GetDirectoryName(program.Assembly)!, $"{name}.dll");
+
+    /// <summary>Writes a deps.json in which each library has one assembly of its name.</summary>
+    private static void WriteDependencies(PageProgram program, params string[] names)
+    {
+        var targets = names.Select(name => $$"""
+            "{{name}}/1.0.0": { "runtime": { "{{name}}.dll": {} } }
+            """);
+        var libraries = names.Select(name => $$"""
+            "{{name}}/1.0.0": { "type": "project", "serviceable": false, "sha512": "" }
+            """);
+        File.WriteAllText(Path.ChangeExtension(program.Assembly, ".deps.json"), $$"""
+            {
+              "runtimeTarget": { "name": "net" },
+              "targets": { "net": { {{string.Join(',', targets)}} } },
+              "libraries": { {{string.Join(',', libraries)}} }
+            }
+            """);
+    }
 
     private static void WriteWithVersion(string source, string target, Version version)
     {

@@ -32,6 +32,16 @@ public sealed class ServiceTests
             .With(FaultKinds.None).Run(firstSeed: 1, lastSeed: 5)));
 
     [Fact]
+    public void A_failure_in_the_setup_says_that_the_copies_run_at_once()
+    {
+        var test = ProgramTest.Of(SimService.Of("web", _client).WithCopies(2).WithSetup("unknown"));
+
+        var failure = Assert.Throws<ProgramTestException>(() => test.Run(firstSeed: 1, lastSeed: 1));
+
+        Assert.Contains("the setup, which runs on web1, web2 at once", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Redis_without_the_package_says_what_to_add() => Assert.Contains(
         "dotnet add package Microsoft.Garnet",
         Assert.Throws<InvalidOperationException>(() => ProgramTest.Of(SimService.Redis("keys")).Run()).Message,
