@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Runtime.ExceptionServices;
+using RaftKv.Checksums;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 
@@ -101,16 +103,36 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     }
 
     /// <summary>Passes the content to a state machine, chunk by chunk.</summary>
+    /// <remarks>
+    /// The checksum of a chunk also fits in the same place of another snapshot, where a disk may have put it. Only the
+    /// checksum of the whole content shows that, so it is verified even if the state machine gives up earlier.
+    /// </remarks>
     /// <exception cref="InvalidDataException">The state machine cannot read the content.</exception>
     public async ValueTask ReadContentAsync(ISnapshotRestore restore)
     {
         var contentBytes = StreamBytes - SnapshotHeader.ChecksumBytes;
-        for (var offset = 0L; offset < contentBytes;)
+        ExceptionDispatchInfo? unreadable = null;
+        uint checksum = 0;
+        for (var offset = 0L; offset < StreamBytes;)
         {
             var data = await ReadAsync(offset);
-            restore.Read(data.Span[..(int)Math.Min(data.Length, contentBytes - offset)]);
+            checksum = Crc32C.Append(checksum, data.Span);
+            try
+            {
+                if (unreadable is null && offset < contentBytes)
+                    restore.Read(data.Span[..(int)Math.Min(data.Length, contentBytes - offset)]);
+            }
+            catch (InvalidDataException problem)
+            {
+                unreadable = ExceptionDispatchInfo.Capture(problem);
+            }
+
             offset += data.Length;
         }
+
+        if (checksum != SnapshotWriter.Whole)
+            throw new CorruptStorageException(Name, 0, "the checksum of the whole content is wrong");
+        unreadable?.Throw();
     }
 
     /// <inheritdoc/>

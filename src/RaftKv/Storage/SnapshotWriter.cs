@@ -12,7 +12,7 @@ namespace RaftKv.Storage;
 internal sealed class SnapshotWriter
 {
     /// <summary>The CRC-32C of any bytes followed by their own CRC-32C.</summary>
-    private const uint Whole = 0x48674BC7;
+    public const uint Whole = 0x48674BC7;
 
     private readonly IDisk _disk;
     private readonly IDiskFile _file;

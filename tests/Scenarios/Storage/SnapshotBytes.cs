@@ -20,6 +20,9 @@ internal sealed class SnapshotBytes(byte[] content, int pieceBytes = 300) : ISna
     /// <summary>The complete content.</summary>
     public byte[]? Restored { get; private set; }
 
+    /// <summary>Whether content with a zero cannot be read.</summary>
+    public bool RefusesZeros { get; init; }
+
     /// <summary>The bytes that are sent: the content and its checksum.</summary>
     public static byte[] Stream(byte[] content)
     {
@@ -36,7 +39,12 @@ internal sealed class SnapshotBytes(byte[] content, int pieceBytes = 300) : ISna
         return _written < content.Length;
     }
 
-    public void Read(ReadOnlySpan<byte> bytes) => _read.Write(bytes);
+    public void Read(ReadOnlySpan<byte> bytes)
+    {
+        if (RefusesZeros && bytes.Contains((byte)0))
+            throw new InvalidDataException("The content has a zero.");
+        _read.Write(bytes);
+    }
 
     /// <summary>For this state machine, changes are the whole new content.</summary>
     public void BeginChanges() => _read.Clear();

@@ -159,6 +159,26 @@ public sealed class SnapshotTests
         await Assert.ThrowsAsync<IOException>(async () => await _bench.Persister.FlushAsync());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_chunk_from_the_same_place_of_another_snapshot_is_damage(bool isUnreadable)
+    {
+        await _bench.OpenAsync();
+        await _bench.Persister.SaveSnapshotAsync(_id, new byte[2000]);
+        await _bench.Persister.SaveSnapshotAsync(_other, [.. Enumerable.Repeat((byte)1, 2000)]);
+        var place = SnapshotHeader.OffsetOf(1, 512);
+        var chunk = new byte[512 + SnapshotHeader.ChecksumBytes];
+        _bench.Volume.Files[SnapshotHeader.FileName(GroupId.First, _id)].Read(place, chunk);
+        _bench.Volume.Files[SnapshotHeader.FileName(GroupId.First, _other)].Write(place, chunk);
+        var machine = new SnapshotBytes { RefusesZeros = isUnreadable };
+
+        await Assert.ThrowsAsync<CorruptStorageException>(async () =>
+            await _bench.Persister.RestoreSnapshotAsync(_other, machine));
+
+        Assert.Null(machine.Restored);
+    }
+
     [Fact]
     public async Task A_large_snapshot_is_written_and_read_in_small_chunks()
     {
