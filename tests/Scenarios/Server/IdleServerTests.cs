@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using Xunit;
 
@@ -33,6 +34,30 @@ public sealed class IdleServerTests
         Assert.NotEqual(long.MaxValue, store.NextLeaseDueMs);
         cluster.World.RunFor(TimeSpan.FromSeconds(0.2));
         Assert.Equal(long.MaxValue, store.NextLeaseDueMs);
+    }
+
+    [Fact]
+    public void A_read_that_waits_for_entries_ends_when_the_follower_loses_its_leader()
+    {
+        var cluster = new QuietCluster(nodes: 3, configure: options => options with
+        {
+            Replica = options.Replica with { Raft = options.Replica.Raft with { MaxInflightAppends = 1 } },
+        });
+        var (world, replica) = (cluster.World, cluster.Servers[cluster.Follower].Replica);
+        var follower = world.Nodes[cluster.Follower];
+        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
+        world.RunFor(TimeSpan.FromMilliseconds(100));
+        // The follower does not acknowledge the first write, so the leader does not send it the second.
+        follower.DiskFaults.HangsUntilTicks = (world.Now + TimeSpan.FromMilliseconds(200)).Ticks;
+        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
+        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
+        var read = cluster.Run(follower, () => Task.FromResult(replica.ReadAsync()));
+        world.RunFor(TimeSpan.FromMilliseconds(20));
+        Assert.False(read.IsCompleted);
+
+        world.Partition([follower], world.Nodes.Except([follower]));
+
+        Assert.Equal(ReadStatus.NoLeader, cluster.Run(follower, () => read).Status);
     }
 
     [Fact]

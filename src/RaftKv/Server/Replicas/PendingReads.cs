@@ -14,6 +14,10 @@ internal sealed class PendingReads
     private readonly Dictionary<long, TaskCompletionSource<ReadOutcome>> _undecided = [];
     private readonly PriorityQueue<TaskCompletionSource<ReadOutcome>, (LogIndex Index, long Number)> _waiting = new();
     private long _lastNumber;
+    private LogIndex _highestIndex;
+
+    /// <summary>The number of waiting callers.</summary>
+    public int Count => _undecided.Count + _waiting.Count;
 
     /// <summary>Registers a caller before the core gets its read.</summary>
     /// <returns>The number for the read.</returns>
@@ -38,6 +42,7 @@ internal sealed class PendingReads
     {
         if (!_undecided.Remove(decision.ReadNumber, out var completion))
             return;
+        _highestIndex = LogIndex.Max(_highestIndex, decision.Index);
         if (decision.Status == ReadStatus.Ready)
             _waiting.Enqueue(completion, (decision.Index, decision.ReadNumber));
         else
@@ -52,6 +57,22 @@ internal sealed class PendingReads
             _waiting.Dequeue();
             completion.SetResult(new(ReadStatus.Ready, NodeId.None));
         }
+    }
+
+    /// <summary>
+    /// The replica has no leader, so it may never get the entries after its commit index. The callers that need them
+    /// get "no leader".
+    /// </summary>
+    public void LeaderLost(LogIndex committed)
+    {
+        if (_highestIndex <= committed)
+            return;
+        _highestIndex = committed;
+        var reads = _waiting.UnorderedItems.OrderBy(read => read.Priority).ToArray();
+        _waiting.Clear();
+        _waiting.EnqueueRange(reads.Where(read => read.Priority.Index <= committed));
+        foreach (var (completion, _) in reads.Where(read => read.Priority.Index > committed))
+            completion.SetResult(new(ReadStatus.NoLeader, NodeId.None));
     }
 
     /// <summary>The replica stops. All remaining callers get "no leader".</summary>

@@ -41,6 +41,8 @@ public sealed partial class Replica<TResult>
             CarryOut(now);
             if (_raft.Role != Role.Leader)
                 _pending.Deposed();
+            if (!_raft.ExpectsLeader)
+                _pendingReads.LeaderLost(_raft.CommitIndex);
             if (!_raft.IsReplacingLeader)
                 NextLeader.Release();
             if (Storage.MustMoveLog && !_stopped)
@@ -123,7 +125,7 @@ public sealed partial class Replica<TResult>
             if (entry.Index != _applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {_applied}");
-            if (Life?.MayApply(entry) == false)
+            if (Life?.MayApply(entry) == false || DelaysApplying?.Invoke() == true)
                 break;
             var wasBegun = Snapshots.Slices is { IsApplying: true };
             if (!TryApply(entry, out var result))

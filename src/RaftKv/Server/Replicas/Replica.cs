@@ -92,6 +92,11 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal PendingProposals<TResult> Proposals => _pending;
 
+    internal int WaitingReads => _pendingReads.Count;
+
+    /// <summary>Lets the simulator hold committed entries back, as a long backlog does.</summary>
+    internal Func<bool>? DelaysApplying { get; set; }
+
     /// <summary>The node's life, if this is the group that agrees on it.</summary>
     internal ClusterLife? Life { get; set; }
 
