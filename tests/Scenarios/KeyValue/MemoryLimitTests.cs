@@ -185,6 +185,21 @@ public sealed class MemoryLimitTests
     }
 
     [Fact]
+    public void A_finished_snapshot_leaves_nothing_in_the_account_of_an_idle_store()
+    {
+        var account = new MemoryAccount(Limit);
+        var rig = new KvRig(new KvOptions { Memory = account }, clients: 1, KvCommands.Of(KvRequest.BeginHistory));
+        rig.Apply(KvCommands.Of(Puts("k", 10, 100)));
+        var cut = rig.Machine.Cut();
+        rig.Apply(KvCommands.Of(Puts("k", 10, 200)));
+        Assert.NotEqual(0, account.BytesOf(MemoryUse.Snapshots));
+
+        cut.Dispose();
+
+        Assert.Equal(0, account.BytesOf(MemoryUse.Snapshots));
+    }
+
+    [Fact]
     public void A_closed_store_leaves_nothing_in_the_account_even_during_a_restore()
     {
         var account = new MemoryAccount(Limit);

@@ -290,6 +290,9 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         return change != 0 ? Before(change, entry.Key, isDeleted ? null : entry) : isDeleted ? null : ItemOf(entry);
     }
 
+    /// <summary>The number of open views and readers.</summary>
+    public int Pins => _pins.Count;
+
     /// <summary>Keeps the records from one on, even after a compaction.</summary>
     public void Pin(long position)
     {
@@ -338,6 +341,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         _cut?.Drop();
         _cut = null;
+        Memory.EndCut();
         _firstInCut = long.MaxValue;
         MarkChanges(_firstChange);
         if (IsClosed)

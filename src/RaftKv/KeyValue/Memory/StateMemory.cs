@@ -42,6 +42,9 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         CompactableBytes = (compactableRecords * HistoryBlock.IndexBytes) + (deletedKeys * bytesPerDeletedKey);
     }
 
+    /// <summary>Frees what a snapshot has saved. No command may come for a long time to measure that.</summary>
+    public void EndCut() => _snapshots.Resize(0);
+
     /// <summary>Updates the account for a state that is being read from a snapshot.</summary>
     public void MeasureRestore() => _snapshots.Resize(KeysBytes + state.History.ResidentBytes + DeletedBytes);
 
