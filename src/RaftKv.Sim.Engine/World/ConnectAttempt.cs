@@ -36,15 +36,16 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
             return new(new ConnectResult(null, "cancelled"));
         _cancellation = cancellationToken.UnsafeRegister(
             static attempt => ((ConnectAttempt)attempt!).Settle(null, "cancelled"), this);
-        var delay = fabric.ConnectDelay;
-        _timeout = Scheduler.After(delay + Timeout, client.Loop, this, (long)Step.TimedOut);
         if (fabric.HostOf(address) is { } host)
         {
             _there = fabric.Link(client.Loop.Index, host);
             _back = fabric.Link(host, client.Loop.Index);
-            Scheduler.After(delay + _there.DrawLatency(), null, this, (long)Step.Ask);
         }
 
+        var delay = fabric.ConnectDelay + (_there?.Conditions.LookupDelay ?? TimeSpan.Zero);
+        _timeout = Scheduler.After(delay + Timeout, client.Loop, this, (long)Step.TimedOut);
+        if (_there is not null)
+            Scheduler.After(delay + _there.DrawLatency(), null, this, (long)Step.Ask);
         return new ValueTask<ConnectResult>(_outcome.Task);
     }
 

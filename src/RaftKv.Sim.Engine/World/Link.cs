@@ -3,8 +3,12 @@ namespace RaftKv.Sim.World;
 /// <summary>One direction of the network between two hosts.</summary>
 internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions conditions, Decisions decisions)
 {
+    /// <summary>A message never waits longer for its turn, so a repaired link is soon fast again.</summary>
+    private const long LongestQueueTicks = TimeSpan.TicksPerSecond;
+
     private readonly int _lane = (from << 8) | to;
     private int _troubles;
+    private long _busyUntilTicks;
     private readonly Queue<Work> _held = [];
 
     /// <summary>The sending host.</summary>
@@ -23,6 +27,12 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     public bool IsHeld { get; private set; }
 
     public LinkConditions Conditions { get; set; } = conditions;
+
+    /// <summary>The delay that the distance adds to each message, under any <see cref="Conditions"/>.</summary>
+    public TimeSpan ExtraLatency { get; set; }
+
+    /// <summary>The number of messages that were sent in order.</summary>
+    public long Messages { get; private set; }
 
     /// <summary>The random choices of this link.</summary>
     public IDecisions Choose { get; } = decisions.Stream(Concern.Network, (from << 8) | to);
@@ -59,10 +69,23 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
         return decisions.Incidents.TryBegin(incident, scheduler.NowTicks) ? incident : null;
     }
 
+    /// <summary>Lets a message use the bandwidth after those before it.</summary>
+    /// <returns>The time at which its last byte has left.</returns>
+    public long Transmit(int bytes)
+    {
+        Messages++;
+        var now = scheduler.NowTicks;
+        if (Conditions.BytesPerSecond == 0)
+            return now;
+        var end = Math.Max(now, _busyUntilTicks) + (bytes * TimeSpan.TicksPerSecond / Conditions.BytesPerSecond);
+        _busyUntilTicks = Math.Min(end, now + LongestQueueTicks);
+        return _busyUntilTicks;
+    }
+
     /// <summary>Draws the delay of a message.</summary>
     public TimeSpan DrawLatency()
     {
-        var latency = Conditions.LatencyLeast + Choose.Exponential("jitter", Conditions.JitterMean);
+        var latency = ExtraLatency + Conditions.LatencyLeast + Choose.Exponential("jitter", Conditions.JitterMean);
         return Choose.Chance("straggler", Conditions.Straggler)
             ? latency + Choose.Exponential("straggler delay", Conditions.StragglerDelayMean)
             : latency;

@@ -31,4 +31,10 @@ public sealed record LinkConditions
 
     /// <summary>Mean of the additional delay of a message that can be overtaken.</summary>
     public TimeSpan ReorderDelayMean { get; init; } = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>The bandwidth; 0: it has no limit.</summary>
+    internal int BytesPerSecond { get; init; }
+
+    /// <summary>The time that the sender needs to resolve the receiver's name, before each connection.</summary>
+    internal TimeSpan LookupDelay { get; init; }
 }

@@ -28,8 +28,8 @@ namespace RaftKv.Sim.World;
 /// A node that closes a connection with unread bytes resets it, and loses the bytes that it has just sent, as with TCP.
 /// </para>
 /// <para>
-/// The send buffer contains all bytes that the receiving node has not got yet. Bandwidth is unlimited. Bytes are never
-/// changed; other tests cover the checksums of frames.
+/// The send buffer contains all bytes that the receiving node has not got yet. Bandwidth is unlimited by default. Bytes
+/// are never changed; other tests cover the checksums of frames.
 /// </para>
 /// </summary>
 internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, NetworkOptions options)

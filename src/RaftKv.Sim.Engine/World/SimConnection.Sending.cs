@@ -65,7 +65,7 @@ internal sealed partial class SimConnection
     /// <summary>Sends a packet that does not overtake earlier ones.</summary>
     public void Carry(Packet packet, TimeSpan? delay)
     {
-        var arrivalTicks = Scheduler.NowTicks + (delay ?? _outgoing.DrawLatency()).Ticks;
+        var arrivalTicks = _outgoing.Transmit(packet.Bytes.Length) + (delay ?? _outgoing.DrawLatency()).Ticks;
         _lastArrivalTicks = Math.Max(_lastArrivalTicks, arrivalTicks);
         if (packet.Sequence == 0)
             _firstArrivalTicks = _lastArrivalTicks;

@@ -76,7 +76,8 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         }
 
         var growth = length - file.Length;
-        if (growth <= 0 || growth <= volume.Faults.CapacityBytes - volume.UsedBytes)
+        var capacity = volume.Faults.CapacityBytes;
+        if (growth <= 0 || capacity == long.MaxValue || growth <= capacity - volume.UsedBytes)
             return true;
         _writeFailure = InjectedFaultException.DiskError($"{file.Name}: no space is left on the disk");
         return false;

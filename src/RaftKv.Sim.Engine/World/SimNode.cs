@@ -55,6 +55,9 @@ public sealed class SimNode
     /// <summary>The platform of the latest incarnation; null before the first start.</summary>
     internal NodePlatform? Platform { get; private set; }
 
+    /// <summary>The open connections of the process.</summary>
+    internal IReadOnlyList<SimConnection> Connections => _network?.Connections ?? [];
+
     /// <summary>The host's clocks.</summary>
     public SimTime Time { get; }
 

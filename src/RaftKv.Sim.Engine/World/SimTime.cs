@@ -30,6 +30,9 @@ public sealed class SimTime : TimeProvider
     /// <summary>The time that a correct wall clock shows at the start of the world.</summary>
     internal DateTimeOffset Epoch { get; set; } = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    /// <summary>The number of timers that will fire.</summary>
+    internal int ArmedTimers => _armed.Count;
+
     /// <summary>How far the wall clock is ahead of true time.</summary>
     internal TimeSpan WallError => new(_wallOffsetTicks + ElapsedTicks - _scheduler.NowTicks);
 

@@ -42,6 +42,10 @@ internal sealed class SimVolume
         }
     }
 
+    /// <summary>Whether a file exists, and a power loss would keep its name and its content.</summary>
+    public bool IsDurable(string name) =>
+        _names.GetValueOrDefault(name) is { UnflushedSectors: 0 } file && _durable.GetValueOrDefault(name) == file;
+
     public SimFile OpenOrCreate(string name)
     {
         if (_names.TryGetValue(name, out var file))

@@ -1,5 +1,6 @@
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Faults;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Operator;
@@ -22,11 +23,11 @@ internal sealed class DamageActs(Site site)
         node.Stop();
         var intact = node.FilesIn(site.NewDirectory());
         node.Files.CopyTo(intact);
-        var isFlipped = Harm(node, out var file);
+        var hasWrongBytes = Harm(node, out var file);
         // For a snapshot, the command prints an error of the disk in place of the damage.
         var mayMeetError = site.HasFaults && site.Configuration.Faults.DiskErrorEvery > TimeSpan.Zero;
         var description = Inspect(node, file);
-        var isNamed = !isFlipped || mayMeetError || description.Contains("damaged", StringComparison.Ordinal)
+        var isNamed = !hasWrongBytes || mayMeetError || description.Contains("damaged", StringComparison.Ordinal)
             || description.Contains("cannot be read", StringComparison.Ordinal);
         var replica = cluster.Groups[0].ReplicasOf(node.Id).SingleOrDefault();
         Site.Assign(node, cluster);
@@ -53,11 +54,18 @@ internal sealed class DamageActs(Site site)
         Flip(node, file, bytes, bytes.AsSpan().LastIndexOfAnyExcept((byte)0));
     }
 
-    /// <returns>Whether a bit has flipped.</returns>
+    /// <returns>Whether the file has wrong bytes now.</returns>
     private bool Harm(Machine node, out string file)
     {
-        string[] data = [.. node.Files.Names.Where(IsData)];
+        var data = node.Files.DataNames;
         file = site.Pick(data);
+        if (site.Configuration.MisplacesWrites && site.Choose.Choose("misplaced write", 3) > 0
+            && MisplacedWrite.Strike(node.Files, file, site.Choose) is { } damage)
+        {
+            Announce(node, damage);
+            return true;
+        }
+
         var bytes = node.Files.Read(file);
         var used = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         var kind = site.Choose.Choose("damage", 6);
@@ -79,9 +87,6 @@ internal sealed class DamageActs(Site site)
         Flip(node, file, bytes, place);
         return true;
     }
-
-    private static bool IsData(string name) =>
-        SnapshotHeader.TryParseName(name, out _, out _) || SegmentHeader.TryParseName(name, out _);
 
     private void Flip(Machine node, string file, byte[] bytes, int place)
     {

@@ -37,12 +37,15 @@ internal sealed class OperatorActs
         _flags = new EtcdFlagActs(_site, members);
         var hasClerks = site.Clerks is not null;
         var hasUsers = site.Clerks?.Store.Users is not null;
+        var recovery = new RecoveryActs(_site, _backups);
+        var unrest = new UnrestActs(_site);
+        var inUnrest = _settings.ActsInUnrest ? 1 : 0;
         _acts = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
             (hasClerks ? 4 : 0, new RestoreActs(_site, _backups).Restore),
-            (hasClerks ? 4 : 0, new RecoveryActs(_site, _backups).Recover),
+            (hasClerks ? 4 : 0, recovery.Recover),
             (3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
@@ -54,6 +57,9 @@ internal sealed class OperatorActs
             // This act replaces the users, which the other clients need.
             (hasClerks && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
+            (hasClerks ? 4 * inUnrest : 0, () => unrest.During(recovery.Recover)),
+            (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
+            (inUnrest, () => unrest.During(_backups.Save)),
         ];
     }
 

@@ -20,6 +20,7 @@ internal sealed class Site
     private readonly SeedFaults _faults;
     private int _lastId = 9;
     private int _directories;
+    private bool _hasGeneralFaults;
 
     public Site(
         SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, SeedFaults faults)
@@ -86,8 +87,11 @@ internal sealed class Site
     /// <summary>The newest protocol version that all machines speak.</summary>
     public int Protocol => Machines.Min(machine => machine.Protocol);
 
-    /// <summary>Whether the general faults go on.</summary>
-    public bool HasFaults { get; private set; }
+    /// <summary>Whether the general faults go on, or the act has its own.</summary>
+    public bool HasFaults => _hasGeneralFaults || IsInUnrest;
+
+    /// <summary>See <see cref="UnrestActs"/>.</summary>
+    public bool IsInUnrest { get; set; }
 
     /// <summary>Why the last attempt has failed.</summary>
     public string LastProblem { get; set; } = "";
@@ -148,6 +152,11 @@ internal sealed class Site
         links.ForEach(link => link.Release());
     }
 
+    /// <summary>Takes the links between a node and the others down, until <see cref="Reconnect"/>.</summary>
+    public void CutOff(Machine node) => _cluster.SetLinks(node.Host, isUp: false);
+
+    public void Reconnect(Machine node) => _cluster.Reconnect(node.Host);
+
     /// <summary>Installs the newest release on a machine.</summary>
     public static void Upgrade(Machine machine) => machine.Protocol = ProtocolVersions.Supported.Newest;
 
@@ -163,7 +172,7 @@ internal sealed class Site
     {
         // Strangers and read probes disturb no act.
         var aimed = Configuration.ClusterFaults with { StrangerEvery = default };
-        HasFaults = Configuration.Faults is not { IsCalm: true, Reorder.Numerator: 0 }
+        _hasGeneralFaults = Configuration.Faults is not { IsCalm: true, Reorder.Numerator: 0 }
             || aimed != new ClusterFaultSettings();
         _faults.Begin();
         World.After(Configuration.Faults.Duration, EndFaults);
@@ -329,9 +338,9 @@ internal sealed class Site
     private void EndFaults()
     {
         _faults.Stop();
-        if (!HasFaults)
+        if (!_hasGeneralFaults)
             return;
-        HasFaults = false;
+        _hasGeneralFaults = false;
         _faults.Repair();
         // Connections that have lost bytes would be silent for seconds.
         foreach (var link in World.Network.Links)

@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
 
@@ -15,6 +16,9 @@ internal interface IWorkload
 
     /// <summary>The time that the clients may need for their own pauses after the faults have ended.</summary>
     TimeSpan LongestPause { get; }
+
+    /// <summary>The hosts that run nothing but Clerks, which are disposed at the end.</summary>
+    IEnumerable<SimNode> ClerkHosts => [];
 
     /// <summary>Starts the hosts of the clients.</summary>
     void Start();

@@ -17,16 +17,26 @@ internal static class Convergence
     {
         foreach (var group in cluster.Groups)
         {
-            KvServer[] servers =
-            [
-                .. Enumerable.Range(0, cluster.Machines.Count).SelectMany(cluster.ServersOn)
-                    .Where(server => server.Group == group.Id && !server.Replica.IsStopped),
-            ];
-            if (Unsettled(servers) is { } problem)
+            if (Unsettled([.. cluster.ServersOf(group)]) is { } problem)
                 return group.Id == GroupId.First ? problem : $"{group.Id}: {problem}";
         }
 
         return cluster.Current.Shards > 0 ? Misplaced(cluster.Current) : null;
+    }
+
+    /// <summary>Whether the cluster has converged. It is asked after each event, so cheap tests come first.</summary>
+    public static bool IsSettled(this SimCluster cluster)
+    {
+        for (var host = 0; host < cluster.Machines.Count; host++)
+        {
+            if (cluster.ServerOn(host) is { Replica: { IsStopped: false, Raft.Role: Role.Leader } replica } leader)
+            {
+                return leader.StateMachine.LeaseCount == 0 && replica.Applied == replica.Raft.LastIndex
+                    && cluster.Unsettled() is null;
+            }
+        }
+
+        return false;
     }
 
     private static string? Unsettled(KvServer[] servers)

@@ -1,4 +1,6 @@
+using RaftKv.Consensus;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 
 namespace RaftKv.Sim;
 
@@ -10,6 +12,24 @@ internal sealed class DataFiles(SimVolume volume, string directory)
     private readonly string _prefix = Subdirectory.PrefixOf(directory);
 
     public IReadOnlyList<string> Names => Subdirectory.NamesIn(_prefix, volume.Files.Keys);
+
+    /// <summary>The names of the log's files and of the snapshots.</summary>
+    public string[] DataNames =>
+    [
+        .. Names.Where(
+            name => SnapshotHeader.TryParseName(name, out _, out _) || SegmentHeader.TryParseName(name, out _)),
+    ];
+
+    /// <summary>Whether a file exists, and a power loss would leave it as it is.</summary>
+    public bool IsDurable(string name) => volume.IsDurable(_prefix + name);
+
+    /// <summary>Counts the snapshots of a group that need no other file.</summary>
+    public int WholeSnapshotsOf(GroupId group) => Names.Count(name =>
+        SnapshotHeader.TryParseName(name, out var owner, out var id)
+        && owner == group
+        && name == SnapshotHeader.FileName(group, id));
+
+    public int LengthOf(string name) => volume.Files[_prefix + name].Length;
 
     public byte[] Read(string name)
     {

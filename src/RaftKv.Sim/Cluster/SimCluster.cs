@@ -88,6 +88,11 @@ internal sealed class SimCluster
     /// <summary>The machine on which a node of another cluster runs; null: none.</summary>
     public Machine? Lent { get; set; }
 
+    /// <summary>The end of the latest stretch in which the clients begin no operation.</summary>
+    public TimeSpan ClientsPauseUntil { get; set; }
+
+    public bool DoClientsPause => _world.Now < ClientsPauseUntil;
+
     /// <summary>The addresses that clients get.</summary>
     public IReadOnlyList<string> Addresses => [.. _machines.Where(one => one != Lent).Select(one => one.Address)];
 
@@ -132,6 +137,10 @@ internal sealed class SimCluster
     public IEnumerable<KvServer> ServersOn(int host) => ServerOn(host) is null
         ? []
         : KnownCluster.ServersOf(_machines[host]).Concat(SideGroups.SelectMany(side => side.ServersOn(host)));
+
+    /// <summary>The running servers of one of the <see cref="Groups"/>.</summary>
+    public IEnumerable<KvServer> ServersOf(KnownGroup group) => Enumerable.Range(0, _machines.Count)
+        .SelectMany(ServersOn).Where(server => server.Group == group.Id && !server.Replica.IsStopped);
 
     /// <summary>Returns a machine whose server believes it leads, or null. There may be several.</summary>
     public Machine? Leader(IDecisions choose)

@@ -40,10 +40,23 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
         var hasData = victim.FirstStart == FirstStart.Refused;
         if (!hasData)
             Later(configuration.ClusterFaults.DiskLossAfter, Strike);
-        else if (configuration.ClusterFaults.DamagesLog)
-            DamageLog(World, cluster, victim, Choose);
-        else
+        else if (!configuration.ClusterFaults.DamagesLog)
             Wipe(victim);
+        else if (!configuration.MisplacesWrites || !TryMisplaceWrite(victim))
+            DamageLog(World, cluster, victim, Choose);
+    }
+
+    /// <summary>Stops a node, and starts it again if one of its files has changed.</summary>
+    private bool TryMisplaceWrite(Machine victim)
+    {
+        victim.Host.Crash(isPowerLoss: true);
+        var file = Swarm.Pick<string>(Choose, "file", victim.Files.DataNames);
+        if (MisplacedWrite.Strike(victim.Files, file, Choose) is not { } damage)
+            return false;
+        cluster.Current.NoteDamage(victim);
+        World.Scheduler.Record(null, TraceKind.Fault, victim.Id, 0, $"{victim.Host}: {damage}");
+        victim.Host.Start();
+        return true;
     }
 
     private void Wipe(Machine victim)

@@ -33,7 +33,7 @@ internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfigu
         var one = new RequestId(1);
         var consistency = choose.Choose("how", 4) switch
         {
-            0 => ReadConsistency.Log,
+            0 when !cluster.DoClientsPause => ReadConsistency.Log,
             1 => ReadConsistency.ReadIndex,
             _ => ReadConsistency.Lease,
         };

@@ -44,7 +44,7 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
         _ => "consensus",
     };
 
-    internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
+    internal override bool IsReplayed(ulong seed) => seed % 100 == 0;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>
         ((SeedConfiguration)settings).GivesUpSoon
@@ -62,7 +62,9 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
             drawn = SeedKinds.Draw(choose);
         var hostsClass = FocusOf(drawn) == "consensus"
             && (_tested is not null || choose.Choose("class", SeedsPerClass) == 0);
-        return hostsClass ? drawn with { HostsClass = true } : drawn;
+        if (hostsClass)
+            drawn = drawn with { HostsClass = true };
+        return _tested is null ? CommonConditions.Draw(drawn, choose) : drawn;
     }
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)

@@ -23,6 +23,7 @@ internal sealed class Simulation
     private readonly IWorkload _workload;
     private readonly SeedFaults _faults;
     private readonly OperatorActs? _operator;
+    private readonly Settling? _settling;
 
     public Simulation(ScenarioRun run, SeedConfiguration configuration, ClassUnderTest? tested = null)
     {
@@ -39,6 +40,12 @@ internal sealed class Simulation
         _faults = new SeedFaults(run, _cluster, configuration, _workload);
         if (configuration.Operator is not null)
             _operator = new OperatorActs(new Site(_world, _cluster, configuration, _workload, _faults));
+        if (configuration.ChecksState)
+        {
+            ServerBeliefs.Watch(_world, _cluster);
+            _settling = new Settling(_world, _cluster, configuration);
+        }
+
         run.Servers = _cluster.Hosts;
         run.CompleteResult = Complete;
     }
@@ -69,6 +76,7 @@ internal sealed class Simulation
         }
 
         _workload.Stop();
+        _settling?.RequireLeaders();
         var patience = Patience();
         if (!_world.RunUntil(() => _workload.IsDone, patience + _workload.LongestPause))
             _run.Fail("progress after the faults", StillWaiting(patience));
@@ -89,6 +97,7 @@ internal sealed class Simulation
         if (_world.Failure is null)
             _operator?.RequireHealth();
         _workload.Judge();
+        _settling?.RequireRest(_workload.ClerkHosts);
     }
 
     /// <summary>The time in which a repaired cluster must recover.</summary>
@@ -100,7 +109,8 @@ internal sealed class Simulation
     private TimeSpan Patience()
     {
         var snapshot = (double)_cluster.SnapshotBytes;
-        var perEntry = (_configuration.Faults.Latency * 2) + _configuration.Faults.FlushLatency;
+        var latency = _configuration.Faults.Latency + _configuration.ClusterFaults.FarLatency;
+        var perEntry = (latency * 2) + _configuration.Faults.FlushLatency;
         var perPiece = perEntry + (_configuration.Faults.FlushLatency * (_cluster.Hosts.Count - 1));
         var catchUp = (perPiece * (2 * snapshot / _configuration.Storage.SnapshotChunkBytes))
             + (perEntry * _cluster.Groups.Sum(group => group.Checks.LastCommitted.Value));
@@ -112,11 +122,11 @@ internal sealed class Simulation
     private void RequireConvergence()
     {
         var patience = Patience();
-        if (_world.RunUntil(() => _cluster.Unsettled() is null, patience) || _world.Failure is not null)
+        if (_world.RunUntil(_cluster.IsSettled, patience) || _world.Failure is not null)
             return;
         // The leader may have committed a backlog meanwhile. Then its snapshot is larger than the limit assumed.
         var more = Patience() - patience;
-        if (more > TimeSpan.Zero && _world.RunUntil(() => _cluster.Unsettled() is null, more))
+        if (more > TimeSpan.Zero && _world.RunUntil(_cluster.IsSettled, more))
             return;
         _run.Fail("convergence after the faults",
             $"{Seconds.Duration(more > TimeSpan.Zero ? patience + more : patience)} after everything was repaired, "

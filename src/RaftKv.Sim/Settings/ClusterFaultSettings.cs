@@ -65,6 +65,15 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between <see cref="Faults.LongTurnFaults"/>; zero: none.</summary>
     public TimeSpan LongTurnsEvery { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.LateApplyFaults"/>; zero: none.</summary>
+    public TimeSpan LateApplyEvery { get; init; }
+
+    /// <summary>Mean time between <see cref="Faults.PoorLinkFaults"/>; zero: none.</summary>
+    public TimeSpan PoorLinkEvery { get; init; }
+
+    /// <summary>The additional latency between one server and the others, also after the faults.</summary>
+    public TimeSpan FarLatency { get; init; }
+
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }
 }

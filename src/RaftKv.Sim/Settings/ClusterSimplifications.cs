@@ -16,6 +16,7 @@ internal static class ClusterSimplifications
         old => old.Nodes > 3 ? old with { Nodes = 3 } : old,
         old => old.Nodes > 1 ? old with { Nodes = old.Nodes - 1 } : old,
         Workload(old => old with { ReadProbeEvery = default }),
+        Workload(old => old with { IdleEvery = default }),
         Raft(old => old with { LowPriority = 0 }),
         Raft(old => old with { PreVoters = -1, QuorumCheckers = -1 }),
         Raft(old => old with { LeaseReads = false }),

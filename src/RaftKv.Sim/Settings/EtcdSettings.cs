@@ -39,6 +39,9 @@ internal sealed record EtcdSettings
     /// <summary>The memory that other watchers leave for the events of these clients; 0: there is no limit.</summary>
     public int EventMemoryBytes { get; init; }
 
+    /// <summary>Whether the first user may read all keys but one, and write all but another.</summary>
+    public bool HasPermissionGaps { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. Runs are short, and full of calls.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {

@@ -46,6 +46,15 @@ internal sealed record OperationSettings
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
     public bool HasUsers { get; init; }
 
+    /// <summary>
+    /// The only keys that one user may not read, and the other not write: bit n for key n. Then many requests lack
+    /// exactly one permission. 0: the users have few permissions.
+    /// </summary>
+    public int UnreadableKeys { get; init; }
+
+    /// <summary>Like <see cref="UnreadableKeys"/>, with reading and writing exchanged.</summary>
+    public int UnwritableKeys { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. The run is short and dense.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {

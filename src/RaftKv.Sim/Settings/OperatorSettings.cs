@@ -24,6 +24,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagActs"/>.</summary>
     public bool UsesEtcdFlags { get; init; }
 
+    /// <summary>Whether some acts are <see cref="UnrestActs"/>.</summary>
+    public bool ActsInUnrest { get; init; }
+
     /// <summary>Adds an operator to the settings of a cluster.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {

@@ -223,6 +223,8 @@ internal sealed partial record SeedConfiguration
         Raft = Raft with { HeartbeatInterval = Raft.HeartbeatInterval * 60 },
         ClusterFaults = ClusterFaults with
         {
+            // These hit every leader, so the clients would retry for hours.
+            LeaderFaultPercent = 0,
             SlowLinkEvery = ClusterFaults.SlowLinkEvery * 800,
             DiskLossAfter = ClusterFaults.DiskLossAfter * 800,
             TransferEvery = ClusterFaults.TransferEvery * 800,

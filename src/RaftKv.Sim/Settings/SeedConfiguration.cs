@@ -27,6 +27,12 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// </summary>
     public bool GivesUpSoon { get; init; }
 
+    /// <summary>Whether damage to a file may be a <see cref="Sim.Faults.MisplacedWrite"/>.</summary>
+    public bool MisplacesWrites { get; init; }
+
+    /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
+    public bool ChecksState { get; init; }
+
     public required ClusterFaultSettings ClusterFaults { get; init; }
     public required WorkloadSettings Workload { get; init; }
     public required RaftSettings Raft { get; init; }

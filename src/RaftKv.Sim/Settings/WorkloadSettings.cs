@@ -32,6 +32,9 @@ internal sealed record WorkloadSettings
     /// <summary>Mean time between <see cref="Faults.ReadProbes"/>; zero: none.</summary>
     public required TimeSpan ReadProbeEvery { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.IdleStretches"/>; zero: none.</summary>
+    public TimeSpan IdleEvery { get; init; }
+
     /// <summary>The percentage of written values that fill several disk sectors.</summary>
     public required int LongValuePercent { get; init; }
 }

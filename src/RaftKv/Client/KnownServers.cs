@@ -33,6 +33,8 @@ internal sealed class KnownServers
             return;
         if (hasLeader && members.Version > _version)
             (_version, _members) = (members.Version, []);
+        else if (members.Addresses.SequenceEqual(_members))
+            return;
         _members = [.. _members.Union(members.Addresses.Where(address => address.Length > 0)).TakeLast(MaxLearned)];
         Replace(_endpoints);
     }

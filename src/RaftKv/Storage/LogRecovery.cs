@@ -47,7 +47,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
     private async Task<bool> IsUnusedAsync(long sequence)
     {
         using var file = await disk.OpenAsync(SegmentHeader.FileName(sequence));
-        var bytes = new byte[64 << 10];
+        var bytes = new byte[Math.Clamp(file.Length, SegmentHeader.SectorBytes, 64 << 10)];
         var read = await file.ReadAsync(0, bytes.AsMemory(0, SegmentHeader.SectorBytes));
         // The header is not verified yet. If it is damaged, the segment counts as used, and reading it fails.
         var headerBytes = SegmentHeader.LengthOf(bytes.AsSpan(0, read));

@@ -21,7 +21,9 @@ internal static class Visit
             visits.Add(PageVisit.RunAsync(cluster));
         if (cluster.HasEtcd)
             visits.Add(new EtcdVisit(cluster, clerk).RunAsync());
-        if (cluster != new VisitedCluster())
+        if (cluster.HasLongLog)
+            visits.Add(LongLogVisit.RunAsync(clerk));
+        if (cluster.HasPages || cluster.HasEtcd || cluster.Shards > 0)
             visits.Add(BackupVisit.RunAsync(cluster, clerk));
         if (cluster is { HasEtcd: true, HasTls: false })
             visits.AddRange(LibraryVisit.UseExtensionsAsync(cluster, clerk), LibraryVisit.TakeLocksAsync(clerk));

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using RaftKv.Client;
 using RaftKv.Rpc;
 
@@ -18,18 +19,40 @@ internal sealed record VisitedCluster(bool HasPages = false, bool HasEtcd = fals
 
     public static IReadOnlyList<string> Hosts { get; } = ["node1", "node2", "node3"];
 
-    /// <summary>A seed has only some of the ports, because each start of a web server costs CPU time.</summary>
-    public static VisitedCluster OfSeed(ulong seed) => (seed % 5) switch
+    /// <summary>Whether the client writes so much that the nodes delete files of their logs.</summary>
+    public bool HasLongLog { get; init; }
+
+    /// <summary>The options in which the nodes differ, in the order of <see cref="Hosts"/>.</summary>
+    private IReadOnlyList<string> OwnFlags { get; init; } = [];
+
+    /// <summary>Draws the options. Each process of a seed draws the same.</summary>
+    public static VisitedCluster OfSeed(ulong seed)
     {
-        2 => new(HasPages: true, HasEtcd: true),
-        3 => new(HasEtcd: true, HasTls: true),
-        4 => new(HasPages: true, Shards: 2),
-        _ => new(),
-    };
+        // Neighbouring seeds would begin with similar numbers.
+        var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
+        // A seed has only some of the ports, because each start of a web server costs CPU time.
+        var hasEtcd = OneIn(3);
+        return new VisitedCluster(
+            HasPages: OneIn(3), HasEtcd: hasEtcd, HasTls: hasEtcd && OneIn(2), Shards: !hasEtcd && OneIn(4) ? 2 : 0)
+        {
+            HasLongLog = !hasEtcd && OneIn(4),
+            OwnFlags = [.. Hosts.Select(_ => DrawOwnFlags())],
+        };
+
+        bool OneIn(int count) => random.Next(count) == 0;
+
+        string Any(params string[] values) => values[random.Next(values.Length)];
+
+        string DrawOwnFlags() =>
+            $"--segment-bytes {Any("4096", "16384", "65536")} --snapshot-every-entries {Any("10", "50", "200")} "
+            + $"--store {Any("HashMap", "SkipList")} --heartbeat-interval-ms {Any("50", "75", "100")} "
+            + $"--election-timeout-ms {Any("250", "300", "400")} --election-priority {Any("10", "10", "8")} "
+            + $"--pre-vote {Any("true", "true", "false")} --compare-states-seconds {Any("0", "0", "2")}";
+    }
 
     /// <summary>The flags of <c>init</c> and <c>serve</c>.</summary>
     public string NodeFlags(string id) =>
-        $"--id {id} --data-directory /data/raftkv --segment-bytes 16384 --snapshot-every-entries 50 --shards {Shards} "
+        $"--id {id} --data-directory /data/raftkv {OwnFlags[int.Parse(id) - 1]} --shards {Shards} "
         + "--member 1=node1:7000 --member 2=node2:7000 --member 3=node3:7000 "
         + (HasPages ? $"--http-address 0.0.0.0 --http-port {PagesPort} " : "")
         + (HasEtcd ? $"--etcd-address 0.0.0.0 --etcd-port {EtcdPort} " : "")

@@ -27,6 +27,16 @@ public class ConnectTests
     }
 
     [Fact]
+    public void A_slow_name_and_a_long_link_both_delay_a_connection()
+    {
+        var link = _world.Network.Link(_one.Node.Index, _two.Node.Index);
+        link.Conditions = new LinkConditions { LookupDelay = TimeSpan.FromSeconds(3) };
+        link.ExtraLatency = _soon;
+        Assert.NotNull(_one.Connect(_two));
+        Assert.InRange(_world.Now, TimeSpan.FromSeconds(3.1), TimeSpan.FromSeconds(3.2));
+    }
+
+    [Fact]
     public void A_host_without_a_process_refuses_connections()
     {
         _world.RunFor(_soon);

@@ -28,6 +28,17 @@ public class NetworkTests
     }
 
     [Fact]
+    public void A_narrow_link_carries_no_more_than_its_bandwidth()
+    {
+        var (near, far) = Connected(new NetworkOptions { Conditions = new LinkConditions { BytesPerSecond = 1000 } });
+        near.Send(0, 200);
+        _world.RunFor(TimeSpan.FromMilliseconds(400));
+        Assert.InRange(far.PieceLengths.Sum(), 360, 400);
+        _world.RunFor(TimeSpan.FromMilliseconds(450));
+        Assert.Equal(Enumerable.Range(0, 200), far.Numbers);
+    }
+
+    [Fact]
     public void An_ordered_network_delivers_each_message_whole()
     {
         var (near, far) = Connected(new NetworkOptions());

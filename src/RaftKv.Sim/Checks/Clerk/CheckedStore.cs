@@ -63,7 +63,7 @@ internal sealed class CheckedStore
         var (request, shard) = (call.Request, ShardOf(call.Request));
         if (Users is not null && message.Contains("permission denied", StringComparison.Ordinal))
         {
-            ClerkUsers.Denied(call, Oracle);
+            Users.Denied(call, Oracle);
             return;
         }
 

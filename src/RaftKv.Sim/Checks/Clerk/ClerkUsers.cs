@@ -16,18 +16,49 @@ internal sealed class ClerkUsers
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
     /// <summary>Each user has a role of the same name.</summary>
-    private static readonly (string Name, Permission[] Permissions)[] _users =
-    [
-        (Accounts.Root, []),
-        ("owner", [Grant(Right.Readwrite, "a", "b"), Grant(Right.Write, "b", ""), Grant(Right.Read, "lock/", "lock0")]),
-        ("viewer", [Grant(Right.Read, "\0", "\0")]),
-    ];
+    private readonly (string Name, Permission[] Permissions)[] _users;
+    private readonly Accounts _accounts;
 
-    private static readonly Accounts _accounts = _users.SelectMany(SetUp).Append(new AuthEnableRequest())
-        .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
+    /// <summary>Creates an owner of a few keys, and a viewer who may only read.</summary>
+    public ClerkUsers()
+        : this(
+            [Grant(Right.Readwrite, "a", "b"), Grant(Right.Write, "b", ""), Grant(Right.Read, "lock/", "lock0")],
+            [Grant(Right.Read, "\0", "\0")])
+    {
+    }
+
+    /// <summary>Creates two users who lack a right on a few keys. The viewer lacks the other right.</summary>
+    public ClerkUsers(KvKey[] unreadable, KvKey[] unwritable)
+        : this(
+            [.. AllBut(Right.Read, unreadable), .. AllBut(Right.Write, unwritable)],
+            [.. AllBut(Right.Read, unwritable), .. AllBut(Right.Write, unreadable)])
+    {
+    }
+
+    private ClerkUsers(Permission[] owner, Permission[] viewer)
+    {
+        _users = [(Accounts.Root, []), ("owner", Merged(owner)), ("viewer", Merged(viewer))];
+        _accounts = _users.SelectMany(SetUp).Append(new AuthEnableRequest())
+            .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
+    }
 
     /// <summary>Since when each server knows the users, or waits for them before it answers.</summary>
     public TimeSpan? EnforcedSince { get; set; }
+
+    /// <summary>Grants a right on the ranges between some keys.</summary>
+    public static IEnumerable<Permission> AllBut(Right right, params KvKey[] gaps)
+    {
+        var from = _zero;
+        foreach (var gap in gaps.Order())
+        {
+            var end = ByteString.CopyFrom(gap.Span);
+            if (from != end)
+                yield return new Permission { PermType = right, Key = from, RangeEnd = end };
+            from = ByteString.CopyFrom([.. gap.Span, 0]);
+        }
+
+        yield return new Permission { PermType = right, Key = from, RangeEnd = _zero };
+    }
 
     /// <summary>The name in the certificate of a host.</summary>
     public static string UserOn(string host) => host switch
@@ -38,7 +69,7 @@ internal sealed class ClerkUsers
     };
 
     /// <summary>The users as the cluster stores them.</summary>
-    public static UserStore ToStored() => new()
+    public UserStore ToStored() => new()
     {
         Enabled = true,
         Users = { _users.Select(user => new User { Name = user.Name, Roles = { user.Name } }) },
@@ -46,7 +77,7 @@ internal sealed class ClerkUsers
     };
 
     /// <summary>The server may lag, so the keys of a lease at any earlier time can explain a denial.</summary>
-    public static void Denied(Call call, StoreOracle oracle)
+    public void Denied(Call call, StoreOracle oracle)
     {
         if (StatesOf(call, oracle, since: 0).All(state => IsPermitted(call, state)))
             oracle.Fail(EtcdProperties.Permissions, $"{call} is denied, but {UserOn(call.Host)} has the permission");
@@ -67,7 +98,7 @@ internal sealed class ClerkUsers
             ? oracle.StatesSince(since)
             : [oracle.Present];
 
-    private static bool IsPermitted(Call call, StoreState state)
+    private bool IsPermitted(Call call, StoreState state)
     {
         var caller = new Caller(UserOn(call.Host));
         if (caller.User == Accounts.Root)
@@ -114,6 +145,13 @@ internal sealed class ClerkUsers
 
     private static Permission Grant(Right right, string key, string end) =>
         new() { PermType = right, Key = ByteString.CopyFromUtf8(key), RangeEnd = ByteString.CopyFromUtf8(end) };
+
+    /// <summary>A role has one permission for each range, so a second grant would replace the first.</summary>
+    private static Permission[] Merged(Permission[] permissions) =>
+    [
+        .. permissions.GroupBy(each => (each.Key, each.RangeEnd)).Select(
+            same => same.Count() == 1 ? same.First() : new Permission(same.First()) { PermType = Right.Readwrite }),
+    ];
 
     private static IEnumerable<IMessage> SetUp((string Name, Permission[] Permissions) user) =>
     [

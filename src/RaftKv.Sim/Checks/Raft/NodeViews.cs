@@ -16,8 +16,12 @@ internal sealed class NodeViews : List<NodeView>
     private int PositionOf(NodeId id)
     {
         var usual = id.Value - 1;
-        if (usual < Count && this[usual].Id == id)
-            return usual;
+        return usual < Count && this[usual].Id == id ? usual : Search(id);
+    }
+
+    /// <summary>A method of its own, because each call allocates the closure.</summary>
+    private int Search(NodeId id)
+    {
         var position = FindIndex(view => view.Id == id);
         if (position >= 0)
             return position;

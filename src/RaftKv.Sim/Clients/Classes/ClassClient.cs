@@ -73,7 +73,7 @@ internal sealed class ClassClient : RepeatingFaults
         var incident = World.Trace.Incident;
         var request = _tested.Calls[Choose.Choose("call", _tested.Calls.Count)](Choose);
         var reads = DrawReads();
-        if (_open.Count < _settings.CallersPerClerk)
+        if (_open.Count < _settings.CallersPerClerk && !_cluster.DoClientsPause)
             _host.Post(async () => await CallAsync(request, reads, incident));
     }
 

@@ -38,7 +38,7 @@ internal sealed class ClerkWorkload : IWorkload
         {
             cluster.Configure = settings.Configure;
             _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
-            _users = settings.HasUsers ? UserSetup.Begin(_world, cluster) : null;
+            _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
         }
 
         // The checker knows only the plain mix, and no requests that span shards.
@@ -62,6 +62,8 @@ internal sealed class ClerkWorkload : IWorkload
     public TimeSpan LongestPause => _configuration.Operations is null
         ? _configuration.ElectionTimeout * 20
         : TimeSpan.FromSeconds(20) + (_configuration.ElectionTimeout * 100);
+
+    public IEnumerable<SimNode> ClerkHosts => _clients.Where(client => client.IsClosed).Select(client => client.Host);
 
     private IEnumerable<CheckedCalls> Calls => _clients.SelectMany(client => client.Calls);
 
@@ -244,15 +246,8 @@ internal sealed class ClerkWorkload : IWorkload
             _run.Fail("a lease ends in time", $"lease {lease.Id:x} of {Seconds.Duration(lease.Ttl)} still lives "
                 + $"{Seconds.Duration(_world.Now - lease.CommittedAt)} after its last renewal");
         _mixes[GroupId.First].Locks.CheckLines();
-        for (var host = 0; host < _cluster.Hosts.Count; host++)
-        {
-            foreach (var server in _cluster.ServersOn(host))
-            {
-                if (_oracles.TryGetValue(server.Group, out var oracle))
-                    _watches.Check(server, _cluster.Hosts[host], oracle);
-            }
-        }
-
+        if (_configuration.Operations is not null || _configuration.Workload.Mix.Past > 0)
+            CheckWatches();
         if (_isStopped)
         {
             // Sessions may be scarce, so no client keeps its own until the others have ended.
@@ -263,5 +258,17 @@ internal sealed class ClerkWorkload : IWorkload
 
         if (!IsDone)
             _world.After(_configuration.ElectionTimeout / 4, Inspect);
+    }
+
+    private void CheckWatches()
+    {
+        for (var host = 0; host < _cluster.Hosts.Count; host++)
+        {
+            foreach (var server in _cluster.ServersOn(host))
+            {
+                if (_oracles.TryGetValue(server.Group, out var oracle))
+                    _watches.Check(server, _cluster.Hosts[host], oracle);
+            }
+        }
     }
 }

@@ -47,6 +47,8 @@ internal sealed class StoreClient : RepeatingFaults
 
     public new SimWorld World => base.World;
 
+    public SimNode Host => _host;
+
     public NodePlatform Platform => _host.Platform!;
 
     /// <summary>The calls of each Clerk that the client has had.</summary>
@@ -106,7 +108,7 @@ internal sealed class StoreClient : RepeatingFaults
         var incident = World.Trace.Incident;
         var choose = Choose;
         var mostJobs = _configuration.Operations is null ? _configuration.Workload.CallersPerClerk : MostJobs;
-        if (_jobs.Count < mostJobs)
+        if (_jobs.Count < mostJobs && !_cluster.DoClientsPause)
             _host.Post(() => Run(Mix.Draw(choose, _host.Name), choose, incident));
     }
 

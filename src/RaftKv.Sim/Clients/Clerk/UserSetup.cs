@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
 
@@ -8,13 +9,18 @@ namespace RaftKv.Sim.Workload;
 /// <summary>Gives each host a certificate, and stores the <see cref="ClerkUsers"/> while the clients begin.</summary>
 internal static class UserSetup
 {
-    public static ClerkUsers Begin(SimWorld world, SimCluster cluster)
+    public static ClerkUsers Begin(SimWorld world, SimCluster cluster, OperationSettings settings)
     {
         foreach (var machine in cluster.Machines)
             machine.Network = (network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn);
-        var users = new ClerkUsers();
+        var users = settings.UnreadableKeys == 0
+            ? new ClerkUsers()
+            : new ClerkUsers(KeysIn(settings.UnreadableKeys), KeysIn(settings.UnwritableKeys));
         world.AddNode("administrator", platform => StoreAsync(world, cluster, users, platform)).Start();
         return users;
+
+        KvKey[] KeysIn(int bits) =>
+            [.. Enumerable.Range(0, settings.Keys).Where(key => (bits >> key & 1) == 1).Select(RequestDraws.KeyOf)];
 
         bool IsServer(string address) => cluster.Machines.Any(machine => machine.Address == address);
     }
@@ -23,7 +29,7 @@ internal static class UserSetup
     private static async void StoreAsync(SimWorld world, SimCluster cluster, ClerkUsers users, NodePlatform platform)
     {
         var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
-        var value = StoredUsers.NextValue(ClerkUsers.ToStored(), platform.Entropy);
+        var value = StoredUsers.NextValue(users.ToStored(), platform.Entropy);
         await using (var clerk = new Clerk(platform, options))
         {
             while (!await TrySwapAsync(clerk, value))
@@ -35,7 +41,7 @@ internal static class UserSetup
             await Task.Delay(TimeSpan.FromMilliseconds(50), platform.Time);
         users.EnforcedSince = world.Now;
 
-        static bool Lacks(KeyValue.KvStateMachine store) => store.State.Store.Find(UserRules.Key) is null;
+        static bool Lacks(KvStateMachine store) => store.State.Store.Find(UserRules.Key) is null;
     }
 
     private static async Task<bool> TrySwapAsync(Clerk clerk, byte[] value)

@@ -125,6 +125,9 @@ internal sealed class EtcdWorkload : IWorkload
             incidents.Announce(planned);
             await client.WaitAsync(new TimeSpan(Math.Max(0, planned.AtTicks - _world.Now.Ticks)));
             incidents.TryBegin(planned.Incident, _world.Now.Ticks);
+            // The first operations create the users and the keys.
+            if (_cluster.DoClientsPause && planned.Incident.Number > 1)
+                continue;
             var operation = new Operation(client, planned.Incident);
             _world.Trace.Incident = planned.Incident;
             var running = RunAsync(operation, planned.Incident);

@@ -37,6 +37,8 @@ internal sealed class KeyRequests(Operation operation)
         };
     }
 
+    public ByteString AnyKey() => Key(operation.Choose(_keys));
+
     public RangeRequest Range()
     {
         var (key, end) = Span();

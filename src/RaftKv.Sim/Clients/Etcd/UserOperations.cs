@@ -1,5 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Workload;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
 namespace RaftKv.Sim.Etcd;
@@ -19,6 +21,16 @@ internal sealed class UserOperations(Operation operation)
             () => new AuthUserGrantRoleRequest { User = Root, Role = Root },
             () => new AuthUserGrantRoleRequest { User = "alice", Role = "r1" },
             () => new AuthRoleGrantPermissionRequest { Name = "r1", Perm = Permission() });
+        if (operation.Notes.Settings.HasPermissionGaps)
+        {
+            // With one gap for both rights, the second grant of each range replaces the first.
+            var keys = new KeyRequests(operation);
+            var permissions = ClerkUsers.AllBut(Right.Read, new KvKey(keys.AnyKey().Span))
+                .Concat(ClerkUsers.AllBut(Right.Write, new KvKey(keys.AnyKey().Span)));
+            foreach (var permission in permissions)
+                await AllAsync(() => new AuthRoleGrantPermissionRequest { Name = "r1", Perm = permission });
+        }
+
         await AllAsync(() => new AuthEnableRequest());
     }
 

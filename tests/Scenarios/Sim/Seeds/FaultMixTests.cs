@@ -15,8 +15,7 @@ public sealed class FaultMixTests
     [Fact]
     public void Some_seeds_have_each_kind_of_fault_and_some_do_not()
     {
-        var drawn = Enumerable.Range(1, 1000).Select(seed => SeedKinds.Draw(
-            new Decisions((ulong)seed).Stream(Concern.Configuration))).ToArray();
+        var drawn = Enumerable.Range(1, 1000).Select(seed => Schedule.Of((ulong)seed).Configuration).ToArray();
         Func<SeedConfiguration, bool>[] classes =
         [
             each => each.Faults.PartitionEvery > default(TimeSpan),
@@ -47,6 +46,14 @@ public sealed class FaultMixTests
             each => each.ClusterFaults.AimedAt != default,
             each => each.Etcd is not null,
             each => each.Operations is not null,
+            each => each.Workload.IdleEvery > default(TimeSpan),
+            each => each.ClusterFaults.LateApplyEvery > default(TimeSpan),
+            each => each.ClusterFaults.PoorLinkEvery > default(TimeSpan),
+            each => each.ClusterFaults.FarLatency > default(TimeSpan),
+            each => each is { MisplacesWrites: true, ClusterFaults.DamagesLog: true },
+            each => each.Operator is { ActsInUnrest: true },
+            each => each.Operations is { UnreadableKeys: not 0 },
+            each => each.Etcd is { HasPermissionGaps: true, Mix.Users: > 0 },
         ];
 
         Assert.All(classes, takesPart => Assert.InRange(drawn.Count(takesPart), 5, 995));

@@ -21,6 +21,12 @@ public sealed class OperatorTests
     public void Users_get_answers_after_an_act(string act) => RequireAnswerAfter(
         act, "", drawn => drawn is { Operator: not null, Operations.HasUsers: true });
 
+    [Theory]
+    [InlineData("the operator acts while n1 is cut off")]
+    [InlineData("the operator acts while n1 is starting")]
+    public void Clients_get_answers_after_an_act_at_a_bad_time(string act) =>
+        RequireAnswerAfter(act, "", drawn => drawn is { Operator.ActsInUnrest: true, Nodes: 3 });
+
     /// <summary>Searches for a seed in which the client c2 completes a call after an act has begun.</summary>
     private static void RequireAnswerAfter(string act, string call, Func<SeedConfiguration, bool> isWanted)
     {

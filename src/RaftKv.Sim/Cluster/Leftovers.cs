@@ -1,0 +1,137 @@
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim;
+
+/// <summary>Finds what a node still holds when the cluster has converged, and no client is left to own it.</summary>
+internal static class Leftovers
+{
+    public const string Property = "nothing is left";
+    public const string Bounds = "memory and disk are bounded";
+
+    /// <summary>A flush of one short entry takes more room in a file than the entry does in memory.</summary>
+    private const int FileBytesPerLogByte = 3;
+
+    /// <summary>The first file may have only one needed entry, and the last ones may be nearly empty.</summary>
+    private const int SpareSegments = 4;
+
+    /// <summary>In each direction, one for Raft and one for each of up to four Clerks inside the node.</summary>
+    private const int ConnectionsPerPeer = 10;
+
+    // Beside these, a node may have a timer for each machine to which it connects.
+    private const int TimersOfNode = 8;
+    private const int TimersPerGroup = 3;
+
+    /// <summary>Names one thing that a node should have given up; null if there is none.</summary>
+    public static string? OnNode(SimCluster cluster, int host)
+    {
+        KvServer[] servers = [.. cluster.ServersOn(host).Where(server => !server.Replica.IsStopped)];
+        if (servers.Length == 0)
+            return null;
+        var machine = cluster.Machines[host];
+        var found = servers.Select(InServer).FirstOrDefault(each => each is not null)
+            ?? InAccount(servers)
+            ?? OnDisk(machine, servers)
+            ?? InProcess(machine.Host, servers[0].Node, cluster.Machines.Count);
+        return found is null ? null : $"{machine.Address} has {found}";
+    }
+
+    /// <summary>Like <see cref="OnNode"/>, for a host whose Clerks are disposed.</summary>
+    public static string? OnClient(SimNode host) =>
+        host.Connections is [var open, ..] ? $"{host} has a connection to {open.RemoteAddress}"
+        : host.Time.ArmedTimers > 0 ? $"{host} has {host.Time.ArmedTimers} timers"
+        : null;
+
+    private static string? InServer(KvServer server)
+    {
+        var store = server.StateMachine;
+        var overdue = store.State.Sessions.Groups.Select(group => group.Oldest!)
+            .Count(session => store.TimeMs - session.LastUsedMs > session.TimeoutMs);
+        // The etcd API's own Clerk has no connection whose end cancels its request, which waits for its deadline.
+        var watches = server.Watches.All.Count(watch => !(server.HasEtcdApi && watch.NeedsLeader));
+        var found = FirstOf(
+            (overdue, "sessions that have expired"),
+            (store.State.Pins, "pins of its history"),
+            (store.Awaited.Count, "views that wait for a write"),
+            (watches, "watches"),
+            (server.Replica.Proposals.Count, "proposals that wait"),
+            (server.Replica.WaitingReads, "reads that wait"),
+            (server.Memory.PendingBytes, "bytes set aside for writes in progress"));
+        found ??= store.History.CanDrop ? "compacted history that nobody needs" : null;
+        return found is null ? null : $"{found} in {server.Group}";
+    }
+
+    /// <summary>The account has exactly the memory of the running servers.</summary>
+    private static string? InAccount(KvServer[] servers)
+    {
+        var account = servers[0].Node.Memory;
+        var states = servers.Select(server => server.StateMachine.State);
+        var keys = states.Sum(state =>
+            state.Memory.EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes);
+        var logs = servers.Sum(server => server.Replica.Snapshots.LogBytes);
+        return FirstOf(
+            (account.BytesOf(MemoryUse.Keys) - keys, "bytes more in its account than its keys take"),
+            (account.BytesOf(MemoryUse.Log) - logs, "bytes more in its account than its logs take"),
+            (account.BytesOf(MemoryUse.Snapshots), "bytes for snapshots in its account"),
+            (account.BytesOf(MemoryUse.Answers), "bytes for answers in its account"),
+            (account.BytesOf(MemoryUse.Watches), "bytes for watches in its account"));
+    }
+
+    private static string? OnDisk(Machine machine, KvServer[] servers)
+    {
+        var files = machine.Files;
+        // A snapshot that was received in part stays until a later one is in force. The next log file is prepared, and
+        // the health check keeps its file.
+        var snapshots = servers[0].Node.Groups.Select(group => SnapshotHeader.FileName(group, default));
+        string[] owners =
+            [.. snapshots.Select(name => name[..SnapshotHeader.GroupNameLength]), BlankSegment.Prefix, "probe"];
+        var temporary = files.Names.Where(name => name.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal));
+        foreach (var owned in temporary.GroupBy(name => Array.Find(owners, owner => IsOf(name, owner))))
+        {
+            if (owned.Key is null || owned.Count() > 1)
+                return $"the temporary files {string.Join(", ", owned)}";
+        }
+
+        var data = files.DataNames;
+        if (Array.Find(data, name => !files.IsDurable(name)) is { } unflushed)
+            return $"changes of {unflushed} that are not flushed";
+
+        // Of several groups, an idle one may keep old files until the log has grown again.
+        if (machine.Shards is not null || servers is not [{ Node.GroupCount: 1 } server])
+            return null;
+        int[] segments = [.. data.Where(name => SegmentHeader.TryParseName(name, out _)).Select(files.LengthOf)];
+        var logBytes = server.Replica.Snapshots.LogBytes;
+        return segments.Sum() > (FileBytesPerLogByte * logBytes) + (SpareSegments * segments.Max())
+            ? $"{segments.Length} log files of {segments.Sum()} bytes for a log of {logBytes}"
+            : null;
+
+        static bool IsOf(string name, string owner) => name.StartsWith(owner, StringComparison.Ordinal);
+    }
+
+    private static string? InProcess(SimNode host, RaftNode node, int machines)
+    {
+        if (node.Rpc.Accepted.Count > host.Connections.Count)
+            return $"{node.Rpc.Accepted.Count} accepted connections, but only {host.Connections.Count} are open";
+        foreach (var connections in host.Connections.GroupBy(connection => connection.RemoteHost))
+        {
+            if (connections.Count() > ConnectionsPerPeer)
+                return $"{connections.Count()} connections with {connections.First().RemoteAddress}";
+        }
+
+        var most = TimersOfNode + (TimersPerGroup * node.GroupCount) + machines;
+        return host.Time.ArmedTimers > most ? $"{host.Time.ArmedTimers} timers, but needs at most {most}" : null;
+    }
+
+    private static string? FirstOf(params ReadOnlySpan<(long Count, string What)> things)
+    {
+        foreach (var (count, what) in things)
+        {
+            if (count != 0)
+                return $"{count} {what}";
+        }
+
+        return null;
+    }
+}

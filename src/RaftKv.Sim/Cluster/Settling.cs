@@ -1,0 +1,115 @@
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>Holds a repaired cluster to a time limit for each step towards rest, and to a quiet rest.</summary>
+internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+{
+    private const string InTime = "recovery takes a bounded time";
+    private const string Quiet = "an idle cluster is quiet";
+
+    // In election time-outs. Elections are random, so their limit allows for many split votes in a row.
+    private const int ToElect = 30;
+    private const int ToFollow = 20;
+    private const int ToCleanUp = 20;
+    private const int LongestHang = 24;
+    private const int Idle = 2;
+
+    // An idle replica may renew a session, take over a group, or ask for the map of the shards.
+    private const int IdleEntriesPerReplica = 3;
+    private const int IdleMessagesPerReplica = 12;
+
+    /// <summary>The entry and the notice of its commit, each with a reply, for each replica.</summary>
+    private const int MessagesPerEntry = 4;
+
+    private TimeSpan Timeout => configuration.ElectionTimeout;
+
+    /// <summary>
+    /// The time for which a fault can outlast its repair: a connection that has lost bytes, the attempts to open
+    /// another, and a flush that hangs.
+    /// </summary>
+    private TimeSpan Aftermath => world.Network.Options.SilenceMost + (world.Network.ConnectDelay * 4)
+        + (configuration.Faults.DiskHangEvery > TimeSpan.Zero ? Timeout * LongestHang : TimeSpan.Zero);
+
+    /// <summary>Requires that a majority of each group follows a leader, and soon after that every member.</summary>
+    public void RequireLeaders()
+    {
+        Require(InTime, Timeout * ToElect, "the repair", () => WithoutLeader(needsAll: false));
+        Require(InTime, Timeout * ToFollow, "the elections", () => WithoutLeader(needsAll: true));
+    }
+
+    /// <summary>Requires that nothing is left of the clients, and that the servers then exchange little.</summary>
+    /// <param name="clients">The hosts whose Clerks are disposed.</param>
+    public void RequireRest(IEnumerable<SimNode> clients)
+    {
+        // Keep-alive probes end these within minutes.
+        foreach (var connection in world.Nodes.SelectMany(node => node.Connections).Where(each => each.IsHalfOpen))
+            connection.Break();
+        // A connection whose greeting was lost stays until it counts as stalled.
+        var limit = (Timeout * ToCleanUp) + new RpcOptions().StallTimeout;
+        Require(Leftovers.Property, limit, "the last client has ended", () =>
+            Enumerable.Range(0, cluster.Machines.Count).Select(host => Leftovers.OnNode(cluster, host))
+                .Concat(clients.Select(Leftovers.OnClient)).FirstOrDefault(found => found is not null));
+        if (world.Failure is null)
+            RequireQuiet();
+    }
+
+    private void RequireQuiet()
+    {
+        var messagesBefore = MessagesBetweenServers();
+        var entriesBefore = CommittedEntries();
+        world.RunFor(Timeout * Idle);
+        var messages = MessagesBetweenServers() - messagesBefore;
+        var entries = CommittedEntries() - entriesBefore;
+
+        var nodes = cluster.Machines.Select(machine => machine.Server?.Node).OfType<RaftNode>();
+        Raft[] replicas = [.. nodes.SelectMany(node => node.Groups.Select(group => node.Find(group)!.Raft))];
+        // A follower gets a heartbeat and replies. A removed server that does not know it asks all others for votes.
+        var perHeartbeat = replicas.Sum(raft => raft.Leader == NodeId.None ? 2 * cluster.Machines.Count : 2);
+        var heartbeats = (int)(Timeout * Idle / configuration.Raft.HeartbeatInterval) + 1;
+        var perReplica = IdleMessagesPerReplica + (entries * MessagesPerEntry);
+        var most = (heartbeats * perHeartbeat) + (replicas.Length * perReplica);
+        var during = $"in {Idle} election time-outs without clients, {replicas.Length} replicas";
+        if (entries > IdleEntriesPerReplica * replicas.Length)
+            world.Fail(Quiet, $"{during} commit {entries} entries");
+        else if (messages > most)
+            world.Fail(Quiet, $"{during} send {messages} messages, but need at most {most}");
+    }
+
+    private long MessagesBetweenServers() =>
+        cluster.Hosts.Sum(from => cluster.Hosts.Sum(to => world.Network.Link(from.Index, to.Index).Messages));
+
+    private long CommittedEntries() => cluster.Groups.Sum(group => group.Checks.LastCommitted.Value);
+
+    private void Require(string property, TimeSpan time, string since, Func<string?> findProblem)
+    {
+        var limit = Aftermath + time;
+        var end = world.Now + limit;
+        while (world.Failure is null && findProblem() is { } problem)
+        {
+            if (world.Now >= end)
+                world.Fail(property, $"{Seconds.Duration(limit)} after {since}, {problem}");
+            else
+                world.RunFor(Timeout / 4);
+        }
+    }
+
+    private string? WithoutLeader(bool needsAll)
+    {
+        foreach (var group in cluster.Groups)
+        {
+            Raft[] servers = [.. cluster.ServersOf(group).Select(server => server.Replica.Raft)];
+            if (servers.Where(raft => raft.Role == Role.Leader).MaxBy(raft => raft.Term) is not { } leader)
+                return $"{group.Id} has no leader";
+            var members = Array.FindAll(servers, raft => leader.Configuration.Find(raft.Id) is not null);
+            var following = members.Count(raft => raft.Term == leader.Term && raft.Leader == leader.Id);
+            if (following < (needsAll ? members.Length : (leader.Configuration.Voters.Count / 2) + 1))
+                return $"only {following} of {members.Length} running members of {group.Id} follow {leader.Id}";
+        }
+
+        return null;
+    }
+}

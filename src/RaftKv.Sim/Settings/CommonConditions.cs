@@ -1,0 +1,49 @@
+using RaftKv.Sim.World;
+using static RaftKv.Sim.Swarm;
+
+namespace RaftKv.Sim;
+
+/// <summary>Draws the conditions that any kind of seed may have, after the kind has set its own.</summary>
+internal static class CommonConditions
+{
+    public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
+    {
+        // Only an idle log lets a server that was cut off win, which is what a read lease must prevent.
+        var isIdleAtTimes = choose.Choose("idle", drawn.Raft.LeaseReads && drawn.Etcd is null ? 3 : 6) == 1;
+        return drawn with
+        {
+            ChecksState = true,
+            MisplacesWrites = choose.Choose("misplaced writes", 3) > 0,
+            Workload = drawn.Workload with { IdleEvery = isIdleAtTimes ? drawn.ElectionTimeout * 8 : default },
+            ClusterFaults = MayHaveMoreFaults(drawn) ? DrawDelays(drawn, choose) : drawn.ClusterFaults,
+            Operator = drawn.Operator is null ? null : drawn.Operator with { ActsInUnrest = Often(choose, "unrest") },
+            Etcd = drawn.Etcd is null ? null : drawn.Etcd with { HasPermissionGaps = Often(choose, "gaps") },
+            Operations = drawn.Operations is { HasUsers: true } users && choose.Choose("gaps", 3) > 0
+                ? users with { UnreadableKeys = TwoKeys(users.Keys), UnwritableKeys = TwoKeys(users.Keys) }
+                : drawn.Operations,
+        };
+
+        int TwoKeys(int keys) => (1 << choose.Choose("key", keys)) | (1 << choose.Choose("key", keys));
+    }
+
+    /// <summary>Some seeds demand that the cluster is on time, or need an exact sequence of leaders.</summary>
+    private static bool MayHaveMoreFaults(SeedConfiguration drawn) => drawn is
+    {
+        ClusterFaults: { OnlyDisksHang: false, RefusesConnections: false, HoldsReplies: false },
+        Operations: null or { IsFaultFree: false },
+    }
+        && (drawn.Operator is null || !drawn.Faults.IsCalm);
+
+    private static ClusterFaultSettings DrawDelays(SeedConfiguration drawn, IDecisions choose)
+    {
+        var hasFarServer = drawn.Operator is null && choose.Choose("far server", 8) == 1;
+        // A round trip must fit into the time-outs of servers and clients.
+        var timeout = TimeSpan.FromTicks(Math.Min(drawn.ElectionTimeout.Ticks, drawn.Workload.AttemptTimeout.Ticks));
+        return drawn.ClusterFaults with
+        {
+            LateApplyEvery = choose.Choose("late apply", 4) == 1 ? drawn.Faults.Duration / 6 : default,
+            PoorLinkEvery = choose.Choose("poor links", 6) == 1 ? drawn.Faults.Duration / 4 : default,
+            FarLatency = hasFarServer ? timeout / Pick(choose, "far server", 10, 20) : default,
+        };
+    }
+}
