@@ -37,6 +37,12 @@ internal sealed class InternalKeyFilter(KvStateMachine store)
         return request with { Range = range with { Limit = range.Limit + hidden } };
     }
 
+    /// <summary>Whether an internal key has come while a scan waited, so that its page may be short.</summary>
+    /// <param name="request">The request as the client has sent it.</param>
+    /// <param name="widened">The request that has run.</param>
+    public bool HidesMore(KvRequest request, KvRequest widened) =>
+        request.Operation == KvOperation.Scan && Widen(request).Range!.Limit > widened.Range!.Limit;
+
     /// <summary>Removes the internal keys from a result.</summary>
     /// <param name="request">The request as the client has sent it.</param>
     /// <param name="result">The result of the widened request.</param>

@@ -23,7 +23,15 @@ internal sealed class KvService(KvServer server) : IRpcService
     {
         var request = command.Request;
         reply.IsRead = request.IsReadOnly;
-        var answer = RefusalOf(request, reply) ?? await server.ExecuteAsync(Prepare(command, reply), reply);
+        var answer = RefusalOf(request, reply);
+        if (answer is null)
+        {
+            var prepared = Prepare(command, reply);
+            answer = await server.ExecuteAsync(prepared, reply);
+            if (answer.Status == KvStatus.Ok && _filter.HidesMore(request, prepared.Request))
+                answer = await server.ExecuteAsync(Prepare(command, reply), reply);
+        }
+
         if (answer.Status == KvStatus.Ok)
             answer = Review(request, answer, reply);
         server.Operations.Add(command.Operation, answer.Status);
