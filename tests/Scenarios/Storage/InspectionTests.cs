@@ -52,6 +52,20 @@ public sealed class InspectionTests : IDisposable
         Assert.Contains("wal-0000000000000001.log is damaged", await DescribeAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_snapshot_under_the_name_of_another_is_damaged()
+    {
+        var name = SnapshotHeader.FileName(GroupId.First, new SnapshotId(new(4), new(3)));
+        var writer = await SnapshotWriter.CreateAsync(_disk, "new.tmp", GroupId.First, new(new(5), new(3)), 512);
+        await writer.EndContentAsync();
+        (await writer.CompleteAsync(name)).Dispose();
+
+        var text = await DescribeAsync();
+
+        Assert.Contains($"{name} is damaged", text, StringComparison.Ordinal);
+        Assert.Contains("the header says snapshot 5@3", text, StringComparison.Ordinal);
+    }
+
     private async Task<string> DescribeAsync()
     {
         var lines = new List<string>();

@@ -25,9 +25,9 @@ public static class StorageInspection
                 foreach (var line in Describe(name, sequence, bytes))
                     yield return line;
             }
-            else if (SnapshotHeader.TryParseName(name, out _, out _))
+            else if (SnapshotHeader.TryParseName(name, out var group, out var id))
             {
-                yield return await DescribeSnapshotAsync(disk, name);
+                yield return await DescribeSnapshotAsync(disk, name, group, id);
             }
         }
     }
@@ -39,12 +39,15 @@ public static class StorageInspection
         return bytes[..await file.ReadAsync(0, bytes)];
     }
 
-    private static async Task<string> DescribeSnapshotAsync(IDisk disk, string name)
+    private static async Task<string> DescribeSnapshotAsync(IDisk disk, string name, GroupId group, SnapshotId id)
     {
         try
         {
-            var (id, members, bytes) = await ClusterBackup.ReadAsync<bool>(disk, name, null);
-            return $"{name}: up to entry {id.Index} of term {id.Term}, {Number(bytes)} bytes, members {members}";
+            // As a start does, this compares the header with the name.
+            using var file = await SnapshotFile.OpenAsync(disk, group, id.Index, [name]);
+            var members = await ClusterBackup.ReadAsync<bool>(file!, null);
+            var bytes = Number(file!.StreamBytes);
+            return $"{name}: up to entry {id.Index} of term {id.Term}, {bytes} bytes, members {members}";
         }
         catch (IOException damage)
         {
