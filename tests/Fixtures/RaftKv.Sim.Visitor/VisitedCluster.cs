@@ -47,7 +47,8 @@ internal sealed record VisitedCluster(bool HasPages = false, bool HasEtcd = fals
             $"--segment-bytes {Any("4096", "16384", "65536")} --snapshot-every-entries {Any("10", "50", "200")} "
             + $"--store {Any("HashMap", "SkipList")} --heartbeat-interval-ms {Any("50", "75", "100")} "
             + $"--election-timeout-ms {Any("250", "300", "400")} --election-priority {Any("10", "10", "8")} "
-            + $"--pre-vote {Any("true", "true", "false")} --compare-states-seconds {Any("0", "0", "2")}";
+            + $"--pre-vote {Any("true", "true", "false")} "
+            + $"--compare-states-seconds {Any("0", "0", hasEtcd ? "2" : "0")}";
     }
 
     /// <summary>The flags of <c>init</c> and <c>serve</c>.</summary>
