@@ -62,8 +62,9 @@ internal static class ExploreCommand
         if (exhausted.Depth > 0)
         {
             output.WriteLine(
-                $"Exhausted: 3 voters with up to {SweepReport.Count(exhausted.Depth, "deviation")} at any step, and "
-                + $"faults of {Explorer.ExhaustedDurationMs} ms ({SweepReport.Count(exhausted.Schedules, "schedule")}).");
+                $"Exhausted: 3 voters with up to {SweepReport.Count(exhausted.Depth, "deviation")} at any step, "
+                + $"and faults of {Explorer.ExhaustedDurationMs} ms "
+                + $"({SweepReport.Count(exhausted.Schedules, "schedule")}).");
         }
 
         output.WriteLine(

@@ -18,7 +18,10 @@ internal static class AbstractState
             highestTerm = server.Raft.Term > highestTerm ? server.Raft.Term : highestTerm;
 
         Span<ulong> outlines = stackalloc ulong[cluster.Servers.Length];
-        var state = 0UL;
+        // Otherwise the search would keep only the options with which a state is reached first.
+        var settings = cluster.Settings;
+        var state = With(
+            0, settings.LeaseTakers == 0, settings.LeaseTakers == CoreSettings.AllServers, settings.HasSmallLimits);
         for (var position = 0; position < outlines.Length; position++)
         {
             var raft = cluster.Servers[position].Raft;

@@ -91,14 +91,14 @@ internal sealed class CoreServer
         Checks.DiskLost(Raft.Id);
     }
 
-    /// <summary>Begins a snapshot of the applied entries.</summary>
-    public void TakeSnapshot(int keptEntries)
+    /// <summary>Begins a snapshot of the applied entries up to an index.</summary>
+    public void TakeSnapshot(LogIndex index, int keptEntries)
     {
-        if (_applied <= Raft.Snapshot.Index)
+        if (index <= Raft.Snapshot.Index)
             return;
-        var snapshot = new SnapshotId(_applied, Raft.Log.TermAt(_applied));
-        var compactThrough = LogIndex.Max(LogIndex.Zero, _applied - keptEntries);
-        Disk.Receive(snapshot, Raft.ConfigurationAt(_applied));
+        var snapshot = new SnapshotId(index, Raft.Log.TermAt(index));
+        var compactThrough = LogIndex.Max(LogIndex.Zero, index - keptEntries);
+        Disk.Receive(snapshot, Raft.ConfigurationAt(index));
         _snapshotWork.Enqueue(() => Input.SnapshotTaken(snapshot, compactThrough));
         Wake();
     }

@@ -109,7 +109,10 @@ internal static class FaultModel
                 server.Post(Input.Read(cluster.Checks.LastCommitted.Value, byLease: deviation.Kind == LeaseRead));
                 break;
             case Snapshot:
-                server.TakeSnapshot(deviation.Count);
+                server.TakeSnapshot(server.Raft.AppliedIndex, keptEntries: deviation.Count);
+                break;
+            case LateSnapshot:
+                server.TakeSnapshot(server.Raft.AppliedIndex.Previous, keptEntries: 0);
                 break;
             case AnnounceCommit:
                 server.Post(Input.AnnounceCommit());
@@ -153,9 +156,10 @@ internal static class FaultModel
             Refusal when !leads && raft.Leader != NodeId.None => [0],
             Read or LeaseRead when raft.Leader != NodeId.None => [0],
             Snapshot when raft.AppliedIndex > raft.Snapshot.Index => [0],
+            LateSnapshot when raft.AppliedIndex > raft.Snapshot.Index.Next => [0],
             AnnounceCommit when raft.HasUnannouncedCommit => [0],
             Write when leads => [0],
-            Transfer when leads => voters.Where(voter => voter != raft.Id.Value),
+            Transfer when leads => voters.Where(voter => voter != raft.Id.Value).Prepend(0),
             Add when leads && nextId <= cluster.Servers.Length => [nextId],
             Promote when leads => LearnersOf(raft),
             Demote when leads => voters,
@@ -186,8 +190,8 @@ internal static class FaultModel
     private static bool MayClocksJump(CoreCluster cluster) => cluster.Settings.LeaseTakers == 0;
 
     /// <summary>
-    /// One founding voter of at least three may lose its disk. The checks never let it vote again. As a learner it would
-    /// get a new log and could be promoted, so a run has no demotion then.
+    /// One founding voter of at least three may lose its disk. The checks never let it vote again. As a learner it
+    /// would get a new log and could be promoted, so a run has no demotion then.
     /// </summary>
     private static bool MayLoseDisk(Raft raft, CoreCluster cluster) =>
         cluster is { HasLostDisk: false, HasDemoted: false, Settings.Voters: >= 3 }

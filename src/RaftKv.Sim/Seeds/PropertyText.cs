@@ -6,7 +6,7 @@ internal static class PropertyText
     /// <returns>Null for a property that is not special to RaftKv.</returns>
     public static string? Of(string property) => property switch
     {
-        "leader completeness" =>
+        "leader completeness" or "no later log lacks a committed entry" =>
             "A new leader must have every committed entry. So a server votes only for a candidate whose last entry "
             + "has a higher term than its own last entry, or the same term and no lower index. And a leader commits "
             + "entries of earlier terms only together with one of its own.",

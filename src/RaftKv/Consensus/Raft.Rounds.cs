@@ -6,6 +6,12 @@ public sealed partial class Raft
     private readonly HeartbeatRounds _rounds = new();
     private readonly Func<NodeId, long> _roundOf;
 
+    /// <summary>The heartbeat rounds of this server's last leadership.</summary>
+    internal HeartbeatRounds Rounds => _rounds;
+
+    /// <summary>The time of the last step.</summary>
+    internal long Now => _now;
+
     /// <summary>Begins a round. Its messages are sent at the end of the batch.</summary>
     private void BeginRound()
     {

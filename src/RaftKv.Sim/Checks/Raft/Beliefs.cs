@@ -15,7 +15,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
     private (Term Term, NodeId Id, bool TakesLeases) _newestLeader;
 
     /// <summary>Notes what a message tells its receiver.</summary>
-    public void Sending(NodeView node, in Message message)
+    public void Sending(NodeView node, Raft raft, in Message message)
     {
         switch (message.Kind)
         {
@@ -25,6 +25,10 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                 break;
             case MessageKind.PreVoteReply when message.PreVoteReply.Granted:
                 _preVotes.Add((message.To, message.From));
+                break;
+            case MessageKind.AppendEntries:
+                if (node.Sent.Term != message.Term || node.Sent.Round != message.AppendEntries.Round)
+                    node.Sent = (message.Term, message.AppendEntries.Round, raft.Now);
                 break;
             case MessageKind.AppendReply when message.AppendReply.Round > 0:
                 if (node.Answered.CompareTo((message.Term, message.AppendReply.Round)) < 0)
@@ -45,6 +49,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
         if (raft.Role == Role.Leader)
         {
             CheckLeases(raft);
+            CheckRound(node, raft);
             CheckCommitIndex(raft);
             CheckFollowers(raft);
             return;
@@ -57,6 +62,32 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
             throw new InvariantViolationException("a fast failover breaks no lease",
                 $"{node.Id} stops waiting for {_newestLeader.Id}, leader of term {_newestLeader.Term}, although it has "
                 + "answered that leader, which takes leases");
+    }
+
+    /// <summary>
+    /// Checks a node that has just committed entries for the first time. A log with a later term beats theirs in an
+    /// election, so it must contain them (paper figure 8).
+    /// </summary>
+    public void Committed(NodeView node)
+    {
+        var index = committed.LastIndex;
+        var term = committed.TermAt(index);
+        foreach (var rival in nodes)
+        {
+            if (rival.TermAt(rival.LastIndex) > term && rival.TermAt(index) != term)
+                throw new InvariantViolationException("no later log lacks a committed entry",
+                    $"{node.Id} commits entry {index} of term {term}, but {rival.Id} lacks it and has an entry of term "
+                    + $"{rival.TermAt(rival.LastIndex)}");
+        }
+    }
+
+    private static void CheckRound(NodeView node, Raft leader)
+    {
+        var rounds = leader.Rounds;
+        if (node.Sent.Term == leader.Term && node.Sent.Round == rounds.Confirmed && node.Sent.At < rounds.ConfirmedAt)
+            throw new InvariantViolationException("a leader's view of its followers is true",
+                $"{node.Id}, leader of term {leader.Term}, believes that a quorum heard it later than it sent round "
+                + $"{rounds.Confirmed}");
     }
 
     private void ForgetPreVotesFor(NodeId candidate) => _preVotes.RemoveWhere(vote => vote.Candidate == candidate);

@@ -127,8 +127,11 @@ internal sealed class ClusterChecks
             Commits?.Invoke(node.Id);
         }
 
+        var commitsFirst = raft.CommitIndex > LastCommitted;
         for (; node.Commit < raft.CommitIndex; node.Commit = node.Commit.Next)
             _committed.Report(node, node.Commit.Next, node.TermAt(node.Commit.Next));
+        if (commitsFirst)
+            _beliefs.Committed(node);
         ConfigurationSafety.ObserveInForce(node, raft);
         if (raft.Role == Role.Leader)
         {
@@ -150,7 +153,7 @@ internal sealed class ClusterChecks
     {
         var node = _nodes[raft.Id];
         DurablePromises.Sending(node, raft, message);
-        _beliefs.Sending(node, message);
+        _beliefs.Sending(node, raft, message);
         if (message.Kind != MessageKind.VoteReply || !message.VoteReply.Granted)
             return;
         if (_nodes[message.From].BeforeDiskLoss is not null)

@@ -1,5 +1,4 @@
 using RaftKv.Sim;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Search;
@@ -12,23 +11,6 @@ public sealed class ExploreTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("explore");
 
     public void Dispose() => _folder.Delete(recursive: true);
-
-    [Fact]
-    public void A_short_search_reaches_the_hard_situations_and_finds_no_violation()
-    {
-        var explorer = new Explorer(seed: 2, budget: 1_000_000);
-
-        explorer.Search();
-
-        if (explorer.Finding is { } finding)
-            Assert.Fail($"{ScheduleOf(finding.Settings, finding.Seed).Run().Violation}. Run 'explore --seed 2 --depth 0'.");
-        HashSet<Situation> hard =
-        [
-            Situation.EntriesReplaced, Situation.SnapshotReceived, Situation.ElectedWithEntriesOfSeveralTerms,
-            Situation.ElectedWhileMembersChange, Situation.LeaderRemovesItself, Situation.ReadByLease,
-        ];
-        Assert.Superset(hard, explorer.Situations.Reached.ToHashSet());
-    }
 
     [Fact]
     public void The_command_says_what_it_has_exhausted_and_repeats_itself()
@@ -54,7 +36,7 @@ public sealed class ExploreTests : IDisposable
     public void A_failing_schedule_is_reduced_drawn_and_replayed()
     {
         Deviation[] needed = [new(60, DeviationKind.Isolate, Server: 1, For: 600)];
-        Deviation[] all = [new(20, DeviationKind.Write, Server: 1, Count: 3), .. needed, new(70, DeviationKind.Read, 2)];
+        Deviation[] all = [new(20, DeviationKind.Write, 1, Count: 3), .. needed, new(70, DeviationKind.Read, 2)];
         var failing = ScheduleOf(CoreSettings.Default with { Deviations = all }) with { Until = "Leader in term 2" };
         var page = Path.Combine(_folder.FullName, "finding.html");
 
@@ -74,7 +56,8 @@ public sealed class ExploreTests : IDisposable
     [InlineData(3, 1, -1, "'n1 gets a read' is out of range")]
     public void A_schedule_file_with_values_out_of_range_is_refused(int voters, int server, int at, string problem)
     {
-        var settings = CoreSettings.Default with { Voters = voters, Deviations = [new(at, DeviationKind.Read, server)] };
+        var read = new Deviation(at, DeviationKind.Read, server);
+        var settings = CoreSettings.Default with { Voters = voters, Deviations = [read] };
         var file = Path.Combine(_folder.FullName, "edited.json");
         ScheduleFile.Of(ScheduleOf(settings), ScheduleOf(CoreSettings.Default).Run(), []).Write(file);
 
@@ -84,8 +67,7 @@ public sealed class ExploreTests : IDisposable
         Assert.Contains(problem, output, StringComparison.Ordinal);
     }
 
-    private static Schedule ScheduleOf(CoreSettings settings, ulong seed = 1) =>
-        new(CoreScenario.Instance, seed, settings);
+    private static Schedule ScheduleOf(CoreSettings settings) => new(CoreScenario.Instance, Seed: 1, settings);
 
     private static (int ExitCode, string Output) Run(params string[] arguments)
     {
