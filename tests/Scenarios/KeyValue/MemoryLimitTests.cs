@@ -191,7 +191,7 @@ public sealed class MemoryLimitTests
         var rig = new KvRig(new KvOptions { Memory = account }, clients: 1, KvCommands.Of(KvRequest.BeginHistory));
         rig.Apply(KvCommands.Of(Puts("k", 10, 100)));
         var cut = rig.Machine.Cut();
-        rig.Apply(KvCommands.Of(Puts("k", 10, 200)));
+        rig.Apply(KvCommands.Of(Puts("k", 10, 200), number: 2));
         Assert.NotEqual(0, account.BytesOf(MemoryUse.Snapshots));
 
         cut.Dispose();
