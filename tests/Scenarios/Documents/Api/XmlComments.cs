@@ -31,7 +31,7 @@ internal sealed partial class XmlComments : IDisposable
             return Paragraphs(comment, member);
         var own = Paragraphs(comment, member);
         if (inherited.Attribute("cref") is { } target)
-            return Paragraphs(_comments.GetValueOrDefault(target.Value), member).Concat(own);
+            return Paragraphs(Merged(comment, _comments.GetValueOrDefault(target.Value)), member);
         if (Origin(member) is not { DeclaringType: { } owner } origin)
             return own;
         return _modules.ContainsKey(owner.Assembly)
@@ -49,6 +49,14 @@ internal sealed partial class XmlComments : IDisposable
     {
         var definition = Definition(_modules[member.Module.Assembly], member);
         return _comments.GetValueOrDefault(DocCommentId.GetDocCommentId(definition));
+    }
+
+    /// <summary>A comment's own summary replaces the inherited one. Its other parts follow those inherited.</summary>
+    private static XElement Merged(XElement own, XElement? inherited)
+    {
+        var summary = own.Element("summary") ?? inherited?.Element("summary");
+        var parts = (inherited?.Elements() ?? []).Concat(own.Elements());
+        return new XElement("member", summary, parts.Where(part => part.Name != "summary"));
     }
 
     private static IMemberDefinition Definition(ModuleDefinition module, MemberInfo member)
