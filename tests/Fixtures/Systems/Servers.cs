@@ -29,9 +29,13 @@ internal static class Servers
     public static async Task<IDatabase> CacheAsync() =>
         (await ConnectionMultiplexer.ConnectAsync(AddressOf("cache"))).GetDatabase();
 
-    public static Task<IConnection> ConnectToBusAsync() =>
-        new ConnectionFactory { Uri = new Uri(AddressOf("bus")), AutomaticRecoveryEnabled = false }
-            .CreateConnectionAsync();
+    /// <summary>The client library has no time-out for the greeting of a broker that has lost its power.</summary>
+    public static async Task<IConnection> ConnectToBusAsync()
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var factory = new ConnectionFactory { Uri = new Uri(AddressOf("bus")), AutomaticRecoveryEnabled = false };
+        return await factory.CreateConnectionAsync(limit.Token);
+    }
 
     /// <summary>Runs code until no server is away.</summary>
     public static async Task RetryAsync(Func<Task> code)
