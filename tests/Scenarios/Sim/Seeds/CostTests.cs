@@ -1,0 +1,55 @@
+using RaftKv.Scenarios.Releases;
+using RaftKv.Sim;
+using Xunit;
+
+namespace RaftKv.Scenarios.Seeds;
+
+/// <summary>
+/// What an operation costs in the simulator, counted without a clock. The settings are saved ones, because drawn
+/// settings move with every new choice. Record a higher figure only for a change that is worth slower sweeps.
+/// </summary>
+public sealed class CostTests
+{
+    private const ulong Seeds = 20;
+
+    /// <summary>A change of the servers gives each seed another course, so the figures vary a little.</summary>
+    private const double Room = 1.1;
+
+    [Theory]
+    [InlineData("consensus", 465, 242.4, 197.3)]
+    [InlineData("etcd", 1525, 53.7, 56.2)]
+    [InlineData("operations", 1529, 46.3, 47.7)]
+    [InlineData("operator", 1060, 111.4, 139.0)]
+    public void Events_and_bytes_for_each_operation_have_not_grown(
+        string focus, int operations, double events, double kilobytes)
+    {
+        var saved = ScheduleFile.Read(SavedScheduleTests.PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
+        // The first run in a process also fills static tables.
+        saved.Run();
+
+        var cost = Measure(saved);
+
+        // Doing less is no way to pass.
+        var isWithin = cost.Operations >= operations / Room
+            && cost.Events <= events * Room
+            && cost.Kilobytes <= kilobytes * Room;
+        Assert.True(isWithin, $"recorded: {new Cost(operations, events, kilobytes)}, now: {cost}");
+    }
+
+    private static Cost Measure(Schedule saved)
+    {
+        var results = new List<SeedResult>();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        for (var seed = 1UL; seed <= Seeds; seed++)
+            results.Add((saved with { Seed = seed, Plan = null }).Run());
+        var bytes = GC.GetAllocatedBytesForCurrentThread() - before;
+
+        Assert.All(results, result => Assert.Null(result.Violation));
+        var operations = results.Sum(result => result.Operations);
+        var events = results.Sum(result => result.Events);
+        return new Cost(operations, Math.Round(1.0 * events / operations, 1), Math.Round(bytes / 1e3 / operations, 1));
+    }
+
+    /// <summary>The operations of all seeds, and the events and allocated kilobytes for each.</summary>
+    private sealed record Cost(long Operations, double Events, double Kilobytes);
+}
