@@ -18,7 +18,7 @@ jobs:
           - name: upgrade
             run: tools/Torture/upgrade
           - name: mutants
-            run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 -o artifacts/mutants.tsv
+            run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 --draw $((GITHUB_RUN_ID % 1000000)) -o artifacts/mutants.tsv
           - name: planted-bugs
             run: tools/PlantedBugs/run
           - name: planted-bugs-of-the-core
