@@ -49,8 +49,9 @@ internal sealed class Mutator(string file, SemanticModel model, int nextId, Pred
     public override SyntaxNode? VisitIfStatement(IfStatementSyntax node)
     {
         var visited = (IfStatementSyntax)base.VisitIfStatement(node)!;
-        var isGuard = node is { Else: null, Statement: ReturnStatementSyntax or ThrowStatementSyntax
-            or ContinueStatementSyntax or BreakStatementSyntax };
+        var leaves = node.Statement
+            is ReturnStatementSyntax or ThrowStatementSyntax or ContinueStatementSyntax or BreakStatementSyntax;
+        var isGuard = leaves && node.Else is null;
         return isGuard && !SetsVariable(node.Condition) ? Removable(node, visited) : visited;
     }
 

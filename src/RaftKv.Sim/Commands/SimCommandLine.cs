@@ -21,7 +21,6 @@ internal static class SimCommandLine
         raftkv-sim explore
         raftkv-sim explore --seed 7 --steps 1000000000
         raftkv-sim explore --depth 2 --steps 1000000000
-        raftkv-sim replay failures/explore.json --trace
         raftkv-sim cause 68
         raftkv-sim debug 7 --at 1.5
         raftkv-sim run system.json --seeds 1..20 --reports 1
