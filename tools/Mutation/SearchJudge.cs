@@ -8,7 +8,7 @@ internal static class SearchJudge
 {
     private const long Steps = 3_000_000;
 
-    /// <summary>The search needs a quarter of this CPU time.</summary>
+    /// <summary>A search that uses this much CPU time counts as hanging.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
 
     /// <summary>Prints a line for each mutant: the violated property; nothing if the search passed.</summary>

@@ -98,7 +98,7 @@ internal static class Leftovers
         if (Array.Find(data, name => !files.IsDurable(name)) is { } unflushed)
             return $"changes of {unflushed} that are not flushed";
 
-        // Of several groups, an idle one may keep old files until the log has grown again.
+        // If groups share the log, an idle one may keep old files until the log has grown again.
         if (machine.Shards is not null || servers is not [{ Node.GroupCount: 1 } server])
             return null;
         int[] segments = [.. data.Where(name => SegmentHeader.TryParseName(name, out _)).Select(files.LengthOf)];

@@ -1,6 +1,6 @@
 namespace RaftKv.Sim.Search;
 
-/// <summary>What the fault model allows, and what clients and operators can ask of the core.</summary>
+/// <summary>The kinds of faults, and of calls that clients and operators make to the core.</summary>
 internal enum DeviationKind
 {
     Delay,

@@ -4,8 +4,8 @@ using RaftKv.Diagnostics;
 namespace RaftKv.Sim.Checks;
 
 /// <summary>
-/// What a core believes about other servers is true. A wrong belief mostly heals before a client sees it, so it is
-/// checked when it arises. <c>docs/testing.md</c> has a table of all beliefs.
+/// Checks a core's beliefs about other servers after each turn, because a wrong one mostly heals before a client
+/// sees it. <c>docs/testing.md</c> has a table of all beliefs.
 /// </summary>
 internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, CommittedLog committed)
 {

@@ -43,7 +43,7 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
         }
     }
 
-    /// <summary>What to do about a new node that does not answer. If TLS has failed, the node already runs.</summary>
+    /// <summary>Advises the operator when a new node does not answer. If TLS has failed, the node runs.</summary>
     public static string Advice(string failure) =>
         failure.Contains("certificate", StringComparison.Ordinal) || failure.Contains("TLS", StringComparison.Ordinal)
             ? "correct its certificate, or its options for TLS"

@@ -5,7 +5,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Seeds;
 
 /// <summary>
-/// What an operation costs in the simulator, counted without a clock. The settings are saved ones, because drawn
+/// Counts the events and bytes of an operation in the simulator. It uses saved settings, because drawn
 /// settings move with every new choice. Record a higher figure only for a change that is worth slower sweeps.
 /// </summary>
 public sealed class CostTests
