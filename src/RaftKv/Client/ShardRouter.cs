@@ -58,6 +58,10 @@ internal sealed class ShardRouter(
     /// <summary>Runs an operation in its shard, or a scan in all shards. The map must be known.</summary>
     public async Task<Ending> RunAsync(ClerkOperation operation, CancellationToken callers)
     {
+        // The operation may have waited for the map. A client that it opened now would never be closed.
+        if (store.Closing.IsCancellationRequested)
+            return new ObjectDisposedException(nameof(Clerk));
+
         var request = operation.Request;
         if (request is { Operation: KvOperation.Scan, Range: { Single: null, Revision: 0 } range })
         {

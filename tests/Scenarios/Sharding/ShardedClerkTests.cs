@@ -65,6 +65,25 @@ public sealed class ShardedClerkTests
         Assert.Equal("new"u8, events.Changes.Single().Item.Value.Span);
     });
 
+    [Fact]
+    public void A_write_that_still_waits_for_the_map_ends_with_its_Clerk() => Use(async clerk =>
+    {
+        // The write finds no server and pauses. Meanwhile a read in another shard brings the map.
+        await using var fresh = clerk.For(clerk.Group, ["nowhere"]);
+        var write = fresh.PutAsync("a", "late");
+        await Task.Delay(TimeSpan.FromSeconds(2), clerk.Time);
+        await fresh.ReadAsync(KvRequest.Get("b"), new ReadOptions
+        {
+            Consistency = ReadConsistency.Stale,
+            Servers = ["n1"],
+        });
+
+        await fresh.DisposeAsync();
+
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => write.AsTask());
+        Assert.Null(await clerk.GetStringAsync("a"));
+    });
+
     private static void Use(Func<Clerk, Task> use) => ShardLab.Run(1, lab =>
     {
         var job = lab.User.Begin(() => use(lab.User.Clerk));
