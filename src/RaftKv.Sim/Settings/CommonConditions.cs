@@ -6,6 +6,9 @@ namespace RaftKv.Sim;
 /// <summary>Draws the conditions that any kind of seed may have, after the kind has set its own.</summary>
 internal static class CommonConditions
 {
+    /// <summary>A Clerk has up to eight calls at a time, and about as many keep-alives in the log.</summary>
+    private const int EntriesPerClerk = 16;
+
     public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
     {
         // Only an idle log lets a server that was cut off win, which is what a read lease must prevent.
@@ -37,13 +40,27 @@ internal static class CommonConditions
     private static ClusterFaultSettings DrawDelays(SeedConfiguration drawn, IDecisions choose)
     {
         var hasFarServer = drawn.Operator is null && choose.Choose("far server", 8) == 1;
-        // A round trip must fit into the time-outs of servers and clients.
-        var timeout = TimeSpan.FromTicks(Math.Min(drawn.ElectionTimeout.Ticks, drawn.Workload.AttemptTimeout.Ticks));
         return drawn.ClusterFaults with
         {
             LateApplyEvery = choose.Choose("late apply", 4) == 1 ? drawn.Faults.Duration / 6 : default,
             PoorLinkEvery = choose.Choose("poor links", 6) == 1 ? drawn.Faults.Duration / 4 : default,
-            FarLatency = hasFarServer ? timeout / Pick(choose, "far server", 10, 20) : default,
+            FarLatency = hasFarServer ? LongestRoundTrip(drawn) / Pick(choose, "far server", 2, 4) : default,
         };
+    }
+
+    /// <summary>
+    /// A round trip must fit into the time-outs of servers and clients. Entries may travel one by one, and a session
+    /// expires before its first write if a commit takes longer than its time-out.
+    /// </summary>
+    private static TimeSpan LongestRoundTrip(SeedConfiguration drawn)
+    {
+        var waitingEntries = drawn.Workload.Clerks * EntriesPerClerk;
+        TimeSpan[] limits =
+        [
+            drawn.ElectionTimeout / 5,
+            drawn.Workload.AttemptTimeout / 5,
+            drawn.Storage.Limits.SessionTimeout / waitingEntries,
+        ];
+        return limits.Min();
     }
 }
