@@ -1,0 +1,23 @@
+using RaftKv.Scenarios.Node;
+using RaftKv.Scenarios.Programs;
+using Xunit;
+using Xunit.Abstractions;
+
+[assembly: TestCollectionOrderer("RaftKv.Scenarios.LongestFirst", "RaftKv.SystemTests")]
+
+namespace RaftKv.Scenarios;
+
+/// <summary>Starts the long collections first. Otherwise one of them runs alone at the end, beside idle cores.</summary>
+public sealed class LongestFirst : ITestCollectionOrderer
+{
+    public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
+        testCollections.OrderBy(Rank).ThenBy(collection => collection.DisplayName, StringComparer.Ordinal);
+
+    private static int Rank(ITestCollection collection) => collection.DisplayName switch
+    {
+        nameof(RealProcesses) => 0,
+        nameof(SmallSystemsGroup) => 1,
+        var name when name.Contains(".Programs.", StringComparison.Ordinal) => 2,
+        _ => 3,
+    };
+}
