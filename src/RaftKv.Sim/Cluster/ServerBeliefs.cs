@@ -22,6 +22,7 @@ internal sealed class ServerBeliefs
     private readonly KvServerOptions _options;
     private readonly LogIndex _committedAtStart;
     private SnapshotId _snapshot;
+    private SnapshotId _lastCut;
     private int _commandsWithoutSnapshot;
     private ulong? _usersDigest;
 
@@ -85,7 +86,6 @@ internal sealed class ServerBeliefs
     private void CheckNewSnapshot()
     {
         _snapshot = _server.Replica.Raft.Snapshot;
-        _commandsWithoutSnapshot = 0;
         var files = _machine.Files;
         if (!files.IsDurable(SnapshotHeader.FileName(_server.Group, _snapshot))
             && !files.IsDurable(SnapshotHeader.FileName(_server.Group, _snapshot, isChanges: true)))
@@ -100,7 +100,11 @@ internal sealed class ServerBeliefs
 
     private void CheckLogLength()
     {
-        _commandsWithoutSnapshot = _server.Replica.Snapshots.IsSaving ? 0 : _commandsWithoutSnapshot + 1;
+        // A snapshot may begin and end between two commands, and never be in force if the leader sends the same one.
+        var snapshots = _server.Replica.Snapshots;
+        var hasBegunOne = snapshots.IsSaving || snapshots.LastCut != _lastCut;
+        _lastCut = snapshots.LastCut;
+        _commandsWithoutSnapshot = hasBegunOne ? 0 : _commandsWithoutSnapshot + 1;
         // With a percentage, the log may grow with the state. The snapshot begins after the command that is due.
         var every = _options.Replica.SnapshotEveryEntries;
         if (_options.Replica.SnapshotLogPercent == 0 && _commandsWithoutSnapshot > every + 1)

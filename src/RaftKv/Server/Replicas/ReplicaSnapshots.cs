@@ -36,6 +36,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether a snapshot of this replica's state is on its way to the disk.</summary>
     public bool IsSaving { get; private set; }
 
+    /// <summary>The snapshot that was begun or restored last.</summary>
+    public SnapshotId LastCut => _lastCut;
+
     /// <summary>
     /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
     /// that shortens it. A whole snapshot may take long, so its progress releases the room bit by bit. Then all writes
