@@ -1,5 +1,4 @@
 # Runs a sweep on 20 pods at once. Write your registry for REGISTRY, also in the image below.
-# No test runs this file. It is known to work with Kubernetes 1.34 on one machine, with 20 seeds.
 #
 #   dotnet publish src/RaftKv.Sim -c Release -t:PublishContainer -p:ContainerRegistry=REGISTRY -p:ContainerRepository=raftkv-sim
 #   kubectl apply -f deploy/sweep-job.yaml

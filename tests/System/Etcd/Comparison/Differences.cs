@@ -47,7 +47,8 @@ internal static class Differences
         {
             Watched = keys => keys.Compact(-1),
         },
-        new("leases that expire at the same time", "take a revision each", "share one, so many of them end on time"),
+        new("leases that expire at the same time", "take a revision each",
+            "share one, so that even many of them expire on time"),
         new("errors of `Lock` and `Election`", "have the code `Unknown`. A refused campaign can leave its key",
             "have the code that `KV` gives them, and leave no key")
         {
@@ -63,8 +64,8 @@ internal static class Differences
         {
             Refusal = RefusedHash,
         },
-        new("an unused token", "ends after 5 minutes",
-            "ends after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
+        new("an unused auth token", "expires after 5 minutes",
+            "expires after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
             "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
             + "memory](sizing.md#memory-and-disk). A call that has written says \"the request was applied\""),
@@ -82,8 +83,8 @@ internal static class Differences
         new("ids of members", "differ between clusters",
             "repeat in other clusters, and follow from the id that `raftkv` commands take"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits keys, values and history, as [the memory](sizing.md#how-much-memory-a-store-needs) may do"
-            + " earlier. A refused write changes nothing"),
+            "limits keys, values and key history. [The memory](sizing.md#how-much-memory-a-store-needs) may set"
+            + " a lower limit. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
         new("gRPC health without a leader", "SERVING", "NOT_SERVING, so that balancers choose another member"),
