@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Operator;
 
@@ -66,7 +65,7 @@ internal sealed class OperatorActs
     /// <summary>Runs the acts, ends the faults, and upgrades the nodes that are still old.</summary>
     public void Run()
     {
-        var foundsWithFlags = _settings.UsesEtcdFlags && _site.Protocol == ProtocolVersions.Supported.Newest;
+        var foundsWithFlags = _settings.UsesEtcdFlags && !_settings.ChangesToEtcdFlags();
         if (!foundsWithFlags)
             Found();
         _site.Health.Monitor.Start();

@@ -27,6 +27,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether some acts are <see cref="UnrestActs"/>.</summary>
     public bool ActsInUnrest { get; init; }
 
+    /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
+    public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
+
     /// <summary>Adds an operator to the settings of a cluster.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
@@ -93,19 +96,25 @@ internal sealed record OperatorSettings
             : drawn;
     }
 
-    /// <summary>Gives some operators etcd's clients or users. Both need the newest release, and no shards.</summary>
+    /// <summary>Gives some operators etcd's clients or users. Neither works with shards.</summary>
     public static SeedConfiguration DrawClients(SeedConfiguration drawn, IDecisions choose)
     {
         if (drawn.Shards > 0 || drawn.Operator!.FirstProtocol < ProtocolVersions.Supported.Newest)
             return drawn;
         return choose.Choose("clients", 3) switch
         {
-            0 => EtcdSettings.DrawForOperator(drawn, choose),
+            0 => MayBeginOlder(EtcdSettings.DrawForOperator(drawn, choose), choose),
             1 when !drawn.Operator.UsesEtcdFlags =>
                 OperationSettings.WithUsers(drawn with { Operations = DrawOperations(drawn.ElectionTimeout, choose) }),
             _ => drawn,
         };
     }
+
+    /// <summary>Lets some clusters begin with the oldest release that the model of etcd describes.</summary>
+    private static SeedConfiguration MayBeginOlder(SeedConfiguration drawn, IDecisions choose) =>
+        Often(choose, "old release")
+            ? drawn with { Operator = drawn.Operator! with { FirstProtocol = ProtocolVersions.WithEtcdRules } }
+            : drawn;
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
     private static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()
@@ -147,6 +156,7 @@ internal sealed record OperatorSettings
             PauseEvery = Every("pauses"),
             DiskErrorEvery = Every("disk errors"),
             FailsFlushes = true,
+            ClockFaults = drawn.ClockFaults,
         };
 
         TimeSpan Every(string fault) => TimeSpan.FromMilliseconds(Pick(choose, fault, 0, 0, 400, 1000));

@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.World;
+using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;
@@ -14,6 +15,19 @@ public sealed class OperatorTests
     public void The_clients_of_etcd_get_answers_after_an_act(bool usesEtcdFlags, string act) => RequireAnswerAfter(
         act, "Range(", drawn => drawn.Etcd is not null && drawn.Operator?.UsesEtcdFlags == usesEtcdFlags);
 
+    [Fact]
+    public void The_clients_of_etcd_get_answers_after_an_upgrade() => RequireAnswerAfter(
+        "the operator upgrades", "Range(", drawn => UpgradesForEtcd(drawn) && !drawn.Operator!.UsesEtcdFlags);
+
+    [Fact]
+    public void Members_agree_on_the_id_of_a_cluster_that_has_changed_to_the_flags_of_etcd() => RequireAnswerAfter(
+        "the operator upgrades", "Range(", drawn => UpgradesForEtcd(drawn) && drawn.Operator!.UsesEtcdFlags);
+
+    [Fact]
+    public void Clients_get_answers_after_a_restore_under_clock_faults() => RequireAnswerAfter(
+        "the operator stops the cluster, and restores", "",
+        drawn => drawn is { Operator.UsesEtcdFlags: false, Etcd: null, Faults.ClockFaults: true });
+
     [Theory]
     [InlineData("the operator stops the cluster, and restores")]
     [InlineData("the operator loses all nodes")]
@@ -26,6 +40,9 @@ public sealed class OperatorTests
     [InlineData("the operator acts while n1 is starting")]
     public void Clients_get_answers_after_an_act_at_a_bad_time(string act) =>
         RequireAnswerAfter(act, "", drawn => drawn is { Operator.ActsInUnrest: true, Nodes: 3 });
+
+    private static bool UpgradesForEtcd(SeedConfiguration drawn) =>
+        drawn is { Etcd: not null, Nodes: 3, Operator.FirstProtocol: ProtocolVersions.WithEtcdRules };
 
     /// <summary>Searches for a seed in which the client c2 completes a call after an act has begun.</summary>
     private static void RequireAnswerAfter(string act, string call, Func<SeedConfiguration, bool> isWanted)

@@ -21,6 +21,7 @@ internal sealed class EtcdMembers
     private readonly SimCluster _cluster;
     private readonly EtcdSettings _settings;
     private readonly TimeSpan _electionTimeout;
+    private readonly bool _changesToEtcdFlags;
     private readonly Dictionary<int, Port> _ports = [];
     private readonly List<Served> _calls = [];
     private ulong _salts;
@@ -30,6 +31,7 @@ internal sealed class EtcdMembers
     {
         (_run, _cluster, _settings) = (run, cluster, configuration.Etcd!);
         _electionTimeout = configuration.ElectionTimeout;
+        _changesToEtcdFlags = configuration.Operator?.ChangesToEtcdFlags() == true;
         cluster.ServerStarted += Serve;
     }
 
@@ -51,7 +53,9 @@ internal sealed class EtcdMembers
         var exchange = client.Exchange;
         if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
             return null;
-        exchange.Server = port.Server.Replica.Raft.Id.Value;
+        var raft = port.Server.Replica.Raft;
+        exchange.Server = raft.Id.Value;
+        exchange.MayHaveOldClusterId = _changesToEtcdFlags && !raft.ConfigurationAt(raft.CommitIndex).HasNotes;
         exchange.Process = port.Services;
         var before = port.Snapshots;
         var call = new ServedCall(client, port.Loop, _settings.Window)
@@ -59,7 +63,7 @@ internal sealed class EtcdMembers
             Sending = () => exchange.Snapshots = (before, port.Snapshots),
         };
         call.Receive(request);
-        _calls.Add(new Served(call, port.Server.Replica.Raft));
+        _calls.Add(new Served(call, raft));
         port.Loop.Post(_ => call.Run(port.Services), null);
         LookLater();
         return call;
