@@ -207,7 +207,7 @@ internal sealed class BackupActs
                 index >= committed[source],
                 $"group {source} in {name} ends at entry {index}, but {committed[source]} was committed before");
             var step = cluster.Groups[source].StepAt(index, term);
-            var store = LogStep.Replay(step);
+            var store = LogStep.Replay(step, _site.Sizes);
             Promise.Backup.Require(
                 (part.Keys, part.Revision, part.Hash) == (store.KeyCount, store.Revision, store.StateHash),
                 $"group {source} in {name} has {part.Keys} keys at revision {part.Revision} with hash {part.Hash:x}, "

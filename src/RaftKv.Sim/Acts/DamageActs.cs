@@ -40,7 +40,11 @@ internal sealed class DamageActs(Site site)
         if (refusal is null)
             return true;
         Promise.Repair.Require(!canRepair, $"{node.Address} does not repair itself: {refusal.Message}");
-        intact.CopyTo(node.Files);
+        // The other shards may have run before the refusal. An old copy of the log would lose their promises.
+        if (cluster.Shards > 0 && SnapshotHeader.TryParseName(file, out _, out _))
+            node.Files.Write(file, intact.Read(file));
+        else
+            intact.CopyTo(node.Files);
         replica?.IsRepaired = false;
         site.Serve(node);
         return true;

@@ -74,7 +74,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         using var recovery = await ClusterRecovery.OpenAsync(
             SimCluster.ClusterId, node.Member, node.Options.Storage, platform.Disk, platform.Entropy);
         foreach (var group in recovery.Groups.ToArray())
-            await recovery.AddAsync(group, new KvStateMachine(new KvOptions()));
+            await recovery.AddAsync(group, new KvStateMachine(new KvOptions { Sizes = node.Options.KeyValue.Sizes }));
         await recovery.CompleteAsync();
     }
 
@@ -139,14 +139,14 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);
-            cluster.Groups[shard].FirstState = new FirstState(step, bump, log.Configuration.HighestId);
+            cluster.Groups[shard].FirstState = new FirstState(step, site.Sizes, bump, log.Configuration.HighestId);
             Promise.Restore.Require(
                 shard > 0 || found.HighestId >= log.Configuration.HighestId,
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");
         }
 
         foreach (var shard in found.Missing)
-            cluster.Groups[shard].FirstState = new FirstState(null, bump, default) { IsLost = true };
+            cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, bump, default) { IsLost = true };
         cluster.Nodes.Add(node);
         site.Serve(node);
     }

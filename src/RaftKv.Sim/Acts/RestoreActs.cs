@@ -35,7 +35,7 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
-            cluster.Groups[part.Shard].FirstState = new FirstState(step, bump, part.Members.HighestId);
+            cluster.Groups[part.Shard].FirstState = new FirstState(step, site.Sizes, bump, part.Members.HighestId);
         var keepsIds = site.Often("ids");
         foreach (var node in nodes)
             node.Id = keepsIds ? node.Host.Index + 1 : site.NewId();

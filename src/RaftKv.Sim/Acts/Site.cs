@@ -98,6 +98,8 @@ internal sealed class Site
 
     public TimeSpan ElectionTimeout => Configuration.ElectionTimeout;
 
+    public Sizes Sizes => Configuration.Sizes;
+
     /// <summary>An id that no node has had.</summary>
     public int NewId() => ++_lastId;
 

@@ -110,7 +110,7 @@ internal sealed class StoreOracle
     /// </summary>
     public void Inherit(LogStep origin)
     {
-        LogStep.Replay(origin, Run, by =>
+        LogStep.Replay(origin, Sizes, Run, by =>
         {
             _states.Add(Present.Bump(by));
             _changes.Clear();

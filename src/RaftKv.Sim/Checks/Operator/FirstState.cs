@@ -15,11 +15,12 @@ internal sealed class FirstState
     private readonly NodeId _highestId;
 
     /// <param name="source">The last step that the backup or the survivors have.</param>
+    /// <param name="sizes">The sizes of the seed.</param>
     /// <param name="bump">How far the revision moves ahead.</param>
     /// <param name="highestId">The highest id that the old group has used.</param>
-    public FirstState(LogStep? source, long bump, NodeId highestId)
+    public FirstState(LogStep? source, Sizes sizes, long bump, NodeId highestId)
     {
-        var store = LogStep.Replay(source);
+        var store = LogStep.Replay(source, sizes);
         if (bump > 0)
             store.Apply(default, new KvCommand(KvRequest.BeginHistory, default, new RequestId(1), new RequestId(1)));
         (_content, _revision, _highestId) = (LogStep.Describe(store), store.Revision + bump, highestId);

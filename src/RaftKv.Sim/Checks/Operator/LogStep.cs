@@ -19,15 +19,16 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
 
     /// <summary>Makes the store as it is after a step.</summary>
     /// <param name="last">The step.</param>
+    /// <param name="sizes">The sizes of the seed. The results of some commands depend on them.</param>
     /// <param name="applied">Gets each command with its result.</param>
     /// <param name="bumped">Gets each move of the revision.</param>
     public static KvStateMachine Replay(
-        LogStep? last, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null)
+        LogStep? last, Sizes sizes, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null)
     {
         var steps = new Stack<LogStep>();
         for (var step = last; step is not null; step = step._before)
             steps.Push(step);
-        var store = new KvStateMachine(new KvOptions());
+        var store = new KvStateMachine(new KvOptions { Sizes = sizes });
         store.Applied += applied;
         foreach (var step in steps)
         {
