@@ -193,7 +193,7 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
     private StoreClient Client()
     {
         var number = settings.Workload.Clerks + 1;
-        _client ??= ((ClerkWorkload)workload).AddGuest($"c{number}", number);
+        _client ??= ((ClerkWorkload)workload).AddGuest($"c{number}", number, GroupId.First);
         return _client;
     }
 

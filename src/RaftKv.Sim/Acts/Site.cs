@@ -248,7 +248,7 @@ internal sealed class Site
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,
         MaxBackoff = ElectionTimeout,
-        Observer = new ForeignCalls(Clients.Excuse),
+        Sending = write => Clients.Excuse(write.Request),
     });
 
     /// <summary>Lets the next node on a machine start with the usual options, as a part of a cluster.</summary>

@@ -6,27 +6,15 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>coverage</c>: runs a sweep, and says which code it does not reach.</summary>
 internal static class CoverageCommand
 {
-    public static Option<string> SeedsOption() => new("--seeds")
-    {
-        Description = "The first and the last seed.",
-        HelpName = "A..B",
-        DefaultValueFactory = _ => "1..1000",
-    };
-
     public static Command Create()
     {
-        var seeds = SeedsOption();
+        var seeds = TextOption.Seeds("1..1000");
         var focus = SweepCommand.FocusOption(ClusterScenario.Instance);
-        var unreached = new Option<string?>("--unreached")
-        {
-            Description = "Write the file and line of each place that no seed has reached to this file.",
-            HelpName = "FILE",
-        };
-        var require = new Option<string?>("--require")
-        {
-            Description = "Fail if a folder is below its share in this file. Each line has a folder and a percentage.",
-            HelpName = "FILE",
-        };
+        var unreached = TextOption.Of(
+            "--unreached", "FILE", "Write the file and line of each place that no seed has reached to this file.");
+        var require = TextOption.Of(
+            "--require", "FILE",
+            "Fail if a folder is below its share in this file. Each line has a folder and a percentage.");
         var command = new Command("coverage", "Run many seeds, and say how much of the store's code they reach.")
         {
             seeds, focus, unreached, require,
@@ -34,7 +22,7 @@ internal static class CoverageCommand
         command.SetAction(parsed =>
         {
             var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
-            if (ProbedSimulator.RangeOrComplain(parsed.GetRequiredValue(seeds), error) is not { } range)
+            if (ProbedSimulator.RangeOrComplain(parsed.GetValue(seeds)!, error) is not { } range)
                 return ExitCode.WrongUsage;
             if (!SweepCommand.HasSeeds(ClusterScenario.Instance, range, parsed.GetValue(focus), error))
                 return ExitCode.WrongUsage;

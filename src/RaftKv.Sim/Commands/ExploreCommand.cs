@@ -25,12 +25,10 @@ internal static class ExploreCommand
         var depth = NumberOption.Count(
             "--depth", "First run all schedules with up to this many deviations.", 0, MostDepth, usual: 1);
         var seed = NumberOption.Count("--seed", "Another seed gives another search.", 0, int.MaxValue, usual: 1);
-        var page = new Option<string>("--output", "-o")
-        {
-            Description = "Where to write the page of a finding. Its schedule is written beside it.",
-            HelpName = "FILE",
-            DefaultValueFactory = _ => "failures/explore.html",
-        };
+        var page = TextOption.Of(
+            "--output", "FILE", "Where to write the page of a finding. Its schedule is written beside it.",
+            usual: "failures/explore.html");
+        page.Aliases.Add("-o");
         var command = new Command("explore", "Search the consensus core alone for a schedule that violates a property.")
         {
             steps, depth, seed, page,
@@ -41,7 +39,7 @@ internal static class ExploreCommand
             var explorer = new Explorer((ulong)parsed.GetValue(seed), parsed.GetValue(steps));
             var isComplete = Search(explorer, parsed.GetValue(depth), parsed.GetValue(steps), output);
             return explorer.Finding is { } finding
-                ? Report(finding, parsed.GetRequiredValue(page), output)
+                ? Report(finding, parsed.GetValue(page)!, output)
                 : Conclude(isComplete, output);
         });
         return command;

@@ -24,41 +24,19 @@ internal static class RunCommand
         {
             Description = "The compiled program, such as MyService.dll, or a .json file with several services.",
         };
-        var nodes = new Option<int>("--nodes")
-        {
-            Description = "The number of hosts that run it: node1, node2, …",
-            HelpName = "N",
-            DefaultValueFactory = _ => 3,
-            CustomParser = NumberOption.Parser("--nodes", 1, 100),
-        };
-        var seeds = new Option<string>("--seeds")
-        {
-            Description = "The first and the last seed.",
-            HelpName = "A..B",
-            DefaultValueFactory = _ => "1..100",
-        };
-        var client = new Option<string?>("--client")
-        {
-            Description = "A program that uses the others from the host \"client\". It must end with exit code 0.",
-            HelpName = "DLL",
-        };
-        var arguments = new Option<string>("--args")
-        {
-            Description = "The arguments of all programs. {i} becomes the number of the node (0 for the client), "
-                + "{n} the number of nodes.",
-            HelpName = "TEXT",
-            DefaultValueFactory = _ => "",
-        };
-        var clientArguments = new Option<string?>("--client-args")
-        {
-            Description = "The arguments of the client. Default: those of --args.",
-            HelpName = "TEXT",
-        };
-        var setup = new Option<string?>("--setup")
-        {
-            Description = "Arguments with which each node runs its program once before the first start.",
-            HelpName = "TEXT",
-        };
+        var nodes = NumberOption.Count("--nodes", "The number of hosts that run it: node1, node2, …", 1, 100, usual: 3);
+        var seeds = TextOption.Seeds("1..100");
+        var client = TextOption.Of(
+            "--client", "DLL",
+            "A program that uses the others from the host \"client\". It must end with exit code 0.");
+        var arguments = TextOption.Of(
+            "--args", "TEXT",
+            "The arguments of all programs. {i} becomes the number of the node (0 for the client), "
+                + "{n} the number of nodes.", usual: "");
+        var clientArguments = TextOption.Of(
+            "--client-args", "TEXT", "The arguments of the client. Default: those of --args.");
+        var setup = TextOption.Of(
+            "--setup", "TEXT", "Arguments with which each node runs its program once before the first start.");
         var environment = new Option<string[]>("--env")
         {
             Description = "An environment variable of all programs. Repeat the option for more.",
@@ -88,17 +66,11 @@ internal static class RunCommand
             DefaultValueFactory = _ => 20,
             CustomParser = NumberOption.Parser("--duration", 0.001, 1e6, "a number of seconds"),
         };
-        var targets = new Option<string?>("--targets")
-        {
-            Description = "The hosts that faults may hit, such as node1,client. Default: all but the client.",
-            HelpName = "HOSTS",
-        };
-        var history = new Option<string?>("--history")
-        {
-            Description = "A file that the client writes before it ends: a history of operations. It must be "
-                + "linearizable.",
-            HelpName = "PATH",
-        };
+        var targets = TextOption.Of(
+            "--targets", "HOSTS", "The hosts that faults may hit, such as node1,client. Default: all but the client.");
+        var history = TextOption.Of(
+            "--history", "PATH",
+            "A file that the client writes before it ends: a history of operations. It must be linearizable.");
         var maxLatency = new Option<long>("--max-latency")
         {
             Description = "The longest time that an operation of --history may take in a seed without faults, in the "
@@ -190,7 +162,7 @@ internal static class RunCommand
 
     /// <returns>The program with its nodes, or the services of a file; null after an error was written.</returns>
     private static ProgramOptions? ProgramsOf(
-        ParseResult parsed, string path, Option<int> nodes, Option<string> arguments, Option<string?> setup)
+        ParseResult parsed, string path, Option<int> nodes, Option<string?> arguments, Option<string?> setup)
     {
         if (!path.EndsWith(".json", StringComparison.OrdinalIgnoreCase))
             return new ProgramOptions

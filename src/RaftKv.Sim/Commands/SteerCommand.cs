@@ -14,14 +14,11 @@ internal static class SteerCommand
 
     public static Command Create()
     {
-        var seeds = CoverageCommand.SeedsOption();
+        var seeds = TextOption.Seeds("1..1000");
         var variants = NumberOption.Count(
             "--variants", "The number of variants that run after the seeds.", 0, MostVariants, usual: 1000);
-        var unreached = new Option<string?>("--unreached")
-        {
-            Description = "Write the places in the store that no run has reached to this file.",
-            HelpName = "FILE",
-        };
+        var unreached = TextOption.Of(
+            "--unreached", "FILE", "Write the places in the store that no run has reached to this file.");
         var command = new Command("steer", "Run many seeds, then vary those that reached rare situations or rare code.")
         {
             seeds, variants, unreached,
@@ -29,7 +26,7 @@ internal static class SteerCommand
         command.SetAction(parsed =>
         {
             var error = parsed.InvocationConfiguration.Error;
-            if (ProbedSimulator.RangeOrComplain(parsed.GetRequiredValue(seeds), error) is not { } range)
+            if (ProbedSimulator.RangeOrComplain(parsed.GetValue(seeds)!, error) is not { } range)
                 return ExitCode.WrongUsage;
             // Open it first, so that a wrong name does not cost a whole search.
             using var list = parsed.GetValue(unreached) is { } file ? File.CreateText(file) : TextWriter.Null;

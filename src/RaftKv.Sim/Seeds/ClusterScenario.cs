@@ -5,28 +5,20 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
-internal sealed class ClusterScenario : Scenario<SeedConfiguration>
+/// <param name="tested">The class that all seeds host; null: they test the store.</param>
+/// <param name="watch">Gets each cluster before it starts. It must not change the run.</param>
+internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimWorld, SimCluster>? watch = null)
+    : Scenario<SeedConfiguration>
 {
     /// <summary>One in this many seeds with plain Clerks hosts a class instead.</summary>
     private const int SeedsPerClass = 16;
 
-    private readonly ClassUnderTest? _tested;
-    private readonly Action<SimWorld, SimCluster>? _watch;
-
-    /// <param name="tested">The class that all seeds host; null: they test the store.</param>
-    /// <param name="watch">Gets each cluster before it starts. It must not change the run.</param>
-    public ClusterScenario(ClassUnderTest? tested = null, Action<SimWorld, SimCluster>? watch = null)
-    {
-        _tested = tested;
-        _watch = watch;
-    }
-
     public static ClusterScenario Instance { get; } = new();
 
-    internal override string Name => _tested?.Class.Name ?? "cluster";
+    internal override string Name => tested?.Class.Name ?? "cluster";
 
     internal override string Command =>
-        _tested is null && !IsOtherSimulator ? "dotnet run --project src/RaftKv.Sim --" : base.Command;
+        tested is null && !IsOtherSimulator ? "dotnet run --project src/RaftKv.Sim --" : base.Command;
 
     /// <summary>Whether this is a simulator outside the project, such as the tool or one with a planted bug.</summary>
     private static bool IsOtherSimulator =>
@@ -36,7 +28,7 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses =>
-        _tested is null ? ["consensus", "etcd", "operations", "operator"] : [];
+        tested is null ? ["consensus", "etcd", "operations", "operator"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -66,21 +58,21 @@ internal sealed class ClusterScenario : Scenario<SeedConfiguration>
     protected override SeedConfiguration Draw(IDecisions choose)
     {
         var drawn = SeedKinds.Draw(choose);
-        while (_tested is not null && FocusOf(drawn) != "consensus")
+        while (tested is not null && FocusOf(drawn) != "consensus")
             drawn = SeedKinds.Draw(choose);
         var hostsClass = FocusOf(drawn) == "consensus"
-            && (_tested is not null || choose.Choose("class", SeedsPerClass) == 0);
+            && (tested is not null || choose.Choose("class", SeedsPerClass) == 0);
         if (hostsClass)
             drawn = drawn with { HostsClass = true };
-        return _tested is null ? CommonConditions.Draw(drawn, choose) : drawn;
+        return tested is null ? CommonConditions.Draw(drawn, choose) : drawn;
     }
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
         try
         {
-            var simulation = new Simulation(run, settings, _tested);
-            _watch?.Invoke(run.World, simulation.Cluster);
+            var simulation = new Simulation(run, settings, tested);
+            watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
         }
         finally

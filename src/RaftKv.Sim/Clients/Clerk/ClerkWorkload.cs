@@ -123,11 +123,11 @@ internal sealed class ClerkWorkload : IWorkload
     }
 
     /// <summary>Starts a client that runs only what it is told. Its answers are checked like all others.</summary>
-    public StoreClient AddGuest(string name, int number)
+    public StoreClient AddGuest(string name, int number, GroupId group)
     {
         var guest = new StoreClient(_world, _cluster, _configuration, name, number)
         {
-            Mix = _mixes[GroupId.First],
+            Mix = _mixes[group],
             IsAuditor = true,
         };
         _clients.Add(guest);
@@ -138,17 +138,10 @@ internal sealed class ClerkWorkload : IWorkload
     public Func<bool> Visit(string name)
     {
         var open = _mixes.Count;
-        foreach (var (group, mix) in _mixes)
+        foreach (var group in _mixes.Keys)
         {
             var host = group == GroupId.First ? name : $"{name}{group.Value}";
-            var auditor = new StoreClient(_world, _cluster, _configuration, host, 100 + _clients.Count)
-            {
-                Mix = mix,
-                IsAuditor = true,
-            };
-            _clients.Add(auditor);
-            auditor.Start();
-            auditor.Run(async job =>
+            AddGuest(host, 100 + _clients.Count, group).Run(async job =>
             {
                 await AuditAsync(job);
                 open--;

@@ -15,11 +15,7 @@ internal static class PlayCommand
         run.Arity = ArgumentArity.ZeroOrOne;
         run.Description = "The seed or schedule to open. Default: three servers, and no faults but yours.";
         string[] names = [.. Lesson.All.Select(each => each.Name)];
-        var lesson = new Option<string?>("--lesson")
-        {
-            Description = $"Begin with a lesson: {string.Join(", ", names)}.",
-            HelpName = "NAME",
-        };
+        var lesson = TextOption.Of("--lesson", "NAME", $"Begin with a lesson: {string.Join(", ", names)}.");
         lesson.AcceptOnlyFromAmong(names);
         var port = new Option<int>("--port")
         {
