@@ -44,7 +44,7 @@ internal sealed class OperatorActs
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
             (hasClerks ? 4 : 0, new RestoreActs(_site, _backups).Restore),
-            (hasClerks ? 4 : 0, recovery.Recover),
+            (4, recovery.Recover),
             (3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
@@ -56,7 +56,7 @@ internal sealed class OperatorActs
             // This act replaces the users, which the other clients need.
             (hasClerks && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
-            (hasClerks ? 4 * inUnrest : 0, () => unrest.During(recovery.Recover)),
+            (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
             (inUnrest, () => unrest.During(_backups.Save)),
         ];

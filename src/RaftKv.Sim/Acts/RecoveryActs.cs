@@ -15,8 +15,12 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
     public bool Recover()
     {
         var old = site.Cluster;
-        var survivors = site.Pick(old.Nodes, 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count)));
-        var (node, bump) = (survivors[0], site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump);
+        // The model of etcd knows one history. So for etcd's clients, all nodes survive and the revision stays.
+        var keepsAll = site.Clerks is null;
+        var count = keepsAll ? old.Nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count));
+        var survivors = site.Pick(old.Nodes, count);
+        var node = survivors[0];
+        var bump = keepsAll || site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump;
         site.Say($"loses all nodes but {string.Join(", ", survivors.Select(one => one.Address))}, and recovers the "
             + $"cluster on {node.Address} with bump {bump}");
         if (survivors.Length > 1 && site.Often("different logs"))

@@ -44,7 +44,7 @@ internal sealed class Site
 
     public IWorkload Clients { get; }
 
-    /// <summary>The clients, if they are Clerks. Only those can go on with a cluster that replaces theirs.</summary>
+    /// <summary>The clients, if they are Clerks. Only their model can follow a cluster that loses data.</summary>
     public ClerkWorkload? Clerks => Clients as ClerkWorkload;
 
     /// <inheritdoc cref="SimCluster.Machines"/>
@@ -114,7 +114,7 @@ internal sealed class Site
     public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
     {
         _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
-        Clerks!.FollowNewCluster(keepsRevisions);
+        Clerks?.FollowNewCluster(keepsRevisions);
         return Cluster;
     }
 

@@ -39,8 +39,8 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>Whether no server has taken the call, so that it certainly had no effect.</summary>
     public bool WasRefused { get; set; }
 
-    /// <summary>Whether the server may not know yet that its cluster has changed to etcd's flags.</summary>
-    public bool MayHaveOldClusterId { get; set; }
+    /// <summary>Tells the clusters of a run apart; null if the server may not know its cluster's id yet.</summary>
+    public ulong? Cluster { get; set; } = 0;
 
     /// <summary>Stands for the run of the server that has taken the call.</summary>
     public object? Process { get; set; }

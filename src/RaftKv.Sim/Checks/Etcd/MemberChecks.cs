@@ -24,7 +24,7 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
             // As in etcd, these may have no header.
             if (header.MemberId == 0 && response is DefragmentResponse or MoveLeaderResponse or SnapshotResponse)
                 continue;
-            var problem = (call.MayHaveOldClusterId ? null : Agree("the cluster's id", 0, header.ClusterId, call))
+            var problem = (call.Cluster is { } of ? Agree("the cluster's id", (long)of, header.ClusterId, call) : null)
                 ?? Agree("its id", call.Server, header.MemberId, call)
                 ?? Agree("which server has that id", (long)header.MemberId, (ulong)call.Server, call)
                 ?? Problem(call, response, header);

@@ -55,7 +55,7 @@ internal sealed class EtcdMembers
             return null;
         var raft = port.Server.Replica.Raft;
         exchange.Server = raft.Id.Value;
-        exchange.MayHaveOldClusterId = _changesToEtcdFlags && !raft.ConfigurationAt(raft.CommitIndex).HasNotes;
+        exchange.Cluster = ClusterOf(raft);
         exchange.Process = port.Services;
         var before = port.Snapshots;
         var call = new ServedCall(client, port.Loop, _settings.Window)
@@ -89,6 +89,15 @@ internal sealed class EtcdMembers
     {
         if (address.Contains(':', StringComparison.Ordinal))
             throw new FormatException($"'{address}' has a port.");
+    }
+
+    /// <summary>A recovery or a change to etcd's flags changes the id. A server learns that from its log.</summary>
+    private ulong? ClusterOf(Raft raft)
+    {
+        var members = raft.ConfigurationAt(raft.CommitIndex);
+        if (_cluster.Current.Groups[0].FirstState is not null)
+            return members.IsRestored ? members.Founding : null;
+        return _changesToEtcdFlags && !members.HasNotes ? null : 0;
     }
 
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
