@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Operator;
 
@@ -45,7 +44,7 @@ internal sealed class OperatorActs
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
             (hasClerks ? 4 : 0, new RestoreActs(_site, _backups).Restore),
-            (hasClerks ? 4 : 0, recovery.Recover),
+            (4, recovery.Recover),
             (3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
@@ -57,7 +56,7 @@ internal sealed class OperatorActs
             // This act replaces the users, which the other clients need.
             (hasClerks && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
-            (hasClerks ? 4 * inUnrest : 0, () => unrest.During(recovery.Recover)),
+            (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
             (inUnrest, () => unrest.During(_backups.Save)),
         ];
@@ -66,7 +65,7 @@ internal sealed class OperatorActs
     /// <summary>Runs the acts, ends the faults, and upgrades the nodes that are still old.</summary>
     public void Run()
     {
-        var foundsWithFlags = _settings.UsesEtcdFlags && _site.Protocol == ProtocolVersions.Supported.Newest;
+        var foundsWithFlags = _settings.UsesEtcdFlags && !_settings.ChangesToEtcdFlags();
         if (!foundsWithFlags)
             Found();
         _site.Health.Monitor.Start();

@@ -15,8 +15,12 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
     public bool Recover()
     {
         var old = site.Cluster;
-        var survivors = site.Pick(old.Nodes, 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count)));
-        var (node, bump) = (survivors[0], site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump);
+        // The model of etcd knows one history. So for etcd's clients, all nodes survive and the revision stays.
+        var keepsAll = site.Clerks is null;
+        var count = keepsAll ? old.Nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count));
+        var survivors = site.Pick(old.Nodes, count);
+        var node = survivors[0];
+        var bump = keepsAll || site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump;
         site.Say($"loses all nodes but {string.Join(", ", survivors.Select(one => one.Address))}, and recovers the "
             + $"cluster on {node.Address} with bump {bump}");
         if (survivors.Length > 1 && site.Often("different logs"))
@@ -74,7 +78,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         using var recovery = await ClusterRecovery.OpenAsync(
             SimCluster.ClusterId, node.Member, node.Options.Storage, platform.Disk, platform.Entropy);
         foreach (var group in recovery.Groups.ToArray())
-            await recovery.AddAsync(group, new KvStateMachine(new KvOptions()));
+            await recovery.AddAsync(group, new KvStateMachine(new KvOptions { Sizes = node.Options.KeyValue.Sizes }));
         await recovery.CompleteAsync();
     }
 
@@ -139,14 +143,14 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);
-            cluster.Groups[shard].FirstState = new FirstState(step, bump, log.Configuration.HighestId);
+            cluster.Groups[shard].FirstState = new FirstState(step, site.Sizes, bump, log.Configuration.HighestId);
             Promise.Restore.Require(
                 shard > 0 || found.HighestId >= log.Configuration.HighestId,
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");
         }
 
         foreach (var shard in found.Missing)
-            cluster.Groups[shard].FirstState = new FirstState(null, bump, default) { IsLost = true };
+            cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, bump, default) { IsLost = true };
         cluster.Nodes.Add(node);
         site.Serve(node);
     }

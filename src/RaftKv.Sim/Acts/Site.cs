@@ -44,7 +44,7 @@ internal sealed class Site
 
     public IWorkload Clients { get; }
 
-    /// <summary>The clients, if they are Clerks. Only those can go on with a cluster that replaces theirs.</summary>
+    /// <summary>The clients, if they are Clerks. Only their model can follow a cluster that loses data.</summary>
     public ClerkWorkload? Clerks => Clients as ClerkWorkload;
 
     /// <inheritdoc cref="SimCluster.Machines"/>
@@ -98,6 +98,8 @@ internal sealed class Site
 
     public TimeSpan ElectionTimeout => Configuration.ElectionTimeout;
 
+    public Sizes Sizes => Configuration.Sizes;
+
     /// <summary>An id that no node has had.</summary>
     public int NewId() => ++_lastId;
 
@@ -112,7 +114,7 @@ internal sealed class Site
     public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
     {
         _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
-        Clerks!.FollowNewCluster(keepsRevisions);
+        Clerks?.FollowNewCluster(keepsRevisions);
         return Cluster;
     }
 
@@ -246,7 +248,7 @@ internal sealed class Site
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,
         MaxBackoff = ElectionTimeout,
-        Observer = new ForeignCalls(Clients.Excuse),
+        Sending = write => Clients.Excuse(write.Request),
     });
 
     /// <summary>Lets the next node on a machine start with the usual options, as a part of a cluster.</summary>
