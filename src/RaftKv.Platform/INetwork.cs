@@ -21,6 +21,8 @@ public readonly record struct ConnectResult(IConnection? Connection, string? Pro
 {
     /// <summary>Whether the host has answered that nothing listens at the address. A time-out is no refusal.</summary>
     public bool IsRefused { get; init; }
+
+    internal TlsFault TlsFault { get; init; }
 }
 
 /// <summary>
@@ -43,6 +45,9 @@ public interface IConnection : IDisposable
 
     /// <summary>Bytes that wait to be sent because the peer reads too slowly; 0 if that is unknown.</summary>
     int UnsentBytes => 0;
+
+    /// <summary>Whether TLS is the cause. Valid when the connection has failed.</summary>
+    internal TlsFault TlsFault => TlsFault.None;
 
     /// <summary>Starts receiving. Called once, right after accept or connect.</summary>
     void Start(IConnectionHandler handler);

@@ -48,7 +48,11 @@ internal static class AddressRace
         if (failures.Count == 0)
             return new ConnectResult(null, "the name has no addresses");
         var problems = string.Join("; ", failures.Select(failure => failure.Problem).Distinct().Order());
-        return new ConnectResult(null, problems) { IsRefused = failures.TrueForAll(failure => failure.IsRefused) };
+        return new ConnectResult(null, problems)
+        {
+            IsRefused = failures.TrueForAll(failure => failure.IsRefused),
+            TlsFault = failures.Max(failure => failure.TlsFault),
+        };
     }
 
     private static async void Discard(Task<ConnectResult> loser)

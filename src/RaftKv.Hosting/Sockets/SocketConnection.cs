@@ -56,6 +56,9 @@ internal abstract class SocketConnection : IConnection
     /// <inheritdoc/>
     public int UnsentBytes => _tls is null ? _given.Bytes : _given.Bytes + _ready.Bytes;
 
+    /// <inheritdoc/>
+    public TlsFault TlsFault => HasPeerLeft && _awaitsFirstAnswer ? TlsFault.Mismatch : _tls?.Fault ?? TlsFault.None;
+
     /// <summary>Whether the peer has closed or reset the connection.</summary>
     public bool HasPeerLeft { get; private set; }
 

@@ -230,7 +230,7 @@ internal sealed partial class SocketNetwork(
             return new ConnectResult(dialled);
         dialled.Dispose();
         cancellationToken.ThrowIfCancellationRequested();
-        return new ConnectResult(null, problem);
+        return new ConnectResult(null, problem) { TlsFault = dialled.TlsFault };
     }
 
     private static IPEndPoint ResolveLocal(HostPort address) =>

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using RaftKv.Platform;
 using RaftKv.Rpc;
 
 namespace RaftKv.Hosting.Sockets;
@@ -17,14 +18,14 @@ internal readonly record struct TlsPeer(bool IsMember, string? Name = null)
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
 internal sealed class TlsHandshake(Certificates certificates)
 {
-    /// <summary>The beginning of each <see cref="Problem"/> with a certificate that the peer has shown.</summary>
-    public const string PeerCertificate = "the peer's certificate";
-
     /// <summary>The peer, as its certificate describes it.</summary>
     public TlsPeer Peer { get; private set; } = new(IsMember: certificates.Options.TrustsEverybody);
 
     /// <summary>Why this side refuses the peer's certificate; <see langword="null"/> if it does not.</summary>
     public string? Problem { get; private set; }
+
+    /// <summary>The cause, if the handshake fails.</summary>
+    public TlsFault Fault { get; private set; } = TlsFault.Mismatch;
 
     /// <summary>Whether this side has a certificate to show.</summary>
     public bool HasCertificate => certificates.Own is not null;
@@ -84,14 +85,16 @@ internal sealed class TlsHandshake(Certificates certificates)
 
         // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
         var verdict = certificates.Anchors.Judge(certificate, chain);
-        var problem = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None
+        var isForAnotherHost = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None;
+        var problem = isForAnotherHost
             ? "it is for another host name or address"
             : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
         if (!isServer && !HasAllowedName(certificate))
             problem ??= "its name is not among the allowed ones";
         if (problem is not null)
         {
-            Problem = Printable($"{PeerCertificate} ({certificate.Subject}) is refused: {problem}");
+            Problem = Printable($"the peer's certificate ({certificate.Subject}) is refused: {problem}");
+            Fault = verdict.HasExpired && !isForAnotherHost ? TlsFault.ExpiredCertificate : TlsFault.RefusedCertificate;
             return false;
         }
 

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using RaftKv.Platform;
 
 namespace RaftKv.Hosting.Sockets;
 
@@ -13,9 +14,13 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
     private SslStream? _stream;
     private bool _isDisposed;
     private string? _doubt;
+    private TlsFault _fault;
 
     /// <summary>The peer, as its certificate describes it. Valid after the handshake.</summary>
     public TlsPeer Peer { get; private set; }
+
+    /// <summary>Whether TLS is the cause, if the connection fails.</summary>
+    public TlsFault Fault => _doubt is null ? _fault : TlsFault.Mismatch;
 
     /// <summary>Whether the socket should be read now. If not, the peer has to wait.</summary>
     public bool WantsInput => _wire.IsWaiting;
@@ -60,6 +65,7 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
         catch (Exception exception) when (IsFailure(exception))
         {
             stream.Dispose();
+            _fault = handshake?.Fault ?? TlsFault.Mismatch;
             return handshake?.Problem ?? Describe(exception);
         }
     }

@@ -6,7 +6,11 @@ namespace RaftKv.Hosting.Sockets;
 /// <param name="Path">The certificate and its issuers up to the nearest anchor; empty if there is no anchor.</param>
 /// <param name="IsMember">Whether that anchor is a CA of the nodes.</param>
 /// <param name="Problem">Why the certificate is refused; <see langword="null"/> if it is valid.</param>
-internal sealed record TrustVerdict(IReadOnlyList<X509Certificate2> Path, bool IsMember, string? Problem);
+internal sealed record TrustVerdict(IReadOnlyList<X509Certificate2> Path, bool IsMember, string? Problem)
+{
+    /// <summary>Whether the problem is that a certificate on the path has expired.</summary>
+    public bool HasExpired { get; init; }
+}
 
 /// <summary>
 /// The certificates in the CA files. Each is a trust anchor, whether it is a root or an intermediate CA. The nearest
@@ -16,9 +20,6 @@ internal sealed record TrustVerdict(IReadOnlyList<X509Certificate2> Path, bool I
 /// <param name="clients">The CAs of the clients; empty if they need no certificate.</param>
 internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certificate2Collection clients)
 {
-    /// <summary>The end of the reason for refusing a certificate whose time is over.</summary>
-    public const string HasExpired = "has expired";
-
     /// <summary>The runtime trusts only roots, so it reports one of these for an anchor that is no root.</summary>
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
@@ -62,13 +63,21 @@ internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certi
             .. elements[nearest].ChainElementStatus.Where(status => (status.Status & ~NoRoot) != 0),
             .. chain.ChainStatus.ExceptBy(ofElements, status => status.Status),
         ];
-        return new TrustVerdict(path, IsAmong(members, path[^1]), faults.Length == 0 ? null : Describe(path, faults));
+        var verdict = new TrustVerdict(path, IsAmong(members, path[^1]), null);
+        return faults.Length == 0 ? verdict : Refuse(verdict, faults);
     }
 
-    private static string Describe(X509Certificate2[] path, X509ChainStatus[] faults) =>
-        Array.Find(path, each => each.NotAfter.ToUniversalTime() < DateTime.UtcNow) is { } old
-            ? $"{(ReferenceEquals(old, path[0]) ? "it" : $"its issuer ({old.Subject})")} {HasExpired}"
-            : string.Join(", ", faults.Select(status => status.StatusInformation.Trim().TrimEnd('.')).Distinct());
+    private static TrustVerdict Refuse(TrustVerdict verdict, X509ChainStatus[] faults)
+    {
+        if (verdict.Path.FirstOrDefault(each => each.NotAfter.ToUniversalTime() < DateTime.UtcNow) is { } old)
+        {
+            var which = ReferenceEquals(old, verdict.Path[0]) ? "it" : $"its issuer ({old.Subject})";
+            return verdict with { Problem = $"{which} has expired", HasExpired = true };
+        }
+
+        var reasons = faults.Select(status => status.StatusInformation.Trim().TrimEnd('.')).Distinct();
+        return verdict with { Problem = string.Join(", ", reasons) };
+    }
 
     private static bool HaveOneKey(X509Certificate2 left, X509Certificate2 right) =>
         left.GetPublicKey().AsSpan().SequenceEqual(right.GetPublicKey());

@@ -13,8 +13,6 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class NodeOptionsLoader
 {
-    private const string NotSet = " (not set)";
-
     /// <summary>All options. <see cref="NodeOptions"/> documents them.</summary>
     public static IReadOnlyList<PropertyInfo> All { get; } = typeof(NodeOptions).GetProperties();
 
@@ -46,7 +44,8 @@ internal static class NodeOptionsLoader
         Setting[] settings = [.. given, .. Variables.FromClients(given, warn ?? (_ => { }))];
         var options = Bind(settings);
         var problems = Problems(options, name => Origin(settings, name));
-        if (file is null && problems.Exists(problem => problem.Contains(NotSet, StringComparison.Ordinal)))
+        var invalid = Validate(options).Select(result => result.MemberNames.First());
+        if (file is null && invalid.Any(name => !settings.Any(setting => setting.IsOf(name))))
             problems.Add("No --config FILE is given.");
         return problems.Count == 0 ? options : throw new UsageException(problems);
     }
@@ -161,7 +160,7 @@ internal static class NodeOptionsLoader
     }
 
     private static string Origin(Setting[] settings, string name) =>
-        Array.FindLast(settings, setting => setting.IsOf(name)) is { } last ? $" ({last.Origin})" : NotSet;
+        Array.FindLast(settings, setting => setting.IsOf(name)) is { } last ? $" ({last.Origin})" : " (not set)";
 }
 
 /// <summary>Writes the options as JSON.</summary>

@@ -22,17 +22,18 @@ internal static class SettingsFile
             throw new UsageException($"{name} is a directory.");
         if (!File.Exists(file))
             throw new UsageException($"{name}: there is no such file.");
+        byte[] json = [];
         try
         {
-            using var json = new MemoryStream(Encoding.UTF8.GetBytes(Text(file)));
-            var sections = new ConfigurationBuilder().AddJsonStream(json).Build().GetChildren();
+            json = Encoding.UTF8.GetBytes(Text(file));
+            var sections = new ConfigurationBuilder().AddJsonStream(new MemoryStream(json)).Build().GetChildren();
             return [.. sections.SelectMany(Leaves).Select(leaf => new Setting(leaf.Path, leaf.Value, origin))];
         }
         catch (Exception exception) when (exception
             is IOException or UnauthorizedAccessException or JsonException or FormatException
             or InvalidOperationException)
         {
-            throw new UsageException($"{name}: {Words(exception)}");
+            throw new UsageException($"{name}: {Words(exception, json)}");
         }
     }
 
@@ -56,17 +57,37 @@ internal static class SettingsFile
     }
 
     /// <summary>The message of an error. Lines and columns count from 1, as in editors.</summary>
-    private static string Words(Exception exception)
+    private static string Words(Exception exception, byte[] json)
     {
         if (exception is not JsonException { LineNumber: { } line, BytePositionInLine: { } column })
             return exception.Message;
         var message = exception.Message;
-        // This message of the parser quotes the whole rest of the file.
-        if (message.Contains("is an invalid JSON literal", StringComparison.Ordinal))
+        // For a word that only begins like true, false or null, the parser quotes the whole rest of the file.
+        var token = json.AsSpan(EndOfValidTokens(json)).TrimStart(" \t\n,"u8);
+        var tokenColumn = json.Length - token.Length - json.AsSpan(..^token.Length).LastIndexOf((byte)'\n') - 1;
+        if (token is [(byte)'t' or (byte)'f' or (byte)'n', ..] && column > tokenColumn)
             message = "this is not JSON. Names and text need double quotes.";
         foreach (var position in (string[])[" Path: ", " LineNumber: "])
             if (message.IndexOf(position, StringComparison.Ordinal) is >= 0 and var start)
                 message = message[..start];
         return $"line {line + 1}, column {column + 1}: {message}";
+    }
+
+    private static int EndOfValidTokens(byte[] json)
+    {
+        var reader = new Utf8JsonReader(
+            json, new JsonReaderOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Allow });
+        var end = 0;
+        try
+        {
+            while (reader.Read())
+                end = (int)reader.BytesConsumed;
+        }
+        catch (JsonException)
+        {
+            // The caller has this error already.
+        }
+
+        return end;
     }
 }

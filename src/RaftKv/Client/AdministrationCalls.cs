@@ -26,7 +26,7 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
             { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected } or { Reply: not null } =>
                 throw new ClerkRefusedException(
                     result.Reason ?? result.Reply!.Detail ?? $"it answered {result.Reply.Status}"),
-            _ => throw new ClerkUnavailableException(result.Reason!),
+            _ => throw new ClerkUnavailableException(result.Reason!) { TlsFault = result.TlsFault },
         };
     }
 

@@ -1,7 +1,13 @@
+using RaftKv.Platform;
+
 namespace RaftKv.Client;
 
 /// <summary>An operation of a <see cref="Clerk"/> failed.</summary>
-public abstract class ClerkException(string message, Exception? inner) : Exception(message, inner);
+public abstract class ClerkException(string message, Exception? inner) : Exception(message, inner)
+{
+    /// <summary>Whether a server's status is unknown because of TLS.</summary>
+    internal TlsFault TlsFault { get; init; }
+}
 
 /// <summary>
 /// The cluster rejected the command, for example because it is too large. It was not and will not be applied.

@@ -61,6 +61,9 @@ public sealed record ServerStatus(
     /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>Whether a member's memory limits the store, so that a larger quota does not help.</summary>
+    internal bool IsShortOfMemory { get; init; }
+
     /// <summary>The life of the cluster to which the server is bound; 0 if it is unknown.</summary>
     internal ulong Life { get; init; }
 

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Platform;
 
 namespace RaftKv.Maintenance;
 
@@ -79,8 +80,13 @@ internal class ClusterStatus
         };
     }
 
-    /// <summary>Whether a server has not answered because others refuse its certificate.</summary>
-    protected virtual bool HasBadCertificate(ServerAnswer answer) => false;
+    /// <summary>
+    /// Whether a server has not answered because others refuse its certificate. A certificate must name the address of
+    /// its member, but no other address that a client uses.
+    /// </summary>
+    private bool HasBadCertificate(ServerAnswer answer) => answer.Failure?.TlsFault == TlsFault.ExpiredCertificate
+        || (answer.Failure?.TlsFault == TlsFault.RefusedCertificate
+            && Members.Members.Any(member => member.Address == answer.Address));
 
     /// <summary>The nodes with a fault that does not heal by itself. A node that is only down has none.</summary>
     private string[] Unhealthy() =>

@@ -20,7 +20,7 @@ internal sealed class ConnectAttempts : IDisposable
     private readonly ITimer _overdueTimer;
     private CancellationTokenSource? _current;
     private CancellationTokenSource? _overdue;
-    private string? _lateProblem;
+    private ConnectResult _lateResult;
 
     /// <param name="platform">The clock and the network.</param>
     /// <param name="address">The server's address.</param>
@@ -54,7 +54,7 @@ internal sealed class ConnectAttempts : IDisposable
         else if (attempt == _overdue)
         {
             TakeOverdue();
-            _lateProblem = result.Problem;
+            _lateResult = result;
             // The caller has already been told that this attempt failed.
             if (result.Connection is null)
                 return;
@@ -92,7 +92,8 @@ internal sealed class ConnectAttempts : IDisposable
         }
 
         var problem = $"name look-up, TCP and TLS took more than {_timeout.TotalMilliseconds} ms";
-        _ended(new ConnectResult(null, _lateProblem is null ? problem : $"{problem}; before that: {_lateProblem}"));
+        var earlier = _lateResult.Problem is null ? "" : $"; before that: {_lateResult.Problem}";
+        _ended(new ConnectResult(null, problem + earlier) { TlsFault = _lateResult.TlsFault });
     }
 
     private void OnOverdueTimeout()
@@ -106,7 +107,7 @@ internal sealed class ConnectAttempts : IDisposable
         TakeCurrent()?.Cancel();
         TakeOverdue()?.Cancel();
         _overdueTimeout.Reset();
-        _lateProblem = null;
+        _lateResult = default;
     }
 
     private CancellationTokenSource? TakeCurrent()

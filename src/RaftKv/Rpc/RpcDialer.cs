@@ -117,7 +117,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Closed(string reason) => Fail(reason);
+    public void Closed(string reason) => Fail(reason, tlsFault: _connection?.TlsFault ?? TlsFault.None);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -133,7 +133,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         var (connection, problem) = result;
         if (connection is null)
         {
-            Fail($"unreachable: {problem}", isNotListening: result.IsRefused);
+            Fail($"unreachable: {problem}", isNotListening: result.IsRefused, tlsFault: result.TlsFault);
             return;
         }
         _connection = connection;
@@ -214,13 +214,15 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         return kept;
     }
 
-    private void Fail(string reason, RpcOutcome outcome = RpcOutcome.NotSent, bool isNotListening = false)
+    private void Fail(
+        string reason, RpcOutcome outcome = RpcOutcome.NotSent, bool isNotListening = false,
+        TlsFault tlsFault = TlsFault.None)
     {
         if (IsReady)
             outcome = RpcOutcome.ConnectionLost;
         Reset();
         _retryAt = Deadline.After(_platform.Time, _backoff.Next());
-        _lastFailure = RpcResult.Failed(outcome, reason);
+        _lastFailure = RpcResult.Failed(outcome, reason) with { TlsFault = tlsFault };
         RpcLog.ConnectionFailed(_logger, _address, reason);
         (IsNotListening, _failedAt) = (isNotListening, _platform.Time.GetTimestamp());
         _owner.Lost(_lastFailure);

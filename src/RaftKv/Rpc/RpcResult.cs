@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 
 namespace RaftKv.Rpc;
 
@@ -38,6 +39,9 @@ internal readonly record struct RpcResult(RpcOutcome Outcome, KvReply? Reply, st
 {
     /// <summary>The response of a service that answers with any bytes.</summary>
     public ReadOnlyMemory<byte> Body { get; init; }
+
+    /// <summary>Whether the connection has failed because of TLS.</summary>
+    public TlsFault TlsFault { get; init; }
 
     /// <summary>A call with a response.</summary>
     public static RpcResult Replied(KvReply reply) => new(RpcOutcome.Replied, reply, null);

@@ -192,6 +192,7 @@ internal static class ReplyCodec
         MaxSessions = server.MaxSessions,
         Faults = { server.Faults },
         Warnings = { server.Warnings },
+        IsShortOfMemory = server.IsShortOfMemory,
         Life = server.Life,
         Release = server.Release,
     };
@@ -233,6 +234,7 @@ internal static class ReplyCodec
             MaxSessions = message.MaxSessions,
             Faults = [.. message.Faults],
             Warnings = [.. message.Warnings],
+            IsShortOfMemory = message.IsShortOfMemory,
             Life = message.Life,
             Release = message.Release,
         };

@@ -54,6 +54,8 @@ public sealed class SettingsTests : IDisposable
     [InlineData(Plain, "iso-8859-1", "line 2 is not UTF-8")]
     [InlineData(" \n", "utf-8", "the file is empty")]
     [InlineData("name: a\ndata-dir: b", "utf-8", "line 1, column 2: this is not JSON")]
+    [InlineData("{ \"Id\": 1, // one\n \"ClusterId\": /* a */ test }", "utf-8", "line 2, column 24: this is not JSON")]
+    [InlineData("{ name: 1 }", "utf-8", "line 1, column 3: 'n' is an invalid start of a property name")]
     [InlineData("""{ "Id": 1, "id": 2 }""", "utf-8", "duplicate key")]
     [InlineData("""{ "Members": "a:1,b:1" }""", "utf-8", "Members must have an address for each id")]
     [InlineData("""{ "HttpPort": "" }""", "utf-8", "HttpPort must be a whole number, but is ''")]

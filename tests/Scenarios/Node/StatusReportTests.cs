@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Node.Commands;
+using RaftKv.Platform;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -147,7 +148,7 @@ public sealed class StatusReportTests
         {
             StoreBytes = 90 << 10,
             MaxStoreBytes = 100 << 10,
-            Warnings = ["delete keys, or give that node more memory. A larger quota does not help"],
+            IsShortOfMemory = true,
         });
         Assert.Equal("node 1: the store takes 90 of 100 KiB (90 % of the quota)", _report.Remarks().First());
     }
@@ -245,14 +246,15 @@ public sealed class StatusReportTests
     }
 
     [Theory]
-    [InlineData("c:1", "it is for another host name or address", true)]
-    [InlineData("c:1", "its issuer (CN=other) is not among the trusted CAs", true)]
-    [InlineData("alias:1", "it is for another host name or address", false)]
+    [InlineData("c:1", nameof(TlsFault.RefusedCertificate), true)]
+    [InlineData("alias:1", nameof(TlsFault.RefusedCertificate), false)]
+    [InlineData("alias:1", nameof(TlsFault.ExpiredCertificate), true)]
+    [InlineData("c:1", nameof(TlsFault.Mismatch), false)]
     public void A_refused_certificate_is_a_fault_at_the_address_of_a_member(string address, string why, bool isFault)
     {
         Answer("a:1", Server(1, Role.Leader));
         Answer("b:1", Server(2, Role.Follower));
-        Fail(address, $"the peer's certificate (CN=c) is refused: {why}");
+        Fail(address, "the peer's certificate (CN=it has expired) is refused", Enum.Parse<TlsFault>(why));
         Assert.Equal(isFault, _report.Problem() is not null);
     }
 
@@ -262,6 +264,6 @@ public sealed class StatusReportTests
 
     private void Answer(string address, ServerStatus status) => _report.Add([new ServerAnswer(address, status, null)]);
 
-    private void Fail(string address, string why) =>
-        _report.Add([new ServerAnswer(address, null, new ClerkUnavailableException(why))]);
+    private void Fail(string address, string why, TlsFault tlsFault = TlsFault.None) =>
+        _report.Add([new ServerAnswer(address, null, new ClerkUnavailableException(why) { TlsFault = tlsFault })]);
 }

@@ -19,6 +19,8 @@ internal sealed class MemoryNetwork : INetwork
     /// <summary>Why an attempt at an address without a listener fails.</summary>
     public string Problem { get; set; } = "nobody listens";
 
+    public TlsFault TlsFault { get; set; }
+
     public IDisposable Listen(string address, Action<IConnection> accept)
     {
         _listeners.Add(address, accept);
@@ -35,7 +37,7 @@ internal sealed class MemoryNetwork : INetwork
                 return new ConnectResult(null, "held");
         }
         if (!_listeners.TryGetValue(address, out var accept))
-            return new ConnectResult(null, Problem);
+            return new ConnectResult(null, Problem) { TlsFault = TlsFault };
         var (near, far) = (new MemoryConnection(address), new MemoryConnection("dialler"));
         (near.Other, far.Other) = (far, near);
         Dialled.Add(near);

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
 using Xunit;
@@ -35,12 +36,14 @@ public sealed class NewMemberCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Connection refused", "start it with `serve --join`")]
-    [InlineData("the peer's certificate (CN=n) is refused: it is for another host", "its options for TLS")]
-    [InlineData("TLS failed: a corrupted frame was received", "its options for TLS")]
-    public void The_advice_fits_the_failure(string problem, string advice)
+    [InlineData("Connection refused", nameof(TlsFault.None), "start it with `serve --join`")]
+    [InlineData("name look-up, TCP and TLS took more than 1 ms", nameof(TlsFault.None), "start it with `serve --join`")]
+    [InlineData("it is for another host", nameof(TlsFault.RefusedCertificate), "its options for TLS")]
+    [InlineData("a corrupted frame was received", nameof(TlsFault.Mismatch), "its options for TLS")]
+    public void The_advice_fits_the_failure(string problem, string fault, string advice)
     {
         _world.Network.Problem = problem;
+        _world.Network.TlsFault = Enum.Parse<TlsFault>(fault);
         Assert.EndsWith(advice, Check(1, "nowhere")!.Detail, StringComparison.Ordinal);
     }
 

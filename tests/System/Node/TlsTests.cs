@@ -4,6 +4,7 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Scenarios.Rpc;
 using Xunit;
@@ -50,6 +51,7 @@ public sealed class TlsTests : IDisposable
         var result = await CallAsync(_certificates.Clients with { CaFile = other.Clients.CaFile });
         Assert.Equal(RpcOutcome.NotSent, result.Outcome);
         Assert.Contains("the peer's certificate (CN=RaftKv node) is refused", result.Reason);
+        Assert.Equal(TlsFault.RefusedCertificate, result.TlsFault);
     }
 
     [Fact]
@@ -87,6 +89,7 @@ public sealed class TlsTests : IDisposable
         var result = await CallAsync(old.Clients);
         Assert.Equal(RpcOutcome.NotSent, result.Outcome);
         Assert.Contains("expired", result.Reason, StringComparison.OrdinalIgnoreCase);
+        Assert.Equal(TlsFault.ExpiredCertificate, result.TlsFault);
     }
 
     [Fact]
@@ -149,7 +152,9 @@ public sealed class TlsTests : IDisposable
             await ServeAsync();
         else
             await ServeAsync(Host(tls: null), _ => { });
-        Assert.EndsWith(hint, (await CallAsync(isServer ? null : _certificates.Clients)).Reason);
+        var result = await CallAsync(isServer ? null : _certificates.Clients);
+        Assert.EndsWith(hint, result.Reason);
+        Assert.Equal(TlsFault.Mismatch, result.TlsFault);
     }
 
     [Fact]
@@ -164,6 +169,7 @@ public sealed class TlsTests : IDisposable
 
         Assert.Contains("may require a client certificate", without.Reason);
         Assert.Contains("may refuse this side's certificate", foreign.Reason);
+        Assert.Equal(TlsFault.Mismatch, foreign.TlsFault);
     }
 
     [Fact]

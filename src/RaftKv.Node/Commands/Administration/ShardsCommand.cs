@@ -71,7 +71,7 @@ internal static class ShardsCommand
         if (status is null)
             throw new ClerkUnavailableException(
                 $"Node {node.Id} does not answer at {node.Address} ({failure!.Message}); "
-                + $"{NewMemberCheck.Advice(failure.Message)}.");
+                + $"{NewMemberCheck.Advice(failure.TlsFault)}.");
         if (status.Id.Value != node.Id)
             throw new KvRejectedException($"{status.Id.Name} is at {node.Address}, not node {node.Id}.");
     }

@@ -26,9 +26,7 @@ internal static class StatusRemarks
         if (server.Role != Role.Leader || server.MaxStoreBytes == 0)
             yield break;
         var percent = 100 * server.StoreBytes / server.MaxStoreBytes;
-        var lacksMemory = server.Warnings.Any(
-            warning => warning.EndsWith(MemoryGuard.QuotaDoesNotHelp, StringComparison.Ordinal));
-        var advice = percent < 80 || lacksMemory
+        var advice = percent < 80 || server.IsShortOfMemory
             ? ""
             : "; delete keys, or raise MaxStoreMegabytes (--quota-backend-bytes) on every node";
         var (unit, name) = server.MaxStoreBytes >= 1 << 20 ? (1 << 20, "MiB") : (1 << 10, "KiB");

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using RaftKv.Consensus;
-using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
 
 namespace RaftKv.Node.Commands;
@@ -42,12 +41,6 @@ internal sealed class StatusReport : ClusterStatus
             Problem(), Leader?.Id.Value, [.. Answers.OrderBy(Id).Select(Describe)], [.. Remarks()]);
         return JsonSerializer.Serialize(document, StatusDocumentJson.Default.StatusDocument);
     }
-
-    /// <summary>A certificate must name the address of its member, but no other address that a client uses.</summary>
-    protected override bool HasBadCertificate(ServerAnswer answer) => answer.Failure?.Message is { } why
-        && (why.Contains(TrustAnchors.HasExpired, StringComparison.Ordinal)
-            || (why.Contains(TlsHandshake.PeerCertificate, StringComparison.Ordinal)
-                && Members.Members.Any(member => member.Address == answer.Address)));
 
     private static string Aligned(string cell, int column, int[] widths, string[] row)
     {

@@ -385,11 +385,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Whether a request must wait until the store keeps history.</summary>
     private bool LacksHistory(KvRequest request) => !StateMachine.HasHistory && request.NeedsHistory;
 
-    private ServerStatus Describe(ServerStatus status) => status with
+    private ServerStatus Describe(ServerStatus status) => Memory.WithWarning(status) with
     {
-        Warnings = status.Role == Role.Leader && Memory.Warning() is { } warning
-            ? [.. status.Warnings, warning]
-            : status.Warnings,
         StoreBytes = UsedBytes,
         MaxStoreBytes = _options.Limits.MaxStoreBytes,
         Sessions = StateMachine.SessionCount,

@@ -13,9 +13,6 @@ namespace RaftKv.Server;
 /// <param name="options">The options of the store.</param>
 internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 {
-    /// <summary>The end of <see cref="Warning"/>.</summary>
-    public const string QuotaDoesNotHelp = "A larger quota does not help";
-
     /// <summary>A history that the leader compacts by itself gets this part of the store's memory.</summary>
     private const int HistoryPart = 7;
 
@@ -60,18 +57,21 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
     public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
 
-    /// <summary>A warning for the status while the memory is nearly full; otherwise <see langword="null"/>.</summary>
-    public string? Warning()
+    /// <summary>Adds a warning to a leader's status while the memory is nearly full.</summary>
+    public ServerStatus WithWarning(ServerStatus status)
     {
+        if (status.Role != Role.Leader)
+            return status;
         var (member, bytes) = Smallest();
         var share = MemoryAccount.StoreShareOf(bytes);
         var room = RoomBytes;
         if (bytes == 0 || room > share / 100 * (100 - WarningPercent))
-            return null;
-        return string.Create(
+            return status;
+        var warning = string.Create(
             CultureInfo.InvariantCulture,
             $"keys and short values fill {100 * (share - room) / share} % of the {share >> 20} MiB that {member.Name} "
-            + $"has for them; delete keys, or give that node more memory. {QuotaDoesNotHelp}");
+            + $"has for them; delete keys, or give that node more memory. A larger quota does not help");
+        return status with { Warnings = [.. status.Warnings, warning], IsShortOfMemory = true };
     }
 
     /// <summary>Logs that the memory is full, unless it has done so recently.</summary>

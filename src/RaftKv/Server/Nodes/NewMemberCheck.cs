@@ -44,10 +44,8 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
     }
 
     /// <summary>Advises the operator when a new node does not answer. If TLS has failed, the node runs.</summary>
-    public static string Advice(string failure) =>
-        failure.Contains("certificate", StringComparison.Ordinal) || failure.Contains("TLS", StringComparison.Ordinal)
-            ? "correct its certificate, or its options for TLS"
-            : "start it with `serve --join`";
+    public static string Advice(TlsFault fault) =>
+        fault == TlsFault.None ? "start it with `serve --join`" : "correct its certificate, or its options for TLS";
 
     private async Task<KvReply?> AskAsync(RpcIdentity identity, MemberChange added, TimeSpan patience)
     {
@@ -62,7 +60,7 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
             // The node may be starting. The Clerk retries until its time-out.
             _ => new KvReply(
                 KvStatus.Busy,
-                $"{added.Id.Name} does not answer at {added.Address} ({result.Reason}); {Advice($"{result.Reason}")}"),
+                $"{added.Id.Name} does not answer at {added.Address} ({result.Reason}); {Advice(result.TlsFault)}"),
         };
     }
 }

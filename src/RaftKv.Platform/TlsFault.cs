@@ -1,0 +1,17 @@
+namespace RaftKv.Platform;
+
+/// <summary>What TLS has to do with a failed connection. A greater value says more about the cause.</summary>
+internal enum TlsFault : byte
+{
+    /// <summary>Nothing points at TLS.</summary>
+    None,
+
+    /// <summary>The handshake has failed, or the server has hung up before any answer.</summary>
+    Mismatch,
+
+    /// <summary>This side refuses the peer's certificate.</summary>
+    RefusedCertificate,
+
+    /// <summary>This side refuses the peer's certificate, because it or its issuer has expired.</summary>
+    ExpiredCertificate,
+}
