@@ -20,6 +20,16 @@ internal sealed class DataFiles(SimVolume volume, string directory)
             name => SnapshotHeader.TryParseName(name, out _, out _) || SegmentHeader.TryParseName(name, out _)),
     ];
 
+    /// <summary>Where the last valid batch of a log file lies; both are 0 if the file has none.</summary>
+    public static (int Start, int End) LastBatchIn(string name, byte[] file)
+    {
+        if (!SegmentHeader.TryParseName(name, out var sequence))
+            return (0, 0);
+        var header = SegmentHeader.Decode(file, name, sequence, SegmentHeader.OwnerOf(file, name), out var checksum);
+        var batches = StoredBatch.ReadAll(file, header, checksum);
+        return batches.Select(batch => ((int)batch.Header.Offset, (int)batch.Header.End)).LastOrDefault();
+    }
+
     /// <summary>Whether a file exists, and a power loss would leave it as it is.</summary>
     public bool IsDurable(string name) => volume.IsDurable(_prefix + name);
 

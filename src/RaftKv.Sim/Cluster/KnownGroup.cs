@@ -25,6 +25,9 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
     /// <summary>Occurs on every server for every command that it applies, also for a second time.</summary>
     public event Action<LogIndex, KvCommand, KvResult>? CommandApplied;
 
+    /// <summary>Occurs on the loop of each server that has started.</summary>
+    public event Action<KvServer>? ServerStarted;
+
     /// <summary>Occurs when the first server has started with the <see cref="FirstState"/>.</summary>
     public event Action<LogStep>? Inherited;
 
@@ -100,6 +103,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
 
         _replicas[raft.Id] = watch;
         Advance(raft.Snapshot.Index, server);
+        ServerStarted?.Invoke(server);
     }
 
     private void Begin(Raft first)

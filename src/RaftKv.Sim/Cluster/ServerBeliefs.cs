@@ -13,38 +13,42 @@ namespace RaftKv.Sim;
 /// </summary>
 internal sealed class ServerBeliefs
 {
-    private const string Truth = "what a server believes is true";
+    public const string Truth = "what a server believes is true";
+
+    private const int EntriesBetweenReports = 32;
 
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
     private readonly Machine _machine;
     private readonly KvServer _server;
-    private readonly KvServerOptions _options;
+    private readonly ServerReports? _reports;
     private readonly LogIndex _committedAtStart;
     private SnapshotId _snapshot;
     private int _commandsWithoutSnapshot;
     private ulong? _usersDigest;
 
-    private ServerBeliefs(SimWorld world, SimCluster cluster, Machine machine, KvServer server, KvServerOptions options)
+    private ServerBeliefs(SimWorld world, SimCluster cluster, Machine machine, KvServer server, bool inspects)
     {
         _world = world;
         _cluster = cluster;
         _machine = machine;
         _server = server;
-        _options = options;
+        _reports = inspects ? ServerReports.Follow(machine, server) : null;
         _committedAtStart = cluster.Checks.LastCommitted;
+        server.StateMachine.Applied += (index, _, _) => Check(index);
     }
 
-    /// <summary>Checks the first group's servers from now on, and each deletion of a shard.</summary>
-    public static void Watch(SimWorld world, SimCluster cluster)
+    /// <summary>Checks the servers of all groups from now on, and each deletion of a shard.</summary>
+    public static void Watch(SimWorld world, SimCluster cluster, bool inspects)
     {
-        cluster.ServerStarted += (host, server, options, _) =>
+        // The first group waits for the start of its node, so that it is checked after its users have been read.
+        cluster.ServerStarted += (host, server, _, _) =>
         {
-            if (cluster.ServerOn(host) is null)
-                return;
-            var beliefs = new ServerBeliefs(world, cluster, cluster.Machines[host], server, options);
-            server.StateMachine.Applied += (index, _, _) => beliefs.Check(index);
+            if (cluster.ServerOn(host) is not null)
+                new ServerBeliefs(world, cluster, cluster.Machines[host], server, inspects).CheckEndOfLog();
         };
+        cluster.FurtherServerStarted += (machine, server) =>
+            _ = new ServerBeliefs(world, cluster, machine, server, inspects);
         Moments.Listener += moment =>
         {
             if (moment == Moment.ShardLeaves)
@@ -78,8 +82,23 @@ internal sealed class ServerBeliefs
         CheckLogLength();
         if (_server.StateMachine.History.CanDrop)
             RequireCleanUp(looks: 2);
-        if (_server.Node.Access is ClerkAccess { Rules.Current: { } users })
+        if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })
             CheckUsers(applying, users);
+        if (applying.Value % EntriesBetweenReports == EntriesBetweenReports / 2)
+            _reports?.Check();
+    }
+
+    /// <summary>The next start tells a torn write from damage only if new batches were written over zeros.</summary>
+    private void CheckEndOfLog()
+    {
+        var files = _machine.Files;
+        var name = files.Names.Last(each => SegmentHeader.TryParseName(each, out _));
+        if (!files.IsDurable(name))
+            return;
+        var bytes = files.Read(name);
+        var end = DataFiles.LastBatchIn(name, bytes).End;
+        if (end > 0 && bytes.AsSpan(end).ContainsAnyExcept((byte)0))
+            throw Broken(Truth, $"takes {name} for empty after offset {end}, but it has the rest of a write there");
     }
 
     private void CheckNewSnapshot()
@@ -87,13 +106,14 @@ internal sealed class ServerBeliefs
         _snapshot = _server.Replica.Raft.Snapshot;
         _commandsWithoutSnapshot = 0;
         var files = _machine.Files;
-        if (!files.IsDurable(SnapshotHeader.FileName(_server.Group, _snapshot))
-            && !files.IsDurable(SnapshotHeader.FileName(_server.Group, _snapshot, isChanges: true)))
+        var stored = _server.Node.Options.StoredAs(_server.Group, _server.Replica.Raft.Id);
+        if (!files.IsDurable(SnapshotHeader.FileName(stored, _snapshot))
+            && !files.IsDurable(SnapshotHeader.FileName(stored, _snapshot, isChanges: true)))
             throw Broken(Truth, $"relies on snapshot {_snapshot}, which a power loss could remove");
 
         // Each other machine and a client may read one. Two more are in force and new, and two are being deleted.
         var most = _cluster.Machines.Count + 4;
-        var whole = files.WholeSnapshotsOf(_server.Group);
+        var whole = files.WholeSnapshotsOf(stored);
         if (whole > most)
             throw Broken(Leftovers.Bounds, $"has {whole} whole snapshots, but at most {most} can be in use");
     }
@@ -102,8 +122,8 @@ internal sealed class ServerBeliefs
     {
         _commandsWithoutSnapshot = _server.Replica.Snapshots.IsSaving ? 0 : _commandsWithoutSnapshot + 1;
         // With a percentage, the log may grow with the state. The snapshot begins after the command that is due.
-        var every = _options.Replica.SnapshotEveryEntries;
-        if (_options.Replica.SnapshotLogPercent == 0 && _commandsWithoutSnapshot > every + 1)
+        if (_machine.Node?.Options.Replica is { SnapshotLogPercent: 0, SnapshotEveryEntries: var every }
+            && _commandsWithoutSnapshot > every + 1)
             throw Broken(Leftovers.Bounds, $"has applied more than {every} commands without beginning a snapshot");
     }
 
@@ -113,7 +133,7 @@ internal sealed class ServerBeliefs
     /// </summary>
     private void RequireCleanUp(int looks) => _world.After(TimeSpan.FromTicks(1), () =>
     {
-        var canWork = _machine.Server == _server && !_machine.Host.IsPaused
+        var canWork = _machine.Server?.Node == _server.Node && !_machine.Host.IsPaused
             && _server.Replica is { IsStopped: false, Snapshots.IsStateWhole: true };
         if (!canWork || !_server.StateMachine.History.CanDrop)
             return;
@@ -129,7 +149,7 @@ internal sealed class ServerBeliefs
             throw Broken(Truth, $"trusts its users before entry {applying}, which was committed when it started");
         // Reading a value from the disk would change the run.
         var stored = _server.StateMachine.State.Store.Find(UserRules.Key);
-        if (_options.KeyValue.ValueMemory is not null || stored?.StateDigest == _usersDigest)
+        if (_machine.Node?.Options.KeyValue is not { ValueMemory: null } || stored?.StateDigest == _usersDigest)
             return;
         _usersDigest = stored?.StateDigest;
         if (StoredUsers.Parse(stored is null ? [] : stored.Value.Span) is { } actual && !actual.Equals(users))
@@ -137,5 +157,5 @@ internal sealed class ServerBeliefs
     }
 
     private InvariantViolationException Broken(string property, string problem) =>
-        new(property, $"{_machine.Address} {problem}");
+        new(property, $"{_machine.Address}{(_server.Group == GroupId.First ? "" : $" in {_server.Group}")} {problem}");
 }

@@ -55,6 +55,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
                 .Concat(clients.Select(Leftovers.OnClient)).FirstOrDefault(found => found is not null));
         if (world.Failure is null)
             RequireQuiet();
+        Require(ServerReports.Property, limit, "the last client has ended", () => cluster.Groups
+            .SelectMany(cluster.ServersOf).Select(server => ServerReports.ProblemAtRest(server, cluster))
+            .FirstOrDefault(found => found is not null));
     }
 
     private void RequireQuiet()

@@ -51,7 +51,12 @@ internal sealed class SimCluster
             .. Enumerable.Range(1, configuration.SideGroups).Select(id => new SideGroup(
                 world, configuration, new KnownGroup(world, Current, new GroupId(id), Situations), founding)),
         ];
+        foreach (var side in SideGroups)
+            Announce(side.Group, Current);
     }
+
+    /// <summary>Occurs when the server of a shard or of a side group has started.</summary>
+    public event Action<Machine, KvServer>? FurtherServerStarted;
 
     /// <summary>Occurs on a host's loop when its server has started. Gives its position among the hosts.</summary>
     public event Action<int, KvServer, KvServerOptions, NodePlatform>? ServerStarted;
@@ -106,6 +111,8 @@ internal sealed class SimCluster
         var cluster = new KnownCluster(_world, name, shards, _clusters, Situations);
         cluster.Groups[0].Checks.Elected += _ => Raise(Elected, cluster);
         cluster.Groups[0].Checks.Commits += _ => Raise(Commits, cluster);
+        foreach (var group in cluster.Groups.Skip(1))
+            Announce(group, cluster);
         return cluster;
     }
 
@@ -210,6 +217,9 @@ internal sealed class SimCluster
         if (cluster == Current && machine is not null)
             handlers?.Invoke(machine);
     }
+
+    private void Announce(KnownGroup group, KnownCluster cluster) =>
+        group.ServerStarted += server => Raise(machine => FurtherServerStarted?.Invoke(machine, server), cluster);
 
     private Machine AddMachine()
     {

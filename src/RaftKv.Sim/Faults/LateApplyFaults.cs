@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 
@@ -5,19 +6,47 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Keeps a server from applying committed entries for a while, as a long backlog does. It still stores entries, votes
-/// and leads, so its state is older than its log says.
+/// and leads, so its state is older than its log says. A snapshot that it restores meanwhile is late, too.
 /// </summary>
 internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.LateApplyEvery, Concern.Clock, lane: -4)
 {
-    protected override void Strike()
+    public override void Start()
     {
-        var host = Choose.Choose("server", cluster.Hosts.Count);
+        base.Start();
+        if (configuration.ClusterFaults.LateApplyEvery > TimeSpan.Zero)
+            Moments.Listener += OnMoment;
+    }
+
+    protected override void Strike() => Delay(Choose.Choose("server", cluster.Hosts.Count));
+
+    /// <summary>A server that restores a snapshot also misses entries, so that it soon needs the next one.</summary>
+    private void OnMoment(Moment moment)
+    {
+        if (moment != Moment.SnapshotRestores || IsStopped || Choose.Choose("slow restore", 2) == 0)
+            return;
+        var here = World.Scheduler.Current?.Index;
+        foreach (var (position, host) in cluster.Hosts.Index().Where(each => each.Item.Index == here))
+        {
+            Begin(() =>
+            {
+                Delay(position);
+                cluster.SetLinks(host, isUp: false);
+                Later(Choose.Exponential("cut off", configuration.ElectionTimeout / 2), () => cluster.Reconnect(host));
+            });
+        }
+    }
+
+    private void Delay(int host)
+    {
         if (cluster.ServerOn(host)?.Replica is not { } replica)
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
         var end = World.Now + length;
         replica.DelaysApplying = () => !IsStopped && World.Now < end;
+        var delay = new TaskCompletionSource();
+        replica.Snapshots.RestoreDelay = delay.Task;
+        EvenLater(length, delay.SetResult);
         EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         World.Scheduler.Record(null, TraceKind.Fault, cluster.Hosts[host].Index, length.Ticks,
             $"{cluster.Hosts[host]} applies no entry for {Seconds.Duration(length)}");

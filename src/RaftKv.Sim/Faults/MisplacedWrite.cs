@@ -1,5 +1,4 @@
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 
 namespace RaftKv.Sim.Faults;
 
@@ -18,7 +17,7 @@ internal static class MisplacedWrite
         var bytes = files.Read(name);
         var start = Sector * choose.Choose("sector", SectorsInUse(bytes) + 1);
         var end = Math.Min(bytes.Length, start + (Sector * Swarm.Pick(choose, "sectors", 1, 1, 2, 8)));
-        var (spared, sparedEnd) = LastBatchIn(name, bytes);
+        var (spared, sparedEnd) = DataFiles.LastBatchIn(name, bytes);
         if (start < spared)
             end = Math.Min(end, spared);
         else
@@ -47,13 +46,4 @@ internal static class MisplacedWrite
     }
 
     private static int SectorsInUse(byte[] file) => (file.AsSpan().LastIndexOfAnyExcept((byte)0) / Sector) + 1;
-
-    private static (int Start, int End) LastBatchIn(string name, byte[] file)
-    {
-        if (!SegmentHeader.TryParseName(name, out var sequence))
-            return (0, 0);
-        var header = SegmentHeader.Decode(file, name, sequence, SegmentHeader.OwnerOf(file, name), out var checksum);
-        var batches = StoredBatch.ReadAll(file, header, checksum);
-        return batches.Select(batch => ((int)batch.Header.Offset, (int)batch.Header.End)).LastOrDefault();
-    }
 }

@@ -42,7 +42,7 @@ internal sealed class Simulation
             _operator = new OperatorActs(new Site(_world, _cluster, configuration, _workload, _faults));
         if (configuration.ChecksState)
         {
-            ServerBeliefs.Watch(_world, _cluster);
+            ServerBeliefs.Watch(_world, _cluster, configuration.Inspects);
             _settling = new Settling(_world, _cluster, configuration);
         }
 

@@ -1,3 +1,4 @@
+using RaftKv.Sim.Etcd;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Swarm;
 
@@ -10,7 +11,7 @@ internal static class CommonConditions
     {
         // Only an idle log lets a server that was cut off win, which is what a read lease must prevent.
         var isIdleAtTimes = choose.Choose("idle", drawn.Raft.LeaseReads && drawn.Etcd is null ? 3 : 6) == 1;
-        return drawn with
+        drawn = drawn with
         {
             ChecksState = true,
             MisplacesWrites = choose.Choose("misplaced writes", 3) > 0,
@@ -22,9 +23,23 @@ internal static class CommonConditions
                 ? users with { UnreadableKeys = TwoKeys(users.Keys), UnwritableKeys = TwoKeys(users.Keys) }
                 : drawn.Operations,
         };
+        return drawn with
+        {
+            Inspects = choose.Choose("inspects", 4) == 1,
+            Etcd = drawn is { Etcd: { } etcd, Operator: null } ? DrawMore(etcd, drawn, choose) : drawn.Etcd,
+        };
 
         int TwoKeys(int keys) => (1 << choose.Choose("key", keys)) | (1 << choose.Choose("key", keys));
     }
+
+    private static EtcdSettings DrawMore(EtcdSettings etcd, SeedConfiguration drawn, IDecisions choose) => etcd with
+    {
+        // A quota has room for short keys only.
+        HasLongKeys = etcd.Space is null && drawn.Workload.Keys <= EtcdSettings.FewKeys && Often(choose, "long keys"),
+        HashTime = drawn.ElectionTimeout / Pick(choose, "hash time", 4, 20),
+        // All users are one value.
+        HasDrills = drawn.Storage.Limits.MaxValueBytes >= SpaceSettings.BallastBytes && choose.Choose("drills", 3) == 1,
+    };
 
     /// <summary>Some seeds demand that the cluster is on time, or need an exact sequence of leaders.</summary>
     private static bool MayHaveMoreFaults(SeedConfiguration drawn) => drawn is

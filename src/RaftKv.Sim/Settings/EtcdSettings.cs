@@ -42,6 +42,15 @@ internal sealed record EtcdSettings
     /// <summary>Whether the first user may read all keys but one, and write all but another.</summary>
     public bool HasPermissionGaps { get; init; }
 
+    /// <summary>Whether every other key is too long for a length of one byte.</summary>
+    public bool HasLongKeys { get; init; }
+
+    /// <summary>How long a password takes to hash; zero: a moment.</summary>
+    public TimeSpan HashTime { get; init; }
+
+    /// <summary>Whether the run ends with the <see cref="EtcdDrills"/>.</summary>
+    public bool HasDrills { get; init; }
+
     /// <summary>Adds these clients to the settings of a cluster. Runs are short, and full of calls.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {

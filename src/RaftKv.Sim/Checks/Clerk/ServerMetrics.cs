@@ -6,7 +6,8 @@ namespace RaftKv.Sim.Workload;
 /// <summary>Compares the metrics of a server that has applied the whole log with the model.</summary>
 internal static class ServerMetrics
 {
-    public static void Check(KvServer server, StoreOracle oracle)
+    /// <summary>The value of each series. Its name is followed by the values of its labels.</summary>
+    public static Dictionary<string, long> Read(KvServer server)
     {
         var values = new Dictionary<string, long>();
         using var meter = new KvServerMeter(server);
@@ -19,10 +20,16 @@ internal static class ServerMetrics
                     own.EnableMeasurementEvents(instrument);
             },
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, _, _) => values[instrument.Name] = value);
+        listener.SetMeasurementEventCallback<long>((instrument, value, labels, _) =>
+            values[instrument.Name + string.Concat(labels.ToArray().Select(label => $" {label.Value}"))] = value);
         listener.Start();
         listener.RecordObservableInstruments();
+        return values;
+    }
 
+    public static void Check(KvServer server, StoreOracle oracle)
+    {
+        var values = Read(server);
         var (state, keys) = (oracle.Present, oracle.Present.KeyCount);
         Require("etcd_server_has_leader", 1, 1);
         Require("etcd_server_proposals_applied_total", oracle.Index.Value, server.Replica.Raft.LastIndex.Value);

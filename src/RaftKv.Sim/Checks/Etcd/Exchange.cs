@@ -24,6 +24,9 @@ internal sealed class Exchange(string name, int member, string path)
 
     public bool RequiresLeader { get; init; }
 
+    /// <summary>Whether the member knew a leader when it began the call.</summary>
+    public bool HadLeader { get; set; }
+
     public List<Timed> Requests { get; } = [];
 
     /// <summary>The responses, with the times at which they arrived.</summary>

@@ -25,6 +25,9 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
     private readonly long _revision = call.Response!.Header.Revision;
     private readonly KeySpace _keys = last.Keys;
 
+    /// <summary>Whether the snapshot must have all that was acknowledged before the call.</summary>
+    private bool IsCurrent => call.RequiresLeader || call.HadLeader;
+
     /// <summary>Checks all snapshots that arrived whole.</summary>
     public static IEnumerable<Finding> Run(Instant last, IReadOnlyList<Exchange> calls, StoreRules rules) =>
         from call in calls
@@ -66,7 +69,7 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
             return $"it has {bytes.Length} bytes, unlike its first response says";
         var seen = calls.SelectMany(other => other.Responses).Where(response => response.Ticks < call.CalledTicks)
             .Select(response => response.Message.Header.Revision).DefaultIfEmpty().Max();
-        if (call.RequiresLeader && _revision < seen)
+        if (IsCurrent && _revision < seen)
             return $"a client had seen revision {seen} before the call";
         try
         {
@@ -139,7 +142,7 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
     private string? LeasesProblem(KvStateMachine store)
     {
         var leases = store.State.Leases.All.ToDictionary(lease => lease.Id, lease => lease.TtlMs / 1000);
-        foreach (var grants in calls.Where(other => call.RequiresLeader && other.Response is LeaseGrantResponse)
+        foreach (var grants in calls.Where(other => IsCurrent && other.Response is LeaseGrantResponse)
             .GroupBy(other => ((LeaseGrantResponse)other.Response!).ID))
         {
             var (id, grant) = (grants.Key, grants.First());
@@ -165,6 +168,11 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
     /// </summary>
     private string? DamageProblem(byte[] bytes)
     {
+        var database = bytes[..^SHA256.HashSizeInBytes];
+        byte[] wrongHash = [.. database, .. new byte[SHA256.HashSizeInBytes]];
+        var intact = call.CalledTicks % 2 == 0 ? database : wrongHash;
+        if (!IsRestored(intact, skipHashCheck: true) || IsRestored(intact, skipHashCheck: false))
+            return "without its hash, it is not restored exactly when the check of the hash is skipped";
         var used = Enumerable.Range(0, bytes.Length).Where(place => bytes[place] != 0).ToList();
         var at = used[(int)(call.EndedTicks % used.Count)];
         bytes[at] ^= 0x10;

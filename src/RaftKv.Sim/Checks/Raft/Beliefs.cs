@@ -26,6 +26,9 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
             case MessageKind.PreVoteReply when message.PreVoteReply.Granted:
                 _preVotes.Add((message.To, message.From));
                 break;
+            case MessageKind.TimeoutNow:
+                node.HandedOver = message.Term;
+                break;
             case MessageKind.AppendEntries:
                 if (node.Sent.Term != message.Term || node.Sent.Round != message.AppendEntries.Round)
                     node.Sent = (message.Term, message.AppendEntries.Round, raft.Now);
@@ -49,6 +52,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
         if (raft.Role == Role.Leader)
         {
             CheckLeases(raft);
+            CheckHandover(node, raft);
             CheckRound(node, raft);
             CheckCommitIndex(raft);
             CheckFollowers(raft);
@@ -79,6 +83,14 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                     $"{node.Id} commits entry {index} of term {term}, but {rival.Id} lacks it and has an entry of term "
                     + $"{rival.TermAt(rival.LastIndex)}");
         }
+    }
+
+    /// <summary>The message to the successor may arrive at any later time, and nobody then waits for a lease.</summary>
+    private static void CheckHandover(NodeView node, Raft leader)
+    {
+        if (node.HandedOver == leader.Term && leader.HoldsLease(leader.Now))
+            throw new InvariantViolationException("nobody is elected during a lease",
+                $"{node.Id}, leader of term {leader.Term}, holds a lease, but has told a successor to stand");
     }
 
     private static void CheckRound(NodeView node, Raft leader)

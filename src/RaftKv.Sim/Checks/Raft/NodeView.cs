@@ -51,6 +51,9 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The number of the last pre-election of this incarnation; null: it has had none.</summary>
     public long? PreElection { get; set; }
 
+    /// <summary>The last term in which the node has told a successor to stand for election.</summary>
+    public Term HandedOver { get; set; }
+
     /// <summary>Tells whether the node holds a lease now, by its own clock; null: its clock is unknown.</summary>
     public Func<bool>? HoldsLease { get; set; }
 

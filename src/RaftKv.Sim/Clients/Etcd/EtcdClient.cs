@@ -14,6 +14,8 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
 
     public Notes Notes => notes;
 
+    public SimNode Host => host;
+
     /// <summary>The member that the client uses until <see cref="ChangeMember"/>.</summary>
     public int Member => _member % notes.Members.Hosts.Count;
 
@@ -60,11 +62,13 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
     }
 
     /// <summary>Repeats a call as root, at one member after the other, until its outcome is known.</summary>
-    public async Task<Exchange> RepeatAsync(IMessage request)
+    public Task<Exchange> RepeatAsync(IMessage request) => RepeatAsync(request, Login.Root);
+
+    public async Task<Exchange> RepeatAsync(IMessage request, Login? login)
     {
         while (true)
         {
-            var call = await EndAsync(Open(request, Member, Login.Root, requiresLeader: true), ElectionTimeout * 8);
+            var call = await EndAsync(Open(request, Member, login, requiresLeader: true), ElectionTimeout * 8);
             if (AlarmCheck.IsRefused(call)
                 || (!call.IsUnknown && call.Error?.Code != (int)RaftKv.Etcd.Calls.GrpcStatus.ResourceExhausted))
                 return call;

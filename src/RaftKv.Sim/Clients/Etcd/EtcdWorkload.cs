@@ -93,6 +93,8 @@ internal sealed class EtcdWorkload : IWorkload
             _notes.Space.Compactions(_witness.Revision));
         if (judgement.First is not var (ticks, property, details))
         {
+            if (_notes.Settings.HasDrills)
+                Drill();
             if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
                 new MoveCheck(_run, snapshot).Run();
             return;
@@ -109,6 +111,14 @@ internal sealed class EtcdWorkload : IWorkload
         Operations = _notes.Calls.Sum(call => call.Requests.Count),
         UnknownOperations = _notes.Calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
     };
+
+    private void Drill()
+    {
+        Task? drills = null;
+        AddClient("drills", client => drills = new EtcdDrills(client, _cluster).RunAsync()).Start();
+        _world.Await("the drills of the etcd API", () => drills is { IsCompleted: true });
+        drills!.GetAwaiter().GetResult();
+    }
 
     private SimNode AddClient(string name, Action<EtcdClient> run)
     {

@@ -146,8 +146,11 @@ internal sealed class KeyRequests(Operation operation)
     {
         0 when operation.Notes.Settings.HasAllKeys => CopyFromUtf8("\0a"),
         1 when operation.Notes.Settings.HasAllKeys => CopyFromUtf8("\0raftkv0"),
-        _ => CopyFromUtf8("k" + $"{number}".PadLeft($"{_keys}".Length, '0')),
+        _ => CopyFromUtf8("k" + $"{number}".PadLeft($"{_keys}".Length, '0') + PaddingOf(number)),
     };
+
+    private string PaddingOf(int number) =>
+        operation.Notes.Settings.HasLongKeys && number % 2 == 1 ? new string('-', 125 + number) : "";
 
     private RequestOp Read() => new() { RequestRange = Range() };
 

@@ -36,7 +36,7 @@ internal sealed class AdministrationService(
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
             MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
-            StatusRequest => new KvReply(KvStatus.Ok) { Server = Status(replica) },
+            StatusRequest => new KvReply(KvStatus.Ok) { Server = StatusOf(node, replica) },
             SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
             _ => new KvReply(KvStatus.Rejected, "unknown request"),
         };
@@ -158,7 +158,8 @@ internal sealed class AdministrationService(
         };
     }
 
-    private ServerStatus Status(IReplica replica)
+    /// <summary>The answer to a <see cref="StatusRequest"/>.</summary>
+    public static ServerStatus StatusOf(RaftNode node, IReplica replica)
     {
         var raft = replica.Raft;
         var status = new ServerStatus(

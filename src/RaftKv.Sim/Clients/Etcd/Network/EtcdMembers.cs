@@ -60,9 +60,15 @@ internal sealed class EtcdMembers
         };
         call.Receive(request);
         _calls.Add(new Served(call, port.Server.Replica.Raft));
-        port.Loop.Post(_ => call.Run(port.Services), null);
+        port.Loop.Post(Run, null);
         LookLater();
         return call;
+
+        void Run(object? state)
+        {
+            exchange.HadLeader = port.Server.Replica.Raft.Leader != NodeId.None;
+            call.Run(port.Services);
+        }
     }
 
     /// <summary>Stops a member's services in order, and then its process, which starts again soon.</summary>
@@ -92,8 +98,12 @@ internal sealed class EtcdMembers
         // The clients do not call a node of another cluster.
         if (_cluster.ServerOn(host) is null)
             return;
+        var hasher = new QuickHasher(platform, () => ++_salts)
+        {
+            Duration = _settings.HashTime > TimeSpan.Zero ? _settings.HashTime : QuickHasher.UsualDuration,
+        };
         var services = new EtcdServices(
-            server, options, platform, _settings.Limits, new QuickHasher(platform, () => ++_salts),
+            server, options, platform, _settings.Limits, hasher,
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;

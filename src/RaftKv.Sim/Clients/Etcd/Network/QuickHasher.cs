@@ -10,11 +10,13 @@ namespace RaftKv.Sim.Etcd;
 /// <summary>Takes the place of PBKDF2. It costs simulated time instead of CPU time, and hides nothing.</summary>
 internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPasswordHasher
 {
-    private static readonly TimeSpan _duration = TimeSpan.FromMilliseconds(3);
+    public static readonly TimeSpan UsualDuration = TimeSpan.FromMilliseconds(3);
+
+    public TimeSpan Duration { get; init; } = UsualDuration;
 
     public async Task<Password> HashAsync(string password, CancellationToken cancellationToken)
     {
-        await Task.Delay(_duration, platform.Time, cancellationToken);
+        await Task.Delay(Duration, platform.Time, cancellationToken);
         var drawn = ByteString.CopyFromUtf8($"{salt()} ");
         return new Password { Salt = drawn, Iterations = 1, Hash = Hash(drawn, password) };
     }
@@ -24,7 +26,7 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
 
     public async Task<bool> MatchesAsync(string password, Password? expected, CancellationToken cancellationToken)
     {
-        await Task.Delay(_duration, platform.Time, cancellationToken);
+        await Task.Delay(Duration, platform.Time, cancellationToken);
         return expected is not null
             && expected.Hash == (expected.IsBcrypt ? InFormOfBcrypt(password) : Hash(expected.Salt, password));
     }

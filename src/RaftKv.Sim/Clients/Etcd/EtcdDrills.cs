@@ -1,0 +1,150 @@
+using Google.Protobuf;
+using RaftKv.Client;
+using RaftKv.Diagnostics;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using RaftKv.Sim.Oracle;
+using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
+using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// Tries what random calls seldom meet, on the cluster as the faults have left it: refusals, and the events that end
+/// waiting calls. The other calls are judged by then, so each answer here is certain.
+/// </summary>
+internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
+{
+    /// <summary>The name, the role and the password of a user who may do everything that does not need root.</summary>
+    private const string Keeper = "keeper";
+
+    private static readonly Permission _everything =
+        new() { PermType = Right.Readwrite, Key = KeyRequests.Zero, RangeEnd = KeyRequests.Zero };
+
+    /// <summary>Every call that needs root, with the error that root gets; null: root must not try it.</summary>
+    private static (IMessage Request, GrpcStatus? ForRoot)[] Administration =>
+    [
+        (new AuthEnableRequest(), null),
+        (new AuthDisableRequest(), null),
+        (new AuthUserAddRequest { Name = "two\nlines" }, GrpcStatus.InvalidArgument),
+        (new AuthUserAddRequest { Name = "new", HashedPassword = "no hash" }, GrpcStatus.InvalidArgument),
+        (new AuthUserGetRequest { Name = "nobody" }, GrpcStatus.FailedPrecondition),
+        (new AuthUserListRequest(), null),
+        (new AuthUserDeleteRequest { Name = Accounts.Root }, GrpcStatus.InvalidArgument),
+        (new AuthUserChangePasswordRequest { Name = "nobody", Password = "new" }, GrpcStatus.FailedPrecondition),
+        (new AuthUserGrantRoleRequest { User = Keeper, Role = Accounts.Root }, null),
+        (new AuthUserRevokeRoleRequest { Name = Keeper, Role = "nothing" }, GrpcStatus.FailedPrecondition),
+        (new AuthRoleAddRequest { Name = "two\nlines" }, GrpcStatus.InvalidArgument),
+        (new AuthRoleGetRequest { Role = "nothing" }, GrpcStatus.FailedPrecondition),
+        (new AuthRoleListRequest(), null),
+        (new AuthRoleDeleteRequest { Role = Accounts.Root }, GrpcStatus.InvalidArgument),
+        (new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = new() }, GrpcStatus.InvalidArgument),
+        (new AuthRoleRevokePermissionRequest { Role = Keeper }, GrpcStatus.FailedPrecondition),
+        (new MemberAddRequest { PeerURLs = { "nonsense" } }, GrpcStatus.InvalidArgument),
+        (new MemberRemoveRequest(), GrpcStatus.NotFound),
+        (new MemberUpdateRequest(), GrpcStatus.NotFound),
+        (new MemberPromoteRequest(), GrpcStatus.NotFound),
+        (new MoveLeaderRequest(), GrpcStatus.FailedPrecondition),
+        (new AlarmRequest { Action = AlarmAction.Activate, Alarm = (AlarmType)9 }, GrpcStatus.InvalidArgument),
+        (new AlarmRequest { Action = (AlarmAction)9 }, GrpcStatus.InvalidArgument),
+        (new CompactionRequest { Revision = long.MaxValue }, GrpcStatus.OutOfRange),
+        (new HashKVRequest { Revision = long.MaxValue }, GrpcStatus.OutOfRange),
+        (new HashRequest(), null),
+        (new DefragmentRequest(), null),
+        (new SnapshotRequest(), null),
+    ];
+
+    private TimeSpan Patience => client.ElectionTimeout * 12;
+
+    public async Task RunAsync()
+    {
+        await AddKeeperAsync();
+        foreach (var (request, forRoot) in Administration)
+        {
+            RequireError(await client.RepeatAsync(request, new Login(Keeper)), GrpcStatus.PermissionDenied);
+            if (forRoot is { } status)
+                RequireError(await client.RepeatAsync(request), status);
+        }
+
+        await EndTokensAsync();
+        await RaceLoginAsync();
+        // What the first time leaves behind shows only in the second.
+        await LoseLeaderAsync();
+        await LoseLeaderAsync();
+    }
+
+    private static void RequireError(Exchange call, GrpcStatus status)
+    {
+        if (call.Error?.Code != (int)status)
+            throw new InvariantViolationException(
+                status == GrpcStatus.InvalidArgument ? "invalid requests are rejected" : EtcdProperties.Permissions,
+                $"{call} gets {CallText.Of(new Answer(call.Response, call.Error))} instead of {status}");
+    }
+
+    /// <summary>Some of these steps fail because an earlier call has made them.</summary>
+    private async Task AddKeeperAsync()
+    {
+        IMessage[] steps =
+        [
+            new AuthUserAddRequest { Name = Accounts.Root, Password = Keeper },
+            new AuthUserGrantRoleRequest { User = Accounts.Root, Role = Accounts.Root },
+            new AuthUserAddRequest { Name = Keeper, Password = Keeper },
+            new AuthRoleAddRequest { Name = Keeper },
+            new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = _everything },
+            new AuthUserGrantRoleRequest { User = Keeper, Role = Keeper },
+            new AuthEnableRequest(),
+        ];
+        foreach (var step in steps)
+            await client.InsistAsync(step);
+        await client.UntilAsync(cluster.IsSettled);
+    }
+
+    private async Task EndTokensAsync()
+    {
+        var withToken = await LogInAsync();
+        var watch = Watch(client.Member, withToken, requiresLeader: false);
+        await watch.ReadAsync();
+        var platform = client.Host.Platform!;
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
+        await using (var clerk = new Clerk(platform, options))
+            await TokenSecret.ReplaceAsync(clerk, platform.Entropy, CancellationToken.None);
+        await client.UntilAsync(cluster.IsSettled);
+        RequireError(await client.EndAsync(watch, Patience), GrpcStatus.Unauthenticated);
+        RequireError(await client.RepeatAsync(KeyRequests.Everything, withToken), GrpcStatus.Unauthenticated);
+    }
+
+    /// <summary>The password changes while a login checks it. No token for the old one may stay valid.</summary>
+    private async Task RaceLoginAsync()
+    {
+        var change = client.InsistAsync(new AuthUserChangePasswordRequest { Name = Keeper, Password = "new" });
+        await client.WaitAsync(client.Notes.Settings.HashTime);
+        var login = await LogInAsync();
+        await change;
+        await client.UntilAsync(cluster.IsSettled);
+        if (login is not null)
+            RequireError(await client.RepeatAsync(KeyRequests.Everything, login), GrpcStatus.Unauthenticated);
+    }
+
+    private async Task<Login?> LogInAsync()
+    {
+        var call = await client.RepeatAsync(new AuthenticateRequest { Name = Keeper, Password = Keeper }, login: null);
+        return call.Response is AuthenticateResponse { Token: var token } ? new Login(Keeper, Keeper, token) : null;
+    }
+
+    /// <summary><see cref="EtcdMembers"/> checks that the watches end.</summary>
+    private async Task LoseLeaderAsync()
+    {
+        var watches = cluster.Hosts.Select((_, member) => Watch(member, Login.Root, requiresLeader: true)).ToList();
+        foreach (var host in cluster.Hosts)
+            cluster.SetLinks(host, isUp: false);
+        foreach (var end in watches.ConvertAll(watch => client.EndAsync(watch, Patience)))
+            await end;
+        foreach (var host in cluster.Hosts)
+            cluster.Reconnect(host);
+        await client.UntilAsync(cluster.IsSettled);
+    }
+
+    private ClientCall Watch(int member, Login? login, bool requiresLeader) => client.Open(
+        new WatchRequest { CreateRequest = new() { Key = KeyRequests.Zero } }, member, login, requiresLeader);
+}
