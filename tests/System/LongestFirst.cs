@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace RaftKv.Scenarios;
 
-/// <summary>Starts the long collections first. Otherwise one of them runs alone at the end, beside idle cores.</summary>
+/// <summary>Starts the long collections first. Otherwise one of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
