@@ -19,7 +19,8 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
         < 9 => operation.CallAsync(operation.Pick<IMessage>(
             new HashRequest(), new AlarmRequest(), new DefragmentRequest(), new SnapshotRequest(),
             new MemberRemoveRequest { ID = 2 }, new MoveLeaderRequest { TargetID = 2 },
-            new MemberUpdateRequest { ID = 2, PeerURLs = { "nonsense" } })),
+            new MemberUpdateRequest { ID = 2, PeerURLs = { "nonsense" } },
+            new MemberAddRequest { PeerURLs = { "unix://n1" } })),
         9 when operation.OneIn(3) => RestartAsync(),
         _ => ChangeAsync(),
     };
