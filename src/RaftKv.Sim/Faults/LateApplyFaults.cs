@@ -17,7 +17,7 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
         var end = World.Now + length;
-        replica.DelaysApplying = () => !IsStopped && World.Now < end;
+        replica.Applier.Delays = () => !IsStopped && World.Now < end;
         EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         World.Scheduler.Record(null, TraceKind.Fault, cluster.Hosts[host].Index, length.Ticks,
             $"{cluster.Hosts[host]} applies no entry for {Seconds.Duration(length)}");

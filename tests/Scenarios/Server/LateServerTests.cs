@@ -20,7 +20,7 @@ public sealed class LateServerTests
         cluster.Run(clerk => clerk.PutAsync("a", "v").AsTask());
         var delay = TimeSpan.FromMilliseconds(100);
         var end = world.Now + delay;
-        replica.DelaysApplying = () => world.Now < end;
+        replica.Applier.Delays = () => world.Now < end;
         world.After(delay, ((IReplicaLoop)replica).ScheduleTurn);
         var swap = cluster.Run(
             clerk => Task.FromResult(clerk.CompareAndSwapAsync(UserRules.Key, null, users.ToByteArray()).AsTask()));

@@ -218,7 +218,7 @@ public sealed class RaftNode : IDisposable
         if (beginsLife)
         {
             _life = new ClusterLife(life, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
-            replica.Life = _life;
+            replica.Applier.Life = _life;
         }
 
         if (!replica.Raft.IsBlank)

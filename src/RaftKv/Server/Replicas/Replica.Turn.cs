@@ -17,11 +17,11 @@ public sealed partial class Replica<TResult>
 
     void IReplicaLoop.Restored(SnapshotId snapshot)
     {
-        _applied = snapshot.Index;
+        Applier.Applied = snapshot.Index;
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
         _pending.Skipped(snapshot.Index);
-        _pendingReads.Applied(_applied);
+        _pendingReads.Applied(Applied);
         _inbox.ScheduleTurn();
     }
 
@@ -103,70 +103,20 @@ public sealed partial class Replica<TResult>
             Snapshots.Start(_effects);
             _effects.Clear();
             _watch.Measure(TurnWork.Effects);
-            _traces?.Observe(_raft);
-            var before = _applied;
-            if (ApplyCommitted() && _applied > before)
-                _raft.Step(now, Input.Applied(_applied), _effects);
+            Traces?.Observe(_raft);
+            var before = Applied;
+            if (Applier.ApplyCommitted() && Applied > before)
+                _raft.Step(now, Input.Applied(Applied), _effects);
             if (Snapshots.IsStateWhole)
-                _pendingReads.Applied(_applied);
+                _pendingReads.Applied(Applied);
             _watch.Measure(TurnWork.Reads);
         }
         while (!_effects.IsEmpty);
     }
 
-    /// <returns>Whether something was applied and the replica continues.</returns>
-    private bool ApplyCommitted()
-    {
-        if (Snapshots.IsRestoring || _applied >= _raft.CommitIndex)
-            return false;
-        while (_applied < _raft.CommitIndex && !_stopped)
-        {
-            var entry = _raft.Log[_applied.Next];
-            if (entry.Index != _applied.Next)
-                throw new InvariantViolationException(
-                    "applied in order", $"entry {entry.Index} follows applied index {_applied}");
-            if (Life?.MayApply(entry) == false || DelaysApplying?.Invoke() == true)
-                break;
-            var wasBegun = Snapshots.Slices is { IsApplying: true };
-            if (!TryApply(entry, out var result))
-            {
-                _inbox.ScheduleTurn();
-                break;
-            }
-
-            _applied = entry.Index;
-            _hashes.Applied(_applied, _machine);
-            _observer?.Applied(entry);
-            _traces?.Applied(entry.Index);
-            _pending.Applied(entry.Index, entry.Term, result);
-            _watch.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
-            if (Snapshots.TakeIfDue(entry))
-                _watch.Measure(TurnWork.Cut, entry.Index.Value);
-
-            // Apply a long log in several turns, for example after a restart or when a follower catches up.
-            // Reads that have waited for a long command come before the next one.
-            if ((_watch.IsLong || wasBegun) && _applied < _raft.CommitIndex)
-            {
-                _inbox.ScheduleTurn();
-                break;
-            }
-        }
-
-        return !_stopped;
-    }
-
-    /// <returns>Whether the entry is applied in full.</returns>
-    private bool TryApply(in LogEntry entry, out TResult? result)
-    {
-        if (entry.Kind == EntryKind.Command && Snapshots.Slices is { } slices)
-            return slices.TryApply(entry.Index, entry.Data, out result);
-        result = entry.Kind == EntryKind.Command ? _machine.Apply(entry.Index, entry.Data) : default;
-        return true;
-    }
-
     private void Decide(in ProposalResult result)
     {
-        _traces?.Decide(result, _raft);
+        Traces?.Decide(result, _raft);
         _pending.Decide(result, _raft.Leader);
     }
 

@@ -35,12 +35,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly PendingProposals<TResult> _pending;
     private readonly PendingReads _pendingReads = new();
     private readonly PendingTransfers _transfers = new();
-    private readonly StateHashes _hashes;
     private readonly TurnWatch _watch;
     private readonly ReplicaInbox _inbox;
     private readonly CommitNotice _commitNotice;
-    private EntryTraces? _traces;
-    private LogIndex _applied;
     private bool _stopped;
     private string? _fault;
 
@@ -49,8 +46,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         RecoveredState recovered, TurnMemory memory, SendToPeer send, ReplicaObserver? observer)
     {
         (_options, _platform, _machine, _persister, _observer) = (options, platform, machine, persister, observer);
-        (_memory, _effects, _applied) = (memory, memory.Effects, recovered.Snapshot.Index);
-        (_pending, _hashes) = (new PendingProposals<TResult>(Now), new StateHashes(options.Raft.Sizes));
+        _memory = memory;
+        _effects = memory.Effects;
+        _pending = new PendingProposals<TResult>(Now);
         var logger = platform.Logging.CreateLogger("RaftKv.Replica");
         _watch = new TurnWatch(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
@@ -60,6 +58,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Outbox = new(send, observer);
         _commitNotice = new(_raft);
         _inbox = new(platform, memory, Now, RunTurn);
+        Applier = new(this, _raft, machine, _inbox, _watch, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;
         _inbox.WakeAt(_raft.NextDeadline);
     }
@@ -74,7 +73,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     public Raft Raft => _raft;
 
     /// <summary>The last entry that the state machine has applied.</summary>
-    public LogIndex Applied => _applied;
+    public LogIndex Applied => Applier.Applied;
 
     /// <summary>How long the oldest write that is not durable yet has been waiting for the disk.</summary>
     public TimeSpan DiskDelay => TimeSpan.FromTicks(_raft.DiskDelay(Now()));
@@ -93,15 +92,14 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal ReplicaOutbox Outbox { get; }
 
+    internal ReplicaApplier<TResult> Applier { get; }
+
+    /// <summary>The spans of traced proposals; <see langword="null"/> until there is one.</summary>
+    internal EntryTraces? Traces { get; private set; }
+
     internal PendingProposals<TResult> Proposals => _pending;
 
     internal int WaitingReads => _pendingReads.Count;
-
-    /// <summary>Lets the simulator hold committed entries back, as a long backlog does.</summary>
-    internal Func<bool>? DelaysApplying { get; set; }
-
-    /// <summary>The node's life, if this is the group that agrees on it.</summary>
-    internal ClusterLife? Life { get; set; }
 
     /// <summary>The log's part in the account of the node.</summary>
     internal KeyValue.MemoryHold? LogMemory { get; set; }
@@ -119,8 +117,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     TimeSpan IReplica.ElectionTimeout => _options.Raft.ElectionTimeout;
 
     /// <inheritdoc/>
-    IReadOnlyList<StateHash> IReplica.StateHashes => _machine.StateHash == 0 || !Snapshots.IsStateWhole
-        ? [] : [.. _hashes.Latest, new StateHash(_applied, _machine.StateHash)];
+    IReadOnlyList<StateHash> IReplica.StateHashes => Applier.Hashes;
 
     /// <summary>Adds what only the state machine's owner knows to a status.</summary>
     internal Func<ServerStatus, ServerStatus> CompleteStatus { get; set; } = static status => status;
@@ -178,7 +175,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
-            (_traces ??= new()).Propose(number, trace);
+            (Traces ??= new()).Propose(number, trace);
         _inbox.Add(Input.Propose(number, command));
         return outcome;
     }

@@ -1,0 +1,74 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Server;
+
+/// <summary>Applies the committed entries of a replica to its state machine, and answers those who wait.</summary>
+internal sealed class ReplicaApplier<TResult>(
+    Replica<TResult> replica, Raft raft, IStateMachine<TResult> machine, ReplicaInbox inbox, TurnWatch watch,
+    ReplicaObserver? observer)
+{
+    private readonly StateHashes _hashes = new(raft.Options.Sizes);
+
+    /// <summary>The last entry that the state machine has applied, or that its snapshot contains.</summary>
+    public required LogIndex Applied { get; set; }
+
+    /// <summary>Lets the simulator hold committed entries back, as a long backlog does.</summary>
+    public Func<bool>? Delays { get; set; }
+
+    /// <summary>The node's life, if this is the group that agrees on it.</summary>
+    public ClusterLife? Life { get; set; }
+
+    /// <inheritdoc cref="IReplica.StateHashes"/>
+    public IReadOnlyList<StateHash> Hashes => machine.StateHash == 0 || !replica.Snapshots.IsStateWhole
+        ? [] : [.. _hashes.Latest, new StateHash(Applied, machine.StateHash)];
+
+    /// <returns>Whether something was applied and the replica continues.</returns>
+    public bool ApplyCommitted()
+    {
+        if (replica.Snapshots.IsRestoring || Applied >= raft.CommitIndex)
+            return false;
+        while (Applied < raft.CommitIndex && !replica.IsStopped)
+        {
+            var entry = raft.Log[Applied.Next];
+            if (entry.Index != Applied.Next)
+                throw new InvariantViolationException(
+                    "applied in order", $"entry {entry.Index} follows applied index {Applied}");
+            if (Life?.MayApply(entry) == false || Delays?.Invoke() == true)
+                break;
+            var wasBegun = replica.Snapshots.Slices is { IsApplying: true };
+            if (!TryApply(entry, out var result))
+            {
+                inbox.ScheduleTurn();
+                break;
+            }
+
+            Applied = entry.Index;
+            _hashes.Applied(Applied, machine);
+            observer?.Applied(entry);
+            replica.Traces?.Applied(entry.Index);
+            replica.Proposals.Applied(entry.Index, entry.Term, result);
+            watch.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
+            if (replica.Snapshots.TakeIfDue(entry))
+                watch.Measure(TurnWork.Cut, entry.Index.Value);
+
+            // Apply a long log in several turns, for example after a restart or when a follower catches up.
+            // Reads that have waited for a long command come before the next one.
+            if ((watch.IsLong || wasBegun) && Applied < raft.CommitIndex)
+            {
+                inbox.ScheduleTurn();
+                break;
+            }
+        }
+
+        return !replica.IsStopped;
+    }
+
+    /// <returns>Whether the entry is applied in full.</returns>
+    private bool TryApply(in LogEntry entry, out TResult? result)
+    {
+        if (entry.Kind == EntryKind.Command && replica.Snapshots.Slices is { } slices)
+            return slices.TryApply(entry.Index, entry.Data, out result);
+        result = entry.Kind == EntryKind.Command ? machine.Apply(entry.Index, entry.Data) : default;
+        return true;
+    }
+}
