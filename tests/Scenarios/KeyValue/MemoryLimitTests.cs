@@ -52,7 +52,9 @@ public sealed class MemoryLimitTests
 
             await FillAsync(store);
 
-            var warning = Assert.Single(store.Leader.Replica.CompleteStatus(blank).Warnings);
+            var status = store.Leader.Replica.CompleteStatus(blank);
+            Assert.True(status.IsShortOfMemory);
+            var warning = Assert.Single(status.Warnings);
             Assert.Matches(@"fill (8\d|9\d|100) % .* that node 1 has .* more memory", warning);
         });
 

@@ -133,6 +133,7 @@ public class CodecTests
                 MaxSessions = 10,
                 Faults = ["a fault"],
                 Warnings = ["a warning", "another"],
+                IsShortOfMemory = true,
             };
             var reply = new KvReply(KvStatus.Ok) { Server = status };
             Assert.True(ReplyCodec.TryRead(Body(ReplyCodec.Write(new FrameWriter(), 1, reply)), out var read, out _));
