@@ -15,7 +15,7 @@ internal sealed class HealthPages(HealthProbe probe, Func<Raft?> raft, bool isTe
     /// <summary>The pages by path. Each gets the query of the URL.</summary>
     public Dictionary<string, Func<string, Task<Page>>> All => new()
     {
-        ["/health"] = async query => Json(await probe.HealthPageAsync(query)),
+        ["/health"] = async query => Page.AsJson(await probe.HealthPageAsync(query)),
         ["/livez"] = LiveAsync,
         ["/livez/serializable_read"] = LiveAsync,
         ["/readyz"] = ReadyAsync,
@@ -37,16 +37,12 @@ internal sealed class HealthPages(HealthProbe probe, Func<Raft?> raft, bool isTe
            select new HealthResult("data_corruption", $"{alarm.Refusal}"),
     ];
 
-    private static Page Json(HealthReport report) => new(Page.Json, report.ToJson(), report.HttpStatus);
-
-    private static string[] Parameters(string query) => query.TrimStart('?').Split('&');
-
     private async Task<Page> LiveAsync(string query) => Text(await probe.LiveAsync(), query);
 
     private async Task<Page> ReadyAsync(string query)
     {
         // A probe that leaves out etcd's only check with a majority must not fail on ours.
-        var excluded = Parameters(query).Contains($"exclude={Read}") ? $"{query}&exclude=commit" : query;
+        var excluded = HealthProbe.Parameters(query).Contains($"exclude={Read}") ? $"{query}&exclude=commit" : query;
         return Text(await probe.ReadyPageAsync(excluded, Learner), query);
     }
 
@@ -60,9 +56,10 @@ internal sealed class HealthPages(HealthProbe probe, Func<Raft?> raft, bool isTe
 
     private Page Text(HealthReport report, string query)
     {
-        var text = report.ToText();
-        if (isTerse && report.IsHealthy)
-            text = Parameters(query).Any(each => each.Split('=')[0] == "verbose") ? $"{text}ok\n" : "ok\n";
-        return new Page(Page.PlainText, text, report.HttpStatus);
+        var page = Page.AsText(report);
+        if (!isTerse || !report.IsHealthy)
+            return page;
+        var isVerbose = HealthProbe.Parameters(query).Any(each => each.Split('=')[0] == "verbose");
+        return page with { Text = isVerbose ? $"{page.Text}ok\n" : "ok\n" };
     }
 }

@@ -31,7 +31,7 @@ internal sealed class HttpPages : IDisposable
     /// <param name="log">Receives the errors of pages.</param>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<HttpPages> StartAsync(
-        IPEndPoint endPoint, IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, ILogger log)
+        IPEndPoint endPoint, IReadOnlyDictionary<string, Func<string, Task<Page>>> pages, ILogger log)
     {
         var options = new KestrelServerOptions
         {
@@ -74,7 +74,7 @@ internal sealed class HttpPages : IDisposable
         && FileHandles.Of(socket) > FileHandles.HighestForConnections ? 1 : SpareConnections.Most;
 
     private sealed class Application(
-        IReadOnlyDictionary<string, Func<string, Task<HttpPage>>> pages, SpareConnections connections, ILogger log)
+        IReadOnlyDictionary<string, Func<string, Task<Page>>> pages, SpareConnections connections, ILogger log)
         : IHttpApplication<HttpContext>
     {
         public HttpContext CreateContext(IFeatureCollection contextFeatures)
@@ -99,22 +99,21 @@ internal sealed class HttpPages : IDisposable
         public void DisposeContext(HttpContext context, Exception? exception) =>
             connections.Use(context.Connection.Id, isBusy: false);
 
-        private async Task<HttpPage> AnswerAsync(HttpRequest request)
+        private async Task<Page> AnswerAsync(HttpRequest request)
         {
             if (!pages.TryGetValue(request.Path.Value ?? "", out var page))
-                return new HttpPage(404, $"Pages: {string.Join(' ', pages.Keys)}\n");
+                return new Page(Page.PlainText, $"Pages: {string.Join(' ', pages.Keys)}\n", 404);
             if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
-                return new HttpPage(405, "Use GET or HEAD.\n");
+                return new Page(Page.PlainText, "Use GET or HEAD.\n", 405);
             try
             {
                 return await page(request.QueryString.Value ?? "");
             }
-#pragma warning disable CA1031 // A failed page must be logged and must not stop the node.
             catch (Exception failure)
-#pragma warning restore CA1031
             {
+                // A failed page must be logged and must not stop the node.
                 HttpLog.PageFailed(log, request.Path, failure);
-                return new HttpPage(500, $"{failure.Message}\n");
+                return new Page(Page.PlainText, $"{failure.Message}\n", 500);
             }
         }
     }

@@ -56,7 +56,7 @@ internal sealed class NodeMetrics : IDisposable
     /// <summary>Adds the metrics of the store when the node has read its log.</summary>
     public void Show(KvServer server) => _server = new KvServerMeter(server, scope: this);
 
-    /// <summary>Reads all metrics, as <see cref="PrometheusText.ContentType"/>. Any thread may call this.</summary>
+    /// <summary>Reads all metrics, in Prometheus' text format. Any thread may call this.</summary>
     public string Write() => _text.Write();
 
     /// <summary>Stops measuring.</summary>

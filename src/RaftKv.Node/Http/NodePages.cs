@@ -33,13 +33,12 @@ internal sealed class NodePages : IDisposable
     {
         var status = new StatusPage(machine, events);
         var node = new NodePages(machine, metrics, status);
-        var pages = new SortedDictionary<string, Func<string, Task<HttpPage>>>(StringComparer.Ordinal)
+        var pages = new Dictionary<string, Func<string, Task<Page>>>
         {
             ["/"] = _ => StatusPage.ShowAsync(),
-            ["/health"] = async query => Json(await node._health.HealthPageAsync(query)),
-            ["/livez"] = async _ => Text(await node._health.LiveAsync()),
-            ["/metrics"] = node.MetricsAsync,
-            ["/readyz"] = async query => Text(await node._health.ReadyPageAsync(query)),
+            ["/health"] = async query => Page.AsJson(await node._health.HealthPageAsync(query)),
+            ["/livez"] = async _ => Page.AsText(await node._health.LiveAsync()),
+            ["/readyz"] = async query => Page.AsText(await node._health.ReadyPageAsync(query)),
             ["/status"] = _ => status.DescribeAsync(),
         };
         await node.ServeAsync(endPoint, pages, log);
@@ -52,20 +51,7 @@ internal sealed class NodePages : IDisposable
         IPEndPoint endPoint, LocalMachine machine, NodeMetrics metrics, ILogger log)
     {
         var node = new NodePages(machine, metrics, status: null);
-        var pages = new SortedDictionary<string, Func<string, Task<HttpPage>>>(StringComparer.Ordinal)
-        {
-            ["/metrics"] = node.MetricsAsync,
-        };
-        foreach (var (path, show) in new HealthPages(node._health, () => node._raft, isTerse: true).All)
-        {
-            pages[path] = async query =>
-            {
-                var page = await show(query);
-                return new HttpPage(page.Status, page.Text, page.ContentType);
-            };
-        }
-
-        await node.ServeAsync(endPoint, pages, log);
+        await node.ServeAsync(endPoint, new HealthPages(node._health, () => node._raft, isTerse: true).All, log);
         return node;
     }
 
@@ -80,16 +66,10 @@ internal sealed class NodePages : IDisposable
     /// <summary>Stops serving.</summary>
     public void Dispose() => _http?.Dispose();
 
-    private static HttpPage Text(HealthReport report) => new(report.HttpStatus, report.ToText());
-
-    private static HttpPage Json(HealthReport report) => new(report.HttpStatus, report.ToJson(), "application/json");
-
-    private Task<HttpPage> MetricsAsync(string query) =>
-        Task.FromResult(new HttpPage(200, _metrics.Write(), PrometheusText.ContentType));
-
-    private async Task ServeAsync(
-        IPEndPoint endPoint, SortedDictionary<string, Func<string, Task<HttpPage>>> pages, ILogger log)
+    private async Task ServeAsync(IPEndPoint endPoint, Dictionary<string, Func<string, Task<Page>>> given, ILogger log)
     {
+        var pages = new SortedDictionary<string, Func<string, Task<Page>>>(given, StringComparer.Ordinal);
+        pages.Add("/metrics", _ => Task.FromResult(new Page(Page.PrometheusText, _metrics.Write())));
         _http = await HttpPages.StartAsync(endPoint, pages, log);
         HttpLog.Serving(log, endPoint, string.Join(' ', pages.Keys));
     }

@@ -9,9 +9,6 @@ namespace RaftKv.Node.Http;
 /// </summary>
 internal sealed class PrometheusText : IDisposable
 {
-    /// <summary>The format's content type.</summary>
-    public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
-
     private readonly object _gate = new();
     private readonly MeterListener _listener = new();
     private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftKv.Client;
+using RaftKv.Etcd.Calls;
 using RaftKv.Hosting;
 using RaftKv.Maintenance;
 using RaftKv.Node.Commands;
@@ -14,20 +15,20 @@ namespace RaftKv.Node.Http;
 /// </summary>
 internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
 {
-    private static readonly Lazy<HttpPage> _page = new(() =>
+    private static readonly Lazy<Page> _page = new(() =>
     {
         using var file = new StreamReader(typeof(StatusPage).Assembly.GetManifestResourceStream("status.html")!);
-        return new HttpPage(200, file.ReadToEnd(), "text/html; charset=utf-8");
+        return new Page("text/html; charset=utf-8", file.ReadToEnd());
     });
 
     /// <summary>The node's server and the cluster's name; <see langword="null"/> until it has read its log.</summary>
     public (KvServer Server, string ClusterId)? Node { get; set; }
 
     /// <summary>The page itself. It needs nothing from other servers.</summary>
-    public static Task<HttpPage> ShowAsync() => Task.FromResult(_page.Value);
+    public static Task<Page> ShowAsync() => Task.FromResult(_page.Value);
 
     /// <summary>The state of the cluster as JSON, as <c>client status</c> prints it, and the last events.</summary>
-    public async Task<HttpPage> DescribeAsync()
+    public async Task<Page> DescribeAsync()
     {
         var report = new StatusReport();
         if (Node is var (server, clusterId))
@@ -41,8 +42,7 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
             Node is null ? "This node is reading its log." : report.Problem(),
             report.Remarks(),
             events.All);
-        return new HttpPage(
-            200, JsonSerializer.Serialize(answer, StatusAnswerJson.Default.StatusAnswer), "application/json");
+        return new Page(Page.Json, JsonSerializer.Serialize(answer, StatusAnswerJson.Default.StatusAnswer));
     }
 
     /// <summary>Asks all members for their status. Runs on the node's loop.</summary>

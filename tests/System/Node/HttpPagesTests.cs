@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Etcd.Calls;
 using RaftKv.Node.Http;
 using Xunit;
 
@@ -10,9 +11,9 @@ namespace RaftKv.Scenarios.Node;
 /// <summary>Valid and invalid requests to the HTTP port.</summary>
 public sealed class HttpPagesTests : IAsyncLifetime
 {
-    private static readonly Dictionary<string, Func<string, Task<HttpPage>>> _pages = new()
+    private static readonly Dictionary<string, Func<string, Task<Page>>> _pages = new()
     {
-        ["/good"] = _ => Task.FromResult(new HttpPage(200, "good\n")),
+        ["/good"] = _ => Task.FromResult(new Page(Page.PlainText, "good\n")),
         ["/bad"] = _ => throw new InvalidDataException("the page is broken"),
     };
 

@@ -42,7 +42,7 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
 
     private IReadOnlyList<KvAlarm> Alarms => Health?.Alarms() ?? [];
 
-    private static string[] Parameters(string query) => query.TrimStart('?').Split('&');
+    public static string[] Parameters(string query) => query.TrimStart('?').Split('&');
 
     /// <summary>Adds results to a report, and leaves out the checks that the query names with <c>exclude</c>.</summary>
     private static HealthReport Page(HealthReport report, string query, IEnumerable<HealthResult> more) =>
