@@ -11,10 +11,13 @@ internal sealed class StatusReport : ClusterStatus
     private static readonly string[] _header =
         ["NODE", "ADDRESS", "ROLE", "TERM", "COMMIT", "APPLIED", "LEADER", "LAG", "RELEASE"];
 
+    private IEnumerable<StatusDocument.Node> Nodes =>
+        Answers.OrderBy(answer => answer.Status?.Id.Value ?? int.MaxValue).Select(Describe);
+
     /// <summary>
     /// A header and a row for each server, by id. Servers that did not answer come last, with a shorter row.
     /// </summary>
-    public IEnumerable<string[]> Rows() => [_header, .. Answers.OrderBy(Id).Select(Row)];
+    public IEnumerable<string[]> Rows() => [_header, .. Nodes.Select(Row)];
 
     /// <summary>The rows with aligned columns.</summary>
     public IEnumerable<string> Lines()
@@ -37,8 +40,7 @@ internal sealed class StatusReport : ClusterStatus
     /// <summary>The table, the remarks and the verdict as one JSON object.</summary>
     public string ToJson()
     {
-        var document = new StatusDocument(
-            Problem(), Leader?.Id.Value, [.. Answers.OrderBy(Id).Select(Describe)], [.. Remarks()]);
+        var document = new StatusDocument(Problem(), Leader?.Id.Value, [.. Nodes], [.. Remarks()]);
         return JsonSerializer.Serialize(document, StatusDocumentJson.Default.StatusDocument);
     }
 
@@ -49,28 +51,22 @@ internal sealed class StatusReport : ClusterStatus
         return column < 3 ? cell.PadRight(widths[column]) : cell.PadLeft(widths[column]);
     }
 
-    private int Id(ServerAnswer answer) => answer.Status?.Id.Value ?? int.MaxValue;
-
-    private string[] Row(ServerAnswer answer)
+    private string[] Row(StatusDocument.Node node)
     {
-        if (answer.Status is not { } server)
+        if (node.Error is null)
         {
-            var id = Members.Members.FirstOrDefault(member => member.Address == answer.Address).Id;
-            var failure = answer.Failure!.Message;
-            if (id != NodeId.None)
-                return [Text(id.Value), answer.Address, failure];
-            return Members.Members.Count == 0
-                ? ["?", answer.Address, failure]
-                : ["-", answer.Address, $"is no member; {failure}"];
+            return
+            [
+                Text(node.Id), node.Address, node.Role!, Text(node.Term), Text(node.Commit), Text(node.Applied),
+                Text(node.Leader), Text(node.Lag), node.Release ?? "older",
+            ];
         }
 
-        var lag = Leader is { } leader ? Text(Math.Max(0, leader.Commit.Value - server.Applied.Value)) : "-";
-        return
-        [
-            Text(server.Id.Value), answer.Address, RoleOf(server), Text(server.Term.Value), Text(server.Commit.Value),
-            Text(server.Applied.Value), server.Leader == NodeId.None ? "-" : Text(server.Leader.Value), lag,
-            server.Release.Length > 0 ? server.Release : "older",
-        ];
+        if (node.Id is not null)
+            return [Text(node.Id), node.Address, node.Error];
+        return Members.Members.Count == 0
+            ? ["?", node.Address, node.Error]
+            : ["-", node.Address, $"is no member; {node.Error}"];
     }
 
     private StatusDocument.Node Describe(ServerAnswer answer)
@@ -108,5 +104,5 @@ internal sealed class StatusReport : ClusterStatus
         _ => "candidate",
     };
 
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 }
