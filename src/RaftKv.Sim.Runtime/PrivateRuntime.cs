@@ -16,9 +16,6 @@ internal static class PrivateRuntime
 
     private const string Framework = "Microsoft.NETCore.App";
 
-    /// <summary>True if this process runs on the private runtime.</summary>
-    public static bool IsCurrent => typeof(object).Assembly.GetType(HookClass.Name) is not null;
-
     /// <summary>Makes the copy, unless there is one.</summary>
     /// <param name="progress">Receives a line if the copy has to be made.</param>
     /// <returns>The program that starts .NET programs on the copy, like <c>dotnet</c>.</returns>

@@ -7,8 +7,4 @@ namespace RaftKv.Sim.Runtime;
 /// <param name="problems">The methods and functions that differ, with the difference.</param>
 internal sealed class RuntimeChangedException(string version, IReadOnlyList<string> problems) : Exception(
     $"This simulator cannot run programs on .NET {version}, which differs from the versions it knows:\n  "
-    + string.Join("\n  ", problems))
-{
-    /// <summary>The methods and functions that differ, with the difference.</summary>
-    public IReadOnlyList<string> Problems { get; } = problems;
-}
+    + string.Join("\n  ", problems));

@@ -99,10 +99,9 @@ internal sealed class FileDiskFile : IDiskFile
         {
             write();
         }
-#pragma warning disable CA1031 // The next flush reports the exception.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
+            // The next flush reports the exception.
             _writeFailure ??= failure;
         }
     }

@@ -10,27 +10,23 @@ internal sealed class HandshakesInProgress(TimeProvider time)
     /// <summary>The most handshakes at a time. Each takes up to 100 KB.</summary>
     internal const int Most = 256;
 
-    private readonly Queue<SocketConnection> _oldest = [];
-    private readonly HashSet<SocketConnection> _all = [];
+    private readonly LinkedList<SocketConnection> _byAge = [];
 
     /// <summary>Runs the server's side of a handshake.</summary>
     /// <returns>Why the connection cannot be used; <see langword="null"/> if it can.</returns>
     public async ValueTask<string?> RunAsync(SocketConnection connection, TimeSpan timeout)
     {
-        while (_all.Count >= Most)
+        if (_byAge.Count >= Most)
         {
-            var oldest = _oldest.Dequeue();
-            if (_all.Remove(oldest))
-                oldest.Dispose();
+            var oldest = _byAge.First!.Value;
+            _byAge.RemoveFirst();
+            oldest.Dispose();
         }
 
-        _all.Add(connection);
-        _oldest.Enqueue(connection);
+        _byAge.AddLast(connection);
         await using var timer = time.CreateTimer(_ => connection.Dispose(), null, timeout, Timeout.InfiniteTimeSpan);
         var problem = await connection.SecureAsync(host: null);
-        _all.Remove(connection);
-        while (_oldest.TryPeek(out var first) && !_all.Contains(first))
-            _oldest.Dequeue();
+        _byAge.Remove(connection);
         return problem;
     }
 }

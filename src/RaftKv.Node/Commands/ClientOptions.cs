@@ -29,7 +29,8 @@ internal sealed class ClientOptions
     };
 
     /// <summary>The directory of a cluster on this machine, instead of addresses.</summary>
-    public Option<string?> Data { get; } = DataDirectory();
+    public Option<string?> Data { get; } =
+        Recursive(TextOption("--data", "DIR", "Use the cluster that 'cluster --data DIR' started."));
 
     /// <summary>The CA of the nodes' certificates, which turns TLS on.</summary>
     public Option<string?> CaFile { get; } =
@@ -43,10 +44,12 @@ internal sealed class ClientOptions
     public Option<string?> KeyFile { get; } = TlsFile("--key", Variables.KeyFile, "The private key of --cert (PEM).");
 
     /// <summary>The number of the group. A node of the `serve` command has only group 0.</summary>
-    public Option<int> Group { get; } = RecursiveGroup();
+    public Option<int> Group { get; } =
+        Recursive(NumberOption.Create("--group", "The group, if the nodes run several.", 0, 0, int.MaxValue));
 
     /// <summary>The time-out of one operation in seconds.</summary>
-    public Option<int> Timeout { get; } = RecursiveTimeout();
+    public Option<int> Timeout { get; } = Recursive(NumberOption.Create(
+        "--timeout", "Seconds until an operation gives up. For the demo: its first write only.", 10, 1, 86_400));
 
     /// <summary>Whether to change the members without checking that a majority of the new members answers.</summary>
     public Option<bool> Force { get; } = new("--force")
@@ -217,26 +220,9 @@ internal sealed class ClientOptions
         Recursive = true,
     };
 
-    private static Option<string?> DataDirectory()
+    private static Option<T> Recursive<T>(Option<T> option)
     {
-        var data = TextOption("--data", "DIR", "Use the cluster that 'cluster --data DIR' started.");
-        data.Recursive = true;
-        return data;
-    }
-
-    private static Option<int> RecursiveGroup()
-    {
-        var group = NumberOption.Create(
-            "--group", "The group, if the nodes run several.", 0, 0, int.MaxValue);
-        group.Recursive = true;
-        return group;
-    }
-
-    private static Option<int> RecursiveTimeout()
-    {
-        var timeout = NumberOption.Create(
-            "--timeout", "Seconds until an operation gives up. For the demo: its first write only.", 10, 1, 86_400);
-        timeout.Recursive = true;
-        return timeout;
+        option.Recursive = true;
+        return option;
     }
 }

@@ -66,10 +66,9 @@ internal static class NodeCommandLine
             await error.WriteLineAsync("Cancelled.");
             return ExitCode.Failed;
         }
-#pragma warning disable CA1031 // An unexpected exception must not look like success or wrong usage.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
+            // An unexpected exception must not look like success or wrong usage.
             await error.WriteLineAsync(exception.ToString());
             return ExitCode.Failed;
         }

@@ -147,7 +147,8 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
         Write(file, certificate, key);
     }
 
-    private static X509Extension Names(string[] hosts)
+    /// <summary>The alternative names of a server with these host names and IP addresses.</summary>
+    public static X509Extension Names(IEnumerable<string> hosts)
     {
         var names = new SubjectAlternativeNameBuilder();
         foreach (var host in hosts)

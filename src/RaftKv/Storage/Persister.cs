@@ -46,9 +46,6 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
         _appendedToken = write.Token;
     }
 
-    /// <summary>The group.</summary>
-    public GroupId Group => log.Id;
-
     /// <summary>The newest durable snapshot, whether the log refers to it or not.</summary>
     public SnapshotFile? NewestSnapshot => snapshots.Newest;
 

@@ -103,10 +103,9 @@ internal static class DemoCommand
                 await error.WriteLineAsync(rejected.Message);
                 isGood = false;
             }
-#pragma warning disable CA1031 // It is rethrown when all clients have ended.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
+                // It is rethrown when all clients have ended.
                 failure ??= exception;
             }
 

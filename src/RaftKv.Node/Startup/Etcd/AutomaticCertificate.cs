@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using RaftKv.Hosting.Disk;
@@ -33,18 +32,9 @@ internal static class AutomaticCertificate
     {
         if (File.Exists(files.CertFile))
             return;
-        var names = new SubjectAlternativeNameBuilder();
-        foreach (var host in hosts.Append("localhost").Append("127.0.0.1").Distinct())
-        {
-            if (IPAddress.TryParse(host, out var address))
-                names.AddIpAddress(address);
-            else
-                names.AddDnsName(host);
-        }
-
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("O=RaftKv", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(names.Build());
+        request.CertificateExtensions.Add(CertificateDirectory.Names(hosts.Union(["localhost", "127.0.0.1"])));
         var now = DateTimeOffset.UtcNow;
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(ValidYears));
         try

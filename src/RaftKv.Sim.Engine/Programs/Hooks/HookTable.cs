@@ -31,10 +31,6 @@ internal static class HookTable
     /// <summary>True while the current thread runs code of a simulated program.</summary>
     public static bool IsInside => _isInside() != 0;
 
-    /// <summary>The names of all hooks.</summary>
-    public static IEnumerable<string> Slots =>
-        _hooks.GetFields().Where(slot => slot.FieldType == typeof(nint)).Select(slot => slot.Name);
-
     /// <summary>Fills the hooks that the public static methods of some classes are named after.</summary>
     public static void Fill(params ReadOnlySpan<Type> classes)
     {
