@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 
 namespace RaftKv.Server;
 
