@@ -43,7 +43,7 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
         var end = World.Now + length;
-        replica.DelaysApplying = () => !IsStopped && World.Now < end;
+        replica.Applier.Delays = () => !IsStopped && World.Now < end;
         var delay = new TaskCompletionSource();
         replica.Snapshots.RestoreDelay = delay.Task;
         EvenLater(length, delay.SetResult);
