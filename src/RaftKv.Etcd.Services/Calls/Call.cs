@@ -129,9 +129,10 @@ internal abstract class Call
             {
                 await side();
             }
+#pragma warning disable CA1031 // It is thrown again when both sides have ended.
             catch (Exception failure)
+#pragma warning restore CA1031
             {
-                // It is thrown again when both sides have ended.
                 first ??= failure;
                 Cancel();
             }

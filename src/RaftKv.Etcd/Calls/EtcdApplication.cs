@@ -119,9 +119,10 @@ internal sealed class EtcdApplication(
             running?.End(GrpcStatus.Cancelled);
             return;
         }
+#pragma warning disable CA1031 // A failed call must be logged and must not stop the node.
         catch (Exception unexpected)
+#pragma warning restore CA1031
         {
-            // A failed call must be logged and must not stop the node.
             EtcdLog.CallFailed(log, path, unexpected);
             failure = new EtcdException(GrpcStatus.Internal, unexpected.Message);
         }

@@ -232,9 +232,10 @@ internal sealed class DiskThread : IDisposable
         {
             operation.Effect();
         }
+#pragma warning disable CA1031 // The exception is passed on to the caller.
         catch (Exception exception) when (completion is not null)
+#pragma warning restore CA1031
         {
-            // The exception is passed on to the caller.
             failure = exception is UnauthorizedAccessException
                 ? new IOException(exception.Message, exception)
                 : exception;

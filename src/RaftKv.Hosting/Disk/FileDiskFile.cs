@@ -99,9 +99,10 @@ internal sealed class FileDiskFile : IDiskFile
         {
             write();
         }
+#pragma warning disable CA1031 // The next flush reports the exception.
         catch (Exception failure)
+#pragma warning restore CA1031
         {
-            // The next flush reports the exception.
             _writeFailure ??= failure;
         }
     }

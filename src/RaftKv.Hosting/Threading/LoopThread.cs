@@ -145,9 +145,10 @@ internal sealed class LoopThread : NodeLoop, IDisposable
                     return;
             }
         }
+#pragma warning disable CA1031 // After any unexpected exception the node must stop.
         catch (Exception exception)
+#pragma warning restore CA1031
         {
-            // After any unexpected exception the node must stop.
             Stop();
             _failed(exception);
         }
