@@ -42,7 +42,7 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
         return call.EndAsync();
     }
 
-    /// <summary>Like <see cref="RepeatAsync"/>, but frees space and disarms alarms if they refuse the call.</summary>
+    /// <summary>Like <c>RepeatAsync</c>, but frees space and disarms alarms if they refuse the call.</summary>
     public async Task<Exchange> InsistAsync(IMessage request)
     {
         for (var recoveries = 0; ; recoveries++)
