@@ -23,11 +23,12 @@ internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfigu
             if (cluster.ServerOn(index) is not { } server)
                 continue;
             if (server.Replica.Raft.Role == Role.Leader || Choose.Choose("any", 8) == 7)
-                cluster.Hosts[index].Post(() => _ = ReadAsync(server, choose, incident));
+                cluster.Hosts[index].Post(() => Read(server, choose, incident));
         }
     }
 
-    private async Task ReadAsync(KvServer server, IDecisions choose, Incident? incident)
+    // async void, so that an unexpected exception fails the seed.
+    private async void Read(KvServer server, IDecisions choose, Incident? incident)
     {
         var (committed, beganTicks) = (cluster.Checks.LastCommitted, World.Scheduler.NowTicks);
         var one = new RequestId(1);

@@ -39,9 +39,10 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
             // At the end of the faults, all stopped servers are started. This one may stop after that.
             EvenLater(Choose.Exponential("downtime", configuration.ElectionTimeout * 2), host.StartIfDown);
         });
-        host.Post(() => _ = LeaveAsync());
+        host.Post(Leave);
 
-        async Task LeaveAsync()
+        // async void, so that an unexpected exception fails the seed.
+        async void Leave()
         {
             try
             {

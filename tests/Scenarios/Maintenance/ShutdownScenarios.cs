@@ -19,4 +19,23 @@ public sealed class ShutdownScenarios
 
         Assert.Null(lab.World.Failure);
     });
+
+    [Fact]
+    public void A_node_with_shards_stops_if_it_is_told_twice() => Run(lab =>
+    {
+        var machine = lab.Found(1, shards: 2)[0];
+        lab.Sleep(1);
+        var hasStopped = false;
+
+        Assert.True(machine.Post(async _ =>
+        {
+            var node = machine.Node!;
+            await Task.WhenAll(node.StopAsync(), node.StopAsync());
+            hasStopped = true;
+        }));
+        lab.World.RunFor(TimeSpan.FromSeconds(1));
+
+        Assert.Null(lab.World.Failure);
+        Assert.True(hasStopped);
+    });
 }

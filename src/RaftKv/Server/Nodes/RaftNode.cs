@@ -23,6 +23,7 @@ public sealed class RaftNode : IDisposable
     private readonly MeteredDisk _disk;
     private readonly OpenDisk _openDisk;
     private readonly Dictionary<GroupId, IReplica> _groups = [];
+    private readonly Dictionary<GroupId, Task> _stopping = [];
     private readonly TurnMemory _turnMemory = new();
     private readonly NodeIdentity _identity;
     private Task<NodeStorage>? _storage;
@@ -230,29 +231,17 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>Stops a group. Its data stays, and the group can start again.</summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>
-    public async Task StopGroupAsync(GroupId group)
+    public Task StopGroupAsync(GroupId group)
     {
+        if (_stopping.TryGetValue(group, out var stop))
+            return stop;
         if (!_groups.TryGetValue(group, out var replica))
-            return;
+            return Task.CompletedTask;
+        stop = CloseGroupAsync(group, replica);
+        _stopping.Add(group, stop);
         Rpc.Remove(group);
         replica.Dispose();
-        // A callback of the replica may be the caller. Its turn must end before the group can start again.
-        await Task.Yield();
-        var log = replica.Raft.Log;
-        var entries = new List<LogEntry>();
-        for (var index = log.FirstIndex; index <= log.LastIndex; index = index.Next)
-            entries.Add(log[index]);
-        try
-        {
-            await (await _storage!).CloseGroupAsync(_options.StoredAs(group, replica.Raft.Id), entries);
-        }
-        catch (ObjectDisposedException) when (_disposed)
-        {
-            // The whole node has stopped meanwhile, and reads the log from the disk when it starts again.
-            return;
-        }
-
-        _groups.Remove(group);
+        return stop;
     }
 
     /// <summary>
@@ -297,6 +286,29 @@ public sealed class RaftNode : IDisposable
     /// <summary>Registers a service for all groups.</summary>
     internal void Register(ServiceId service, IRpcService handler) =>
         Rpc.Register(new Route(service, Route.AnyGroup), handler);
+
+    /// <summary>Hands the log of a replica that has stopped back to the storage.</summary>
+    private async Task CloseGroupAsync(GroupId group, IReplica replica)
+    {
+        // A callback of the replica may be the caller. Its turn must end before the group can start again.
+        await Task.Yield();
+        var log = replica.Raft.Log;
+        var entries = new List<LogEntry>();
+        for (var index = log.FirstIndex; index <= log.LastIndex; index = index.Next)
+            entries.Add(log[index]);
+        try
+        {
+            await (await _storage!).CloseGroupAsync(_options.StoredAs(group, replica.Raft.Id), entries);
+        }
+        catch (ObjectDisposedException) when (_disposed)
+        {
+            // The whole node has stopped meanwhile, and reads the log from the disk when it starts again.
+            return;
+        }
+
+        _groups.Remove(group);
+        _stopping.Remove(group);
+    }
 
     private void Validate(GroupId group, ReplicaOptions options)
     {
