@@ -44,6 +44,23 @@ public sealed class MemoryLimitTests
         });
 
     [Fact]
+    public void New_keys_do_not_take_the_place_of_remembered_results_again_and_again() =>
+        Run([WithMemory(Limit, historyCounts: false)], async store =>
+        {
+            await store.ExecuteAsync(Puts("old/", 100, 0));
+            await FillAsync(store);
+
+            for (var round = 0; round < 300; round++)
+            {
+                // The session remembers 100 results, until the next request acknowledges them.
+                Assert.Equal(KvStatus.Ok, (await store.ExecuteAsync(Puts("old/", 100, 0))).Status);
+                await store.ExecuteAsync(Puts($"new{round}/", 10, 100));
+            }
+
+            Assert.InRange(store.State.Memory.EntriesBytes, 0, _storeShare);
+        });
+
+    [Fact]
     public void The_status_says_that_a_larger_quota_does_not_help_when_the_memory_is_full() =>
         Run([WithMemory(Limit, historyCounts: false)], async store =>
         {

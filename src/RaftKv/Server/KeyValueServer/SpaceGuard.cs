@@ -18,6 +18,9 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
 
     private bool _isRaising;
 
+    /// <summary>The smallest size of the store since its memory has been full, and the term that has seen it.</summary>
+    private (Term Term, long Bytes) _smallest;
+
     /// <summary>Returns what to propose for a command. It differs if the store has no room for the command.</summary>
     /// <param name="command">The command with the leader's limits.</param>
     /// <param name="memoryCost">See <see cref="MemoryGuard.CostOf"/>.</param>
@@ -30,6 +33,8 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
         if (memoryCost == 0 || server.StateMachine.Alarms.Raised.Count > 0)
             return command;
         var room = memory.RoomBytes;
+        if (room > 0)
+            _smallest = default;
         if (memoryCost <= room)
             return memoryCost + memory.PendingBytes <= room ? command : null;
         var member = memory.Warn();
@@ -37,9 +42,17 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
     }
 
     /// <summary>Lowers the quota to the store's size, so that only writes that do not enlarge it succeed.</summary>
+    /// <remarks>
+    /// The size includes the results that sessions remember. If the quota rose with them, new keys could take their
+    /// place again and again.
+    /// </remarks>
     private KvCommand WithoutGrowth(KvCommand command)
     {
+        var term = server.Replica.Raft.Term;
         var quota = server.StateMachine.MemoryBytes;
+        if (_smallest.Term == term)
+            quota = Math.Min(quota, _smallest.Bytes);
+        _smallest = (term, quota);
         if (command.Limits.MaxStoreBytes > 0)
             quota = Math.Min(quota, command.Limits.MaxStoreBytes);
         return command with { Limits = command.Limits with { MaxStoreBytes = Math.Max(1, quota) } };
