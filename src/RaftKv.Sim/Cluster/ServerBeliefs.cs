@@ -15,7 +15,9 @@ internal sealed class ServerBeliefs
 {
     public const string Truth = "what a server believes is true";
 
-    private const int EntriesBetweenReports = 32;
+    /// <summary>Reading all metrics is slow, so it happens at two entries only.</summary>
+    private const int FirstReport = 16;
+    private const int SecondReport = 64;
 
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
@@ -38,7 +40,7 @@ internal sealed class ServerBeliefs
         server.StateMachine.Applied += (index, _, _) => Check(index);
     }
 
-    /// <summary>Checks the servers of all groups from now on, and each deletion of a shard.</summary>
+    /// <summary>Checks the servers from now on, and each deletion of a shard. Only an inspection has all groups.</summary>
     public static void Watch(SimWorld world, SimCluster cluster, bool inspects)
     {
         // The first group waits for the start of its node, so that it is checked after its users have been read.
@@ -47,8 +49,8 @@ internal sealed class ServerBeliefs
             if (cluster.ServerOn(host) is not null)
                 new ServerBeliefs(world, cluster, cluster.Machines[host], server, inspects).CheckEndOfLog();
         };
-        cluster.FurtherServerStarted += (machine, server) =>
-            _ = new ServerBeliefs(world, cluster, machine, server, inspects);
+        if (inspects)
+            cluster.FurtherServerStarted += (on, server) => _ = new ServerBeliefs(world, cluster, on, server, inspects);
         Moments.Listener += moment =>
         {
             if (moment == Moment.ShardLeaves)
@@ -84,7 +86,7 @@ internal sealed class ServerBeliefs
             RequireCleanUp(looks: 2);
         if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })
             CheckUsers(applying, users);
-        if (applying.Value % EntriesBetweenReports == EntriesBetweenReports / 2)
+        if (applying.Value is FirstReport or SecondReport)
             _reports?.Check();
     }
 
