@@ -43,22 +43,26 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
     public void Started(NodeView node)
     {
         node.PreElection = null;
+        node.FollowedAt = long.MinValue;
+        node.WaitsForDiskSince = long.MinValue;
         ForgetPreVotesFor(node.Id);
     }
 
     /// <summary>Checks a node that has finished a turn. Its view still has the term from before the turn.</summary>
     public void Observe(NodeView node, Raft raft)
     {
+        CheckDiskDelay(node, raft);
         if (raft.Role == Role.Leader)
         {
             CheckLeases(raft);
             CheckHandover(node, raft);
             CheckRound(node, raft);
             CheckCommitIndex(raft);
-            CheckFollowers(raft);
+            CheckFollowers(node, raft);
             return;
         }
 
+        node.FollowedAt = raft.Now;
         CheckLeader(node, raft);
         if (raft.Role == Role.Candidate && raft.Term > node.Term && raft.Options.PreVote && !raft.IsTransfer)
             CheckPreVotes(node, raft);
@@ -83,6 +87,15 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                     $"{node.Id} commits entry {index} of term {term}, but {rival.Id} lacks it and has an entry of term "
                     + $"{rival.TermAt(rival.LastIndex)}");
         }
+    }
+
+    private static void CheckDiskDelay(NodeView node, Raft raft)
+    {
+        var since = raft.Now - raft.DiskDelay(raft.Now);
+        if (since < node.WaitsForDiskSince)
+            throw new InvariantViolationException(ServerBeliefs.Truth,
+                $"{node.Id} believes that it waits for a write from before the oldest one of its last turn");
+        node.WaitsForDiskSince = since;
     }
 
     /// <summary>The message to the successor may arrive at any later time, and nobody then waits for a lease.</summary>
@@ -130,11 +143,14 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                 + $"{index} was committed in an earlier term");
     }
 
-    private void CheckFollowers(Raft leader)
+    private void CheckFollowers(NodeView node, Raft leader)
     {
         for (var position = 0; position < leader.Followers.Count; position++)
         {
             var follower = leader.Followers[position];
+            if (follower.AnsweredAt < node.FollowedAt || follower.AnsweredAt > leader.Now)
+                throw new InvariantViolationException("a leader's view of its followers is true",
+                    $"{leader.Id} counts the silence of {follower.Id} from a time at which it did not lead");
             var view = nodes[follower.Id];
             if (view.BeforeDiskLoss is not null)
                 continue;

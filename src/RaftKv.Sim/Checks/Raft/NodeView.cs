@@ -54,6 +54,12 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The last term in which the node has told a successor to stand for election.</summary>
     public Term HandedOver { get; set; }
 
+    /// <summary>The end of the last turn in which this incarnation did not lead, by its own clock.</summary>
+    public long FollowedAt { get; set; }
+
+    /// <summary>Since when this incarnation believed at its last turn to wait for its disk, by its own clock.</summary>
+    public long WaitsForDiskSince { get; set; }
+
     /// <summary>Tells whether the node holds a lease now, by its own clock; null: its clock is unknown.</summary>
     public Func<bool>? HoldsLease { get; set; }
 
