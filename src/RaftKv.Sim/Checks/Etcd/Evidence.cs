@@ -57,6 +57,9 @@ internal sealed class Evidence
     /// <summary>The time to live of each lease that a client has asked about.</summary>
     public Dictionary<long, long> GrantedTtls { get; } = [];
 
+    /// <summary>For each of those leases, when the last question began that found it alive.</summary>
+    public Dictionary<long, long> AliveTicks { get; } = [];
+
     /// <summary>The highest revision that a client has seen.</summary>
     public long LastRevision => _seenTicks.Count - 1;
 
@@ -95,7 +98,11 @@ internal sealed class Evidence
         if (call.Request is LeaseGrantRequest { ID: not 0 } named)
             ClaimedLeases.Add(named.ID);
         if (call.Response is LeaseTimeToLiveResponse { GrantedTTL: > 0 } lease)
+        {
             GrantedTtls[lease.ID] = lease.GrantedTTL;
+            AliveTicks[lease.ID] = call.CalledTicks;
+        }
+
         if (SnapshotUsersFact.Of(call) is { } snapshot)
             Facts.Add(snapshot);
         if (MethodPaths.IsStream(call.Path))

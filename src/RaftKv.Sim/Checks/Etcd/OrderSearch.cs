@@ -175,6 +175,9 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
                     || (request is LeaseGrantRequest && instant.LeaseEnds.ContainsKey(chosen))
                     || rules.Step(instant.State, request).State is var after && ReferenceEquals(after, instant.State))
                     continue;
+                // The server never chooses an id again, so a lease that is seen later cannot end now.
+                if (request is LeaseRevokeRequest && evidence.AliveTicks.GetValueOrDefault(chosen) > position.Deadline)
+                    continue;
                 var granted = request is LeaseGrantRequest ? lease : 0;
                 if (granted != 0 && evidence.GrantedTtls.TryGetValue(chosen, out var ttl)
                     && ttl != after.Keys.Leases[lease])
