@@ -19,6 +19,9 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private bool _isBusy;
     private bool _isStopped;
 
+    /// <summary>The handles that the process has opened and not disposed, also those of deleted files.</summary>
+    public int OpenFiles { get; set; }
+
     public async ValueTask<IReadOnlyList<string>> ListAsync()
     {
         IReadOnlyList<string> names = [];
@@ -30,6 +33,7 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     {
         SimFile? file = null;
         await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name));
+        OpenFiles++;
         return new SimDiskFile(this, volume, file!);
     }
 

@@ -7,6 +7,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
 {
     private IOException? _writeFailure;
     private Action? _flush;
+    private bool _isDisposed;
 
     public long Length { get; private set; } = file.Length;
 
@@ -49,6 +50,9 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
 
     public void Dispose()
     {
+        if (!_isDisposed)
+            disk.OpenFiles--;
+        _isDisposed = true;
     }
 
     private void StoreLater(long offset, ReadOnlyMemory<byte> data) => disk.Do(() => Store(offset, data.Span));

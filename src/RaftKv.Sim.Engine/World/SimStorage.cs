@@ -13,6 +13,9 @@ internal sealed class SimStorage(Scheduler scheduler, IDecisions decisions) : IS
 
     public string Unflushed => Volume.Unflushed;
 
+    /// <inheritdoc cref="SimDisk.OpenFiles"/>
+    public int OpenFiles => _inUse?.OpenFiles ?? 0;
+
     public IDisk Attach(SimLoop loop) => _inUse = new SimDisk(scheduler, loop, Volume, decisions);
 
     /// <summary>Creates a file that a crash deletes.</summary>

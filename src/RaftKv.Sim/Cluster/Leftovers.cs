@@ -33,7 +33,7 @@ internal static class Leftovers
         var machine = cluster.Machines[host];
         var found = servers.Select(InServer).FirstOrDefault(each => each is not null)
             ?? InAccount(servers)
-            ?? OnDisk(machine, servers)
+            ?? OnDisk(machine, servers, cluster.Machines.Count)
             ?? InProcess(machine.Host, servers[0].Node, cluster.Machines.Count);
         return found is null ? null : $"{machine.Address} has {found}";
     }
@@ -79,7 +79,7 @@ internal static class Leftovers
             (account.BytesOf(MemoryUse.Watches), "bytes for watches in its account"));
     }
 
-    private static string? OnDisk(Machine machine, KvServer[] servers)
+    private static string? OnDisk(Machine machine, KvServer[] servers, int machines)
     {
         var files = machine.Files;
         // A snapshot that was received in part stays until a later one is in force. The next log file is prepared, and
@@ -93,6 +93,11 @@ internal static class Leftovers
             if (owned.Key is null || owned.Count() > 1)
                 return $"the temporary files {string.Join(", ", owned)}";
         }
+
+        // Beside its files, a node may hold a deleted snapshot for each machine and each group.
+        var mostHandles = files.Names.Count() + (machines * servers[0].Node.GroupCount);
+        if (machine.Disk.OpenFiles > mostHandles)
+            return $"{machine.Disk.OpenFiles} open files, but needs at most {mostHandles}";
 
         var data = files.DataNames;
         if (Array.Find(data, name => !files.IsDurable(name)) is { } unflushed)
