@@ -22,6 +22,9 @@ public abstract class Scenario
     /// <summary>Whether simulated code has threads of its own, which it may block.</summary>
     internal virtual bool HasThreads => false;
 
+    /// <summary>Whether the settings name every fault, so that random futures say nothing about a cause.</summary>
+    internal virtual bool HasFixedFaults => false;
+
     /// <summary>The kinds of seeds that <c>sweep --focus</c> can select.</summary>
     internal virtual IReadOnlyList<string> Focuses => [];
 

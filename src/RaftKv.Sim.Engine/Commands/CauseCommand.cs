@@ -27,6 +27,12 @@ internal static class CauseCommand
         }
 
         output.WriteLine($"seed {schedule.Seed} fails: {finder.Failure.Violation}");
+        if (schedule.Scenario.HasFixedFaults)
+        {
+            output.WriteLine("Every future of this schedule has the same faults. `report` shows those that it needs.");
+            return ExitCode.Violation;
+        }
+
         if (finder.Find() is { } found)
         {
             foreach (var line in CauseText.Explain(finder, found))

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.World;
 using RaftKv.Terminals;
@@ -16,6 +17,7 @@ internal static class ReportCommand
             Description = "Where to write the page (default: failures/seed-SEED.html).",
             HelpName = "FILE",
         };
+        output.Validators.Add(RequirePage);
         var timeLimit = new Option<double>("--time-limit")
         {
             Description = "Stop searching after this time, and write what is known.",
@@ -44,6 +46,17 @@ internal static class ReportCommand
             return isWritten ? ExitCode.Violation : ExitCode.Good;
         });
         return command;
+    }
+
+    /// <summary>Refuses a name that a report cannot have, before the work on it begins.</summary>
+    public static void RequirePage(OptionResult result)
+    {
+        if (result.Tokens is not [{ Value: var page }])
+            return;
+        if (Path.GetFileName(page).Length == 0 || Directory.Exists(page))
+            result.AddError($"--output: '{page}' is not the name of a file.");
+        else if (Path.GetExtension(page).Equals(".json", StringComparison.OrdinalIgnoreCase))
+            result.AddError($"--output: '{page}' is the name of the schedule beside the page. Use one with .html.");
     }
 
     /// <summary>Shows a bar while the report of a seed is written.</summary>

@@ -57,6 +57,9 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
             case ["run" or "quit"]:
                 _stops = () => false;
                 return true;
+            case ["messages" or "links" or "disks"] when world.Nodes.Count == 0:
+                output.WriteLine("This run has no simulated hosts. Only its trace shows messages and faults.");
+                return false;
             case ["nodes"]:
                 ShowNodes();
                 return false;
@@ -90,32 +93,42 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
 
     private void ShowNodes()
     {
-        foreach (var node in world.Nodes)
+        foreach (var name in Names())
         {
-            var states = StatesOf(node).Select(each => $"{each.Group}{each.State}");
-            var how = node.IsPaused ? "paused" : node.IsRunning ? "runs" : "down";
-            output.WriteLine($"{node.Name,-6} {how,-7} {string.Join("; ", states)}".TrimEnd());
+            var states = StatesOf(name).Select(each => $"{each.Group}{each.State}");
+            var how = world.Nodes.FirstOrDefault(node => node.Name == name) switch
+            {
+                null => "",
+                { IsPaused: true } => "paused",
+                { IsRunning: true } => "runs",
+                _ => "down",
+            };
+            output.WriteLine($"{name,-6} {how,-7} {string.Join("; ", states)}".TrimEnd());
         }
     }
 
     private void ShowLogs()
     {
-        foreach (var node in world.Nodes)
+        foreach (var name in Names())
         {
-            foreach (var (group, state) in StatesOf(node))
+            foreach (var (group, state) in StatesOf(name))
             {
                 foreach (var (index, term, text) in state.Log)
                 {
                     var mark = index <= state.Commit ? "committed" : "";
-                    output.WriteLine($"{node.Name,-6} {group}{index,4}  term {term,-3} {mark,-9}  {text}");
+                    output.WriteLine($"{name,-6} {group}{index,4}  term {term,-3} {mark,-9}  {text}");
                 }
             }
         }
     }
 
+    /// <summary>The hosts, and the servers that report a state without being one.</summary>
+    private IEnumerable<string> Names() => world.Nodes.Select(node => node.Name)
+        .Union((world.Trace.States ?? []).Select(change => change.Node).Order(StringComparer.Ordinal));
+
     /// <summary>The last state of each group of a host. The trace has no line for most changes of a log.</summary>
-    private IEnumerable<(string Group, NodeState State)> StatesOf(SimNode node) =>
-        (world.Trace.States ?? []).Where(change => change.Node == node.Name)
+    private IEnumerable<(string Group, NodeState State)> StatesOf(string name) =>
+        (world.Trace.States ?? []).Where(change => change.Node == name)
             .GroupBy(change => change.Part).OrderBy(part => part.Key)
             .Select(part => (part.Key == 0 ? "" : $"group {part.Key}: ", part.Last().State));
 

@@ -63,7 +63,8 @@ internal static class FailureReport
         // The searches take many runs. If the process is killed meanwhile, the page has everything else.
         WritePage([], isComplete: false);
         var settings = Settings(minimizer, time.BeginStep(1.0 / 3), out var hasSettings);
-        var likely = Likely(finder, time.BeginStep(1), out var hasCause);
+        var hasCause = true;
+        var likely = minimizer.Smallest.Scenario.HasFixedFaults ? [] : Likely(finder, time.BeginStep(1), out hasCause);
         WritePage([.. settings, .. likely], hasSettings && hasCause);
 
         void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(

@@ -29,6 +29,7 @@ internal static class ExploreCommand
             "--output", "FILE", "Where to write the page of a finding. Its schedule is written beside it.",
             usual: "failures/explore.html");
         page.Aliases.Add("-o");
+        page.Validators.Add(ReportCommand.RequirePage);
         var command = new Command("explore", "Search the consensus core alone for a schedule that violates a property.")
         {
             steps, depth, seed, page,
@@ -40,7 +41,7 @@ internal static class ExploreCommand
             var isComplete = Search(explorer, parsed.GetValue(depth), parsed.GetValue(steps), output);
             return explorer.Finding is { } finding
                 ? Report(finding, parsed.GetValue(page)!, output)
-                : Conclude(isComplete, output);
+                : Conclude(isComplete, isOutOfSteps: explorer.Steps >= parsed.GetValue(steps), output);
         });
         return command;
     }
@@ -75,14 +76,15 @@ internal static class ExploreCommand
         (double)explorer.Steps / steps,
         $"{SweepReport.Count(explorer.Schedules, "schedule")}, {SweepReport.Count(explorer.States, "abstract state")}");
 
-    private static int Conclude(bool isComplete, TextWriter output)
+    private static int Conclude(bool isComplete, bool isOutOfSteps, TextWriter output)
     {
         var verdict = isComplete
             ? ScenarioCommandLine.Paint(output, "PASSED", SeedVerdict.Passed)
             : ScenarioCommandLine.Paint(output, "UNDECIDED", SeedVerdict.Undecided);
+        var reason = isOutOfSteps ? "--depth needs more --steps" : "the search was interrupted";
         output.WriteLine(isComplete
             ? $"{verdict}: no property violated."
-            : $"{verdict}: no property violated, but the search was interrupted, or --depth needs more --steps.");
+            : $"{verdict}: no property violated, but {reason}.");
         return isComplete ? ExitCode.Good : ExitCode.Undecided;
     }
 

@@ -255,6 +255,6 @@ internal sealed class CoreServer
         if (!hasEntries || Raft.DurableHardState != Disk.HardState)
             throw new InvariantViolationException("durable state survives",
                 $"{Raft.Id} believes that entry {index} and {Raft.DurableHardState} are on its disk, but a power loss "
-                + "would leave something else");
+                + (hasEntries ? $"would leave {Disk.HardState}" : "would lose that entry, or leave another one there"));
     }
 }

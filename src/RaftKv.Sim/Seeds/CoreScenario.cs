@@ -18,6 +18,8 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
 
     internal override Vocabulary Vocabulary => ClusterScenario.Instance.Vocabulary;
 
+    internal override bool HasFixedFaults => true;
+
     protected override IEnumerable<Func<CoreSettings, CoreSettings>> Simplifications =>
     [
         old => old with { HasLearner = false },

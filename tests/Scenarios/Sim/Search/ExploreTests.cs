@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
+using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Search;
 using Xunit;
@@ -30,6 +31,17 @@ public sealed class ExploreTests : IDisposable
 
         Assert.Equal(ExitCode.Undecided, exitCode);
         Assert.DoesNotContain("Exhausted", output, StringComparison.Ordinal);
+        Assert.Contains("but --depth needs more --steps", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("finding.json")]
+    [InlineData("")]
+    [InlineData(".")]
+    public void A_name_that_no_page_can_have_is_refused_before_the_work(string page)
+    {
+        Assert.Equal(ExitCode.WrongUsage, Run("explore", "--steps", "1000", "-o", page).ExitCode);
+        Assert.Equal(ExitCode.WrongUsage, Run("report", "1", "-o", page).ExitCode);
     }
 
     [Fact]
@@ -48,6 +60,24 @@ public sealed class ExploreTests : IDisposable
         var (exitCode, output) = Run("replay", Path.ChangeExtension(page, ".json"));
         Assert.Equal(ExitCode.Violation, exitCode);
         Assert.Contains($"trace hash {reduced.Run().TraceHash:x32}", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("When it became likely", File.ReadAllText(page), StringComparison.Ordinal);
+        var cause = Run("cause", Path.ChangeExtension(page, ".json")).Output;
+        Assert.Contains("has the same faults", cause, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_debugger_shows_the_servers_of_a_schedule()
+    {
+        using var output = new StringWriter();
+        var commands = new StringReader("nodes\nlogs\ndisks\n");
+        var settings = CoreSettings.Default with { Deviations = [new(200, DeviationKind.Read, 1)] };
+
+        ScheduleOf(settings).Run(TextWriter.Null, prepare: world =>
+            new Debugger(world, TimeSpan.FromMilliseconds(100), commands, output).Attach());
+
+        Assert.Matches(@"> n1 +Leader in term 1", $"{output}");
+        Assert.Matches(@"\nn3 +\d+ +term 1 +committed", $"{output}");
+        Assert.Contains("has no simulated hosts", $"{output}", StringComparison.Ordinal);
     }
 
     [Theory]
