@@ -95,7 +95,7 @@ internal static class Leftovers
         }
 
         // Beside its files, a node may hold a deleted snapshot for each machine and each group.
-        var mostHandles = files.Names.Count() + (machines * servers[0].Node.GroupCount);
+        var mostHandles = files.Names.Count + (machines * servers[0].Node.GroupCount);
         if (machine.Disk.OpenFiles > mostHandles)
             return $"{machine.Disk.OpenFiles} open files, but needs at most {mostHandles}";
 
