@@ -1,6 +1,6 @@
 namespace RaftKv.Platform;
 
-/// <summary>What TLS has to do with a failed connection. A greater value says more about the cause.</summary>
+/// <summary>How TLS has made a connection fail. A greater value says more about the cause.</summary>
 internal enum TlsFault : byte
 {
     /// <summary>Nothing points at TLS.</summary>

@@ -122,7 +122,7 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
         }
     }
 
-    /// <summary>The hosts, and the servers that report a state without being one.</summary>
+    /// <summary>The names of the hosts, and of servers that run without a host, as in a search.</summary>
     private IEnumerable<string> Names() => world.Nodes.Select(node => node.Name)
         .Union((world.Trace.States ?? []).Select(change => change.Node).Order(StringComparer.Ordinal));
 

@@ -41,7 +41,7 @@ internal sealed class ServerBeliefs
         server.StateMachine.Applied += (index, _, _) => Check(index);
     }
 
-    /// <summary>Checks the servers from now on, those of further groups only if it inspects.</summary>
+    /// <summary>Checks the first group's servers from now on. A seed that inspects checks all groups.</summary>
     public static void Watch(SimWorld world, SimCluster cluster, bool inspects)
     {
         // The first group waits for the start of its node, so that it is checked after its users have been read.

@@ -7,7 +7,7 @@ namespace RaftKv.Sim;
 /// <summary>Draws the conditions that any kind of seed may have, after the kind has set its own.</summary>
 internal static class CommonConditions
 {
-    /// <summary>A Clerk has up to eight calls at a time, and about as many keep-alives in the log.</summary>
+    /// <summary>A Clerk has up to eight calls at a time. This allows for as many keep-alives.</summary>
     private const int EntriesPerClerk = 16;
 
     public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
@@ -40,7 +40,7 @@ internal static class CommonConditions
         // A quota has room for short keys only.
         HasLongKeys = etcd.Space is null && drawn.Workload.Keys <= EtcdSettings.FewKeys && Often(choose, "long keys"),
         HashTime = drawn.ElectionTimeout / Pick(choose, "hash time", 4, 20),
-        // All users are one value.
+        // The drills add users, and one value stores all of them.
         HasDrills = drawn.Storage.Limits.MaxValueBytes >= SpaceSettings.BallastBytes && choose.Choose("drills", 3) == 1,
     };
 

@@ -5,7 +5,7 @@ using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;
 
-/// <summary>The remarks below the table of <c>client status</c>: what no column shows to an operator.</summary>
+/// <summary>The remarks below the table of <c>client status</c>. They say what no column shows.</summary>
 internal static class StatusRemarks
 {
     /// <summary>All remarks about a server and, if it leads, about its followers.</summary>

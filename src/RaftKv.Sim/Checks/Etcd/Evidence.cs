@@ -57,7 +57,7 @@ internal sealed class Evidence
     /// <summary>The time to live of each lease that a client has asked about.</summary>
     public Dictionary<long, long> GrantedTtls { get; } = [];
 
-    /// <summary>For each of those leases, when the last question began that found it alive.</summary>
+    /// <summary>For each such lease, the start of the last call that found it alive.</summary>
     public Dictionary<long, long> AliveTicks { get; } = [];
 
     /// <summary>The highest revision that a client has seen.</summary>

@@ -57,7 +57,7 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The end of the last turn in which this incarnation did not lead, by its own clock.</summary>
     public long FollowedAt { get; set; }
 
-    /// <summary>Since when this incarnation believed at its last turn to wait for its disk, by its own clock.</summary>
+    /// <summary>The start of the wait for the disk that the node reported in its last turn, by its clock.</summary>
     public long WaitsForDiskSince { get; set; }
 
     /// <summary>Tells whether the node holds a lease now, by its own clock; null: its clock is unknown.</summary>

@@ -11,8 +11,8 @@ using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 namespace RaftKv.Sim.Etcd;
 
 /// <summary>
-/// Tries what random calls seldom meet, on the cluster as the faults have left it: refusals, and the events that end
-/// waiting calls. The other calls are judged by then, so each answer here is certain.
+/// Provokes refusals and the events that end waiting calls, because random calls seldom meet them. It runs after the
+/// faults, when all other calls are judged, so each answer is certain.
 /// </summary>
 internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
 {
@@ -69,7 +69,7 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
 
         await EndTokensAsync();
         await RaceLoginAsync();
-        // What the first time leaves behind shows only in the second.
+        // The first loss may leave a wrong state, and only a second loss shows it.
         await LoseLeaderAsync();
         await LoseLeaderAsync();
     }

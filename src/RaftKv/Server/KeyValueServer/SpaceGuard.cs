@@ -18,7 +18,7 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
 
     private bool _isRaising;
 
-    /// <summary>The smallest size of the store since its memory has been full, and the term that has seen it.</summary>
+    /// <summary>The smallest size that the store has had in one term, since its memory became full.</summary>
     private (Term Term, long Bytes) _smallest;
 
     /// <summary>Returns what to propose for a command. It differs if the store has no room for the command.</summary>
