@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Reflection;
 using RaftKv.Consensus;
 using RaftKv.Sim;
@@ -15,6 +14,9 @@ internal static class Judge
     /// <summary>The exit code after a mutant that hangs or does lasting damage. The rest get a new process.</summary>
     public const int Hangs = 75;
 
+    /// <summary>The first word in the line of a mutant that nothing has noticed.</summary>
+    public const string Survives = "survives";
+
     /// <summary>
     /// A seed takes 50 ms, but the first one needs seconds to compile the code. This is CPU time, because the machine
     /// may be busy.
@@ -24,11 +26,11 @@ internal static class Judge
     private static readonly Type _switch = typeof(Raft).Assembly.GetType("RaftKv.MutantSwitch")!;
     private static readonly FieldInfo _active = _switch.GetField("Active")!;
 
-    /// <summary>Whether each mutant's code was reached.</summary>
-    public static bool[] Reached { get; } = (bool[])_switch.GetField("Reached")!.GetValue(null)!;
+    /// <summary>How often each mutant's code was reached.</summary>
+    public static int[] Visits { get; } = (int[])_switch.GetField("Visits")!.GetValue(null)!;
 
     /// <summary>The mutants whose code was reached.</summary>
-    public static IEnumerable<int> ReachedIds => Enumerable.Range(1, Reached.Length - 1).Where(id => Reached[id]);
+    public static IEnumerable<int> ReachedIds => Enumerable.Range(1, Visits.Length - 1).Where(id => Visits[id] > 0);
 
     /// <summary>The mutant that is switched on.</summary>
     public static int Active
@@ -43,60 +45,82 @@ internal static class Judge
         using var writer = new StreamWriter(file);
         for (var seed = 1UL; seed <= seeds; seed++)
         {
-            Array.Clear(Reached);
-            if (Violation(seed, escapes) is { } violation)
+            Array.Clear(Visits);
+            var (violation, hash) = RunSeed(seed, escapes);
+            if (violation is not null)
                 throw new InvalidOperationException($"Seed {seed} fails without any mutant: {violation}");
-            writer.WriteLine(string.Join(' ', ReachedIds));
+            writer.WriteLine(new SeedReach(seed, hash, ReachedIds.ToDictionary(id => id, id => Visits[id])));
         }
 
         return 0;
     }
 
     /// <summary>
-    /// Prints a line for each mutant: the seed that failed and the violated property; nothing if all passed.
+    /// Prints a line for each mutant: the seed that failed and the violated property, or else <see cref="Survives"/> and
+    /// what the seeds have shown.
     /// </summary>
     /// <param name="file">The file from <see cref="Reach"/>.</param>
     /// <param name="runs">The number of seeds that a mutant must pass to survive.</param>
     /// <param name="mutants">The mutants.</param>
     public static int Run(string file, int runs, IEnumerable<int> mutants)
     {
-        var reached = File.ReadLines(file).Select(line => line.Split(' ').ToHashSet()).ToArray();
+        var all = SeedReach.Read(file);
         using var escapes = new EscapeDetector();
         foreach (var mutant in mutants)
         {
+            var seeds = SeedsFor(mutant, all, runs);
             Active = mutant;
-            var id = mutant.ToString(CultureInfo.InvariantCulture);
-            var (run, failed, violation) = (0, 0, "");
-            foreach (var seed in Enumerable.Range(1, reached.Length).Where(seed => reached[seed - 1].Contains(id)))
-            {
-                run++;
-                using var watch = new Watch(_patience, () => Console.WriteLine($"seed {seed}: does not end"));
-                if (Violation((ulong)seed, escapes) is { } found)
-                    (failed, violation) = (seed, found);
-                if (failed > 0 || run == runs)
-                    break;
-            }
-
-            Console.WriteLine(failed == 0 ? "" : $"seed {failed}: {violation}");
+            var failed = FirstFailure(seeds, escapes);
             // A mutant may leave damage in static fields, for which the next ones would get the blame.
             Active = 0;
-            if (failed > 0 && Violation((ulong)failed, escapes) is not null)
+            if (failed is { } seed && RunSeed(seed, escapes).Violation is not null)
                 return Hangs;
         }
 
         return 0;
     }
 
-    private static string? Violation(ulong seed, EscapeDetector escapes)
+    private static SeedReach[] SeedsFor(int mutant, SeedReach[] all, int count)
+    {
+        var reaching = all.Where(seed => seed.Visits.ContainsKey(mutant));
+        if (Environment.GetEnvironmentVariable("MOST") is not null)
+            reaching = reaching.OrderByDescending(seed => seed.Visits[mutant]);
+        return [.. reaching.Take(count)];
+    }
+
+    /// <summary>Runs seeds until one fails, and prints the active mutant's line.</summary>
+    /// <returns>The seed that failed.</returns>
+    private static ulong? FirstFailure(SeedReach[] seeds, EscapeDetector escapes)
+    {
+        var changed = 0;
+        foreach (var (seed, soundHash, _) in seeds)
+        {
+            using var watch = new Watch(_patience, () => Console.WriteLine($"seed {seed}: does not end"));
+            var (violation, hash) = RunSeed(seed, escapes);
+            if (violation is not null)
+            {
+                Console.WriteLine($"seed {seed}: {violation}");
+                return seed;
+            }
+
+            if (hash != soundHash)
+                changed++;
+        }
+
+        Console.WriteLine($"{Survives}: {seeds.Length} seeds, of which {changed} have another trace");
+        return null;
+    }
+
+    private static (string? Violation, UInt128 TraceHash) RunSeed(ulong seed, EscapeDetector escapes)
     {
         try
         {
             var result = Simulation.Run(Schedule.Of(seed), escapes: escapes);
-            return result.Verdict == SeedVerdict.Failed ? result.Property : null;
+            return (result.Verdict == SeedVerdict.Failed ? result.Property : null, result.TraceHash);
         }
         catch (Exception failure)
         {
-            return $"{failure.GetType().Name}: {failure.Message.ReplaceLineEndings(" ").Replace('\t', ' ')}";
+            return ($"{failure.GetType().Name}: {failure.Message.ReplaceLineEndings(" ").Replace('\t', ' ')}", 0);
         }
     }
 

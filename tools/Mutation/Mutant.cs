@@ -10,6 +10,9 @@ namespace RaftKv.Mutation;
 /// <param name="After">The changed code.</param>
 internal sealed record Mutant(int Id, string Place, string Before, string After)
 {
+    /// <summary>What the sweep has shown, if the mutant has survived it.</summary>
+    public string? Remark { get; init; }
+
     /// <summary>Draws a random sample that a seed decides.</summary>
     /// <remarks>
     /// The draw depends on the file and the change, not on the line. So the sample of a seed stays almost the same when

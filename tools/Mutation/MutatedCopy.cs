@@ -74,12 +74,12 @@ internal sealed partial class MutatedCopy(string directory)
 
             public static class MutantSwitch
             {
-                public static readonly bool[] Reached = new bool[200_000];
+                public static readonly int[] Visits = new int[200_000];
                 public static int Active;
 
                 public static bool Is(int mutant)
                 {
-                    Reached[mutant] = true;
+                    Visits[mutant]++;
                     return Active == mutant;
                 }
             }

@@ -62,22 +62,22 @@ internal static class MutationCommand
             var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory, 2 * count, draw);
             var bySeeds = Path.Combine(directory, "seeds.txt");
             RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
-            var reached = File.ReadLines(bySeeds).SelectMany(line => line.Split(' ')).ToHashSet();
-            var runnable = copy.Mutants.Where(mutant => reached.Contains($"{mutant.Id}")).ToArray();
+            var reached = SeedReach.Read(bySeeds).SelectMany(seed => seed.Visits.Keys).ToHashSet();
+            var runnable = copy.Mutants.Where(mutant => reached.Contains(mutant.Id)).ToArray();
             var judged = runnable.Take(count).ToArray();
             Console.WriteLine(
                 $"The code has {copy.Population} mutants. Of {2 * count} drawn, {copy.Mutants.Count} compile and "
                 + $"{runnable.Length} are reached. The first {judged.Length} are judged.");
 
             using var table = new StreamWriter(output) { AutoFlush = true };
-            table.WriteLine("place\tbefore\tafter\tnoticed by");
+            table.WriteLine("place\tbefore\tafter\tverdict");
             var survivors = Survivors(copy, judged, table, "judge", "--runs", $"{runs}", bySeeds);
             Console.WriteLine($"The sweep notices {judged.Length - survivors.Length}.");
             survivors = SurvivorsOfSearch(copy, survivors, table);
             if (tests.Length > 0)
                 survivors = SurvivorsOfTests(copy, survivors, table, tests, Path.Combine(directory, "tests.tsv"));
             foreach (var mutant in survivors)
-                Write(table, mutant, "");
+                Write(table, mutant, $"{mutant.Remark}");
             Console.WriteLine($"{survivors.Length} survive. See {output}.");
             return 0;
         }
@@ -142,8 +142,8 @@ internal static class MutationCommand
 
         void Add(Mutant mutant, string proof)
         {
-            if (proof.Length == 0)
-                survivors.Enqueue(mutant);
+            if (proof.StartsWith(Judge.Survives, StringComparison.Ordinal))
+                survivors.Enqueue(mutant with { Remark = mutant.Remark ?? proof });
             else
                 Write(table, mutant, proof);
         }

@@ -11,7 +11,7 @@ internal static class SearchJudge
     /// <summary>A search that uses this much CPU time counts as hanging.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>Prints a line for each mutant: the violated property; nothing if the search passed.</summary>
+    /// <summary>Prints a line for each mutant: the violated property, or that it survives.</summary>
     public static int Run(IEnumerable<int> mutants)
     {
         foreach (var mutant in mutants)
@@ -20,7 +20,7 @@ internal static class SearchJudge
             using var watch = new Judge.Watch(_patience, () => Console.WriteLine("search: does not end"));
             var explorer = new Explorer(seed: 1, Steps);
             explorer.Search();
-            Console.WriteLine(explorer.Finding is { } finding ? $"search: {PropertyOf(finding)}" : "");
+            Console.WriteLine(explorer.Finding is { } finding ? $"search: {PropertyOf(finding)}" : Judge.Survives);
         }
 
         return 0;

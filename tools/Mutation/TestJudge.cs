@@ -23,7 +23,7 @@ internal static class TestJudge
         using var writer = new StreamWriter(file);
         foreach (var test in tests.Cases)
         {
-            Array.Clear(Judge.Reached);
+            Array.Clear(Judge.Visits);
             var (passed, time) = tests.Run(test);
             if (passed)
                 writer.WriteLine(string.Create(
@@ -34,7 +34,7 @@ internal static class TestJudge
         return 0;
     }
 
-    /// <summary>Prints a line for each mutant: the test that failed; nothing if all passed.</summary>
+    /// <summary>Prints a line for each mutant: the test that failed, or that it survives.</summary>
     public static int Run(string file, string[] folders, IEnumerable<int> mutants)
     {
         var tests = Load(folders);
@@ -50,7 +50,7 @@ internal static class TestJudge
         {
             Judge.Active = mutant;
             var id = mutant.ToString(CultureInfo.InvariantCulture);
-            var (left, failed) = (_testTimeMost.TotalMilliseconds, "");
+            var (left, failed) = (_testTimeMost.TotalMilliseconds, Judge.Survives);
             foreach (var (test, time, _) in reached.Where(test => test.Mutants.Contains(id)))
             {
                 if ((left -= time) < 0)
