@@ -14,7 +14,7 @@ namespace RaftKv.Etcd.Calls;
 /// A call by gRPC: HTTP/2, each message behind a prefix of five bytes, the status in the trailers. Kestrel does the
 /// rest, so no gRPC framework is needed.
 /// </summary>
-internal sealed class GrpcCall : HttpCall
+internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 {
     private const int PrefixBytes = 5;
 
@@ -47,7 +47,7 @@ internal sealed class GrpcCall : HttpCall
     public override void Write(IMessage response)
     {
         WritePrefix(response.CalculateSize());
-        response.WriteTo(_writer);
+        response.WriteTo(this);
     }
 
     public override async Task WriteListAsync(
@@ -60,12 +60,12 @@ internal sealed class GrpcCall : HttpCall
                 GrpcStatus.ResourceExhausted,
                 $"grpc: trying to send message larger than max ({bytes} vs. {int.MaxValue})");
         WritePrefix((int)bytes);
-        response.WriteTo(_writer);
+        response.WriteTo(this);
         foreach (var item in items)
         {
             WriteVarint(WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited));
             WriteVarint((uint)item.CalculateSize());
-            item.WriteTo(_writer);
+            item.WriteTo(this);
             await FlushChunkAsync(cancellationToken);
         }
     }
@@ -82,6 +82,14 @@ internal sealed class GrpcCall : HttpCall
         _trailers["grpc-message"] = Escape(failure.Message);
         return default;
     }
+
+    // Protobuf asks for a buffer of any size. Once the client has left, Kestrel would give it an empty one, which it
+    // would try to fill for ever.
+    Span<byte> IBufferWriter<byte>.GetSpan(int sizeHint) => _writer.GetSpan(Math.Max(sizeHint, 1));
+
+    Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint) => _writer.GetMemory(Math.Max(sizeHint, 1));
+
+    void IBufferWriter<byte>.Advance(int count) => _writer.Advance(count);
 
     /// <summary>Reads a time such as <c>5S</c> or <c>250m</c>.</summary>
     internal static TimeSpan? Timeout(string? text)

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Torture;
 using RaftKv.Torture.Soak;
 using Xunit;
 
@@ -9,6 +10,16 @@ namespace RaftKv.Scenarios.Node;
 [Collection(nameof(RealProcesses))]
 public sealed class MemoryLimitProcessTests
 {
+    [Fact]
+    public async Task Nothing_keeps_growing_in_a_short_soak()
+    {
+        using var output = new StringWriter();
+
+        var exitCode = await TortureCommand.RunAsync(["soak", "--minutes", "1.4"], output, output);
+
+        Assert.True(exitCode == 0, output.ToString());
+    }
+
     [Fact]
     public async Task More_large_requests_than_the_memory_holds_are_refused_and_the_member_goes_on()
     {
