@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Etcd;
 using RaftKv.Scenarios.Node;
 using RaftKv.Scenarios.Programs;
 using Xunit;
@@ -15,7 +16,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 
     private static int Rank(ITestCollection collection) => collection.DisplayName switch
     {
-        nameof(RealProcesses) => 0,
+        nameof(RealProcesses) or nameof(EtcdProcesses) => 0,
         nameof(SmallSystemsGroup) => 1,
         var name when name.Contains(".Programs.", StringComparison.Ordinal) => 2,
         _ => 3,

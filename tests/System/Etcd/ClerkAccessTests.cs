@@ -16,7 +16,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>Users and roles of etcd, on a node with TLS, for both protocols.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class ClerkAccessTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -10,7 +10,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>The etcd port with many clients, with too many, and with silent ones.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class ConnectionTests : IDisposable
 {
     private const string Watch = """{"create_request":{"key":"aw=="}}""";

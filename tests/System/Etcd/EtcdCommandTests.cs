@@ -9,7 +9,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>Real processes of <c>raftkv etcd</c>.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class EtcdCommandTests : IDisposable
 {
     private const string Serves = "serves at";

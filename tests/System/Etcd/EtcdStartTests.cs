@@ -9,7 +9,7 @@ using static RaftKv.Scenarios.Etcd.EtcdNode;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>The less common ways to start a real process of <c>raftkv etcd</c>, and the end of a member.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class EtcdStartTests : IDisposable
 {
     private const string Serves = "serves at";

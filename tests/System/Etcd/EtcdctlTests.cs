@@ -9,7 +9,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>The real <c>etcdctl</c> against three processes.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed partial class EtcdctlTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Scenarios.Etcd;
 using RaftKv.Torture;
 using RaftKv.Torture.Soak;
 using Xunit;
@@ -7,7 +8,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Node;
 
 /// <summary>Real members with little memory.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class MemoryLimitProcessTests
 {
     [Fact]

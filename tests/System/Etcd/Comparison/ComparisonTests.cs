@@ -11,7 +11,7 @@ using Xunit.Abstractions;
 namespace RaftKv.Scenarios.Etcd.Comparison;
 
 /// <summary>A real etcd and a real RaftKv answer generated calls as the model does.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class ComparisonTests(ITestOutputHelper output)
 {
     private const int CallsPerSeed = 2500;

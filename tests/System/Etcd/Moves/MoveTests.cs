@@ -10,7 +10,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd.Moves;
 
 /// <summary>Stores move between a real etcd and RaftKv, with the commands that an operator uses.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(EtcdProcesses))]
 public sealed class MoveTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
