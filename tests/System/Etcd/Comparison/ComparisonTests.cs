@@ -3,7 +3,6 @@ using System.Globalization;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
 using RaftKv.Sim.Oracle;
 using Xunit;
 using Xunit.Abstractions;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Etcd.Comparison;
-using RaftKv.Scenarios.Node;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd.Moves;
