@@ -11,8 +11,8 @@ namespace RaftKv.Mutation;
 /// </summary>
 internal static class Judge
 {
-    /// <summary>The exit code after a mutant that hangs or does lasting damage. The rest get a new process.</summary>
-    public const int Hangs = 75;
+    /// <summary>The exit code that asks for a new process for the other mutants, as after one that hangs.</summary>
+    public const int NeedsNewProcess = 75;
 
     /// <summary>The first word in the line of a mutant that nothing has noticed.</summary>
     public const string Survives = "survives";
@@ -56,8 +56,8 @@ internal static class Judge
     }
 
     /// <summary>
-    /// Prints a line for each mutant: the seed that failed and the violated property, or else <see cref="Survives"/> and
-    /// what the seeds have shown.
+    /// Prints a line for each mutant: the seed that failed and the violated property, or else
+    /// <see cref="Survives"/> and what the seeds have shown.
     /// </summary>
     /// <param name="file">The file from <see cref="Reach"/>.</param>
     /// <param name="runs">The number of seeds that a mutant must pass to survive.</param>
@@ -66,26 +66,24 @@ internal static class Judge
     {
         var all = SeedReach.Read(file);
         using var escapes = new EscapeDetector();
+        var isFresh = true;
         foreach (var mutant in mutants)
         {
-            var seeds = SeedsFor(mutant, all, runs);
+            var seeds = all.Where(seed => seed.Visits.ContainsKey(mutant)).Take(runs).ToArray();
+            // Code that fills a static cache runs only once, so it needs a process of its own.
+            var mayBeCached = seeds.Length == 1;
+            if (mayBeCached && !isFresh)
+                return NeedsNewProcess;
+            isFresh = false;
             Active = mutant;
             var failed = FirstFailure(seeds, escapes);
             // A mutant may leave damage in static fields, for which the next ones would get the blame.
             Active = 0;
-            if (failed is { } seed && RunSeed(seed, escapes).Violation is not null)
-                return Hangs;
+            if (mayBeCached || (failed is { } seed && RunSeed(seed, escapes).Violation is not null))
+                return NeedsNewProcess;
         }
 
         return 0;
-    }
-
-    private static SeedReach[] SeedsFor(int mutant, SeedReach[] all, int count)
-    {
-        var reaching = all.Where(seed => seed.Visits.ContainsKey(mutant));
-        if (Environment.GetEnvironmentVariable("MOST") is not null)
-            reaching = reaching.OrderByDescending(seed => seed.Visits[mutant]);
-        return [.. reaching.Take(count)];
     }
 
     /// <summary>Runs seeds until one fails, and prints the active mutant's line.</summary>
@@ -138,7 +136,7 @@ internal static class Judge
                     if (Environment.CpuUsage.TotalTime - began < patience)
                         return;
                     report();
-                    Environment.Exit(Hangs);
+                    Environment.Exit(NeedsNewProcess);
                 },
                 null, patience / 10, patience / 10);
         }

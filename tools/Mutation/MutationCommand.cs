@@ -134,7 +134,7 @@ internal static class MutationCommand
                 while (judge.StandardOutput.ReadLine() is { } proof)
                     Add(left.Dequeue(), proof);
                 judge.WaitForExit();
-                if (judge.ExitCode is not (0 or Judge.Hangs))
+                if (judge.ExitCode is not (0 or Judge.NeedsNewProcess))
                     Add(left.Dequeue(), "the end of the process");
             }
         });
