@@ -29,8 +29,10 @@ internal readonly record struct TraceLine(long TimeTicks, string? Node, TraceKin
     {
         var (seconds, fraction) = Math.DivRem(TimeTicks, TimeSpan.TicksPerSecond);
         var kindName = Kind.ToString().ToLowerInvariant();
+        // A key may have a zero byte, which would make the trace a binary file for grep.
+        var text = Text.Replace("\0", @"\x00", StringComparison.Ordinal);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{seconds,5}.{fraction:0000000}  {Node ?? "-",-8}  {kindName,-10}  {Text}").TrimEnd();
+            $"{seconds,5}.{fraction:0000000}  {Node ?? "-",-8}  {kindName,-10}  {text}").TrimEnd();
     }
 }

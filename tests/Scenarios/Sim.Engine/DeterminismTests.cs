@@ -24,6 +24,10 @@ public class DeterminismTests
     }
 
     [Fact]
+    public void A_zero_byte_does_not_make_a_trace_binary() => Assert.EndsWith(
+        @"Put a\x00", $"{new TraceLine(1, "n1", TraceKind.Deliver, "Put a\0")}", StringComparison.Ordinal);
+
+    [Fact]
     public void A_trace_has_aligned_columns_and_a_maximum_length()
     {
         var trace = new Trace(record: true, maxLines: 2);
