@@ -34,7 +34,6 @@ internal sealed class OperatorActs
         var loss = new DiskLossActs(_site, members, shards);
         var strangers = new StrangerActs(_site, _backups, damage);
         _flags = new EtcdFlagActs(_site, members);
-        var hasClerks = site.Clerks is not null;
         var hasUsers = site.Clerks?.Store.Users is not null;
         var recovery = new RecoveryActs(_site, _backups);
         var unrest = new UnrestActs(_site);
@@ -43,7 +42,7 @@ internal sealed class OperatorActs
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
-            (hasClerks ? 4 : 0, new RestoreActs(_site, _backups).Restore),
+            (4, new RestoreActs(_site, _backups).Restore),
             (4, recovery.Recover),
             (3, members.Change),
             (6, shards.Change),
@@ -54,7 +53,7 @@ internal sealed class OperatorActs
             (3, strangers.Meet),
             (2, new SecondLifeActs(_site, _backups).Repeat),
             // This act replaces the users, which the other clients need.
-            (hasClerks && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
+            (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),
             (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),

@@ -15,7 +15,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
     public bool Recover()
     {
         var old = site.Cluster;
-        // The model of etcd knows one history. So for etcd's clients, all nodes survive and the revision stays.
+        // The history of etcd's clients goes on across a recovery. So all nodes survive, and the revision stays.
         var keepsAll = site.Clerks is null;
         var count = keepsAll ? old.Nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count));
         var survivors = site.Pick(old.Nodes, count);

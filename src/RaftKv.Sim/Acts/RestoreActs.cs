@@ -3,6 +3,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Etcd;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Operator;
@@ -13,6 +14,9 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
     private const long Bump = StoreBackup.DefaultRevisionBump;
     private const string Source = "backups";
     private const string Name = "backup";
+
+    /// <summary>With etcd's clients: the end of the history in which each backup was made.</summary>
+    private readonly Dictionary<Backup, Instant> _histories = [];
 
     private bool _hasKeptRevision;
     private long _largestBump;
@@ -26,12 +30,16 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
             site.World.Sleep(site.ElectionTimeout);
         }
 
+        var etcd = site.Clients as EtcdWorkload;
+        if (etcd is not null && !EndHistory(etcd))
+            return false;
         var backup = site.Pick(backups.Saved);
         Machine[] nodes = site.Pick(site.Machines, site.Choose.Choose("one node", 6) == 0 ? 1 : 3);
         var bump = DrawBump();
         site.Say($"stops the cluster, and restores backup {backups.Saved.IndexOf(backup) + 1} on "
             + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
         var mapVersion = Succession.StopAll(site, backups);
+        etcd?.BeginHistory(_histories[backup], LogStep.Replay(backup.Parts[0].Step, site.Sizes), bump);
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
@@ -59,6 +67,17 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
                 platform.Disk)
             : bump == Bump ? StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk)
             : StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk, bump);
+    }
+
+    /// <returns>Whether an order explains all calls so far.</returns>
+    private bool EndHistory(EtcdWorkload etcd)
+    {
+        var recent = backups.Saved.FindAll(backup => !_histories.ContainsKey(backup));
+        var revision = recent.Select(backup => backup.Parts[0].Part.Revision).DefaultIfEmpty().Max();
+        if (etcd.EndHistory(revision) is not { } last)
+            return false;
+        recent.ForEach(backup => _histories.Add(backup, last));
+        return true;
     }
 
     /// <summary>As the manual demands, each restore moves the revision further than all before it.</summary>

@@ -44,7 +44,7 @@ internal sealed class Site
 
     public IWorkload Clients { get; }
 
-    /// <summary>The clients, if they are Clerks. Only their model can follow a cluster that loses data.</summary>
+    /// <summary>The clients, if they are Clerks.</summary>
     public ClerkWorkload? Clerks => Clients as ClerkWorkload;
 
     /// <inheritdoc cref="SimCluster.Machines"/>

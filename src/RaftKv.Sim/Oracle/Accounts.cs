@@ -11,12 +11,12 @@ internal sealed record Accounts
 
     public static readonly Accounts Empty = new();
 
-    public bool IsEnabled { get; private init; }
+    public bool IsEnabled { get; init; }
 
     /// <summary>Counts the changes. A <see cref="Caller"/> remembers it from its login.</summary>
-    public ulong Revision { get; private init; } = 1;
+    public ulong Revision { get; init; } = 1;
 
-    public ImmutableSortedDictionary<string, User> Users { get; private init; } =
+    public ImmutableSortedDictionary<string, User> Users { get; init; } =
         ImmutableSortedDictionary.Create<string, User>(StringComparer.Ordinal);
 
     /// <summary>The permissions of each role, in the order of their first keys.</summary>

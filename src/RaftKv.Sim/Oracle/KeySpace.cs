@@ -24,6 +24,9 @@ internal sealed record KeySpace
         History = [new Version(Present, [])];
     }
 
+    /// <summary>The oldest revision that the model knows. Only <see cref="Bump"/> moves it.</summary>
+    public long FirstRevision { get; private init; } = 1;
+
     /// <summary>The last revision that is committed. An empty store has revision 1.</summary>
     public long Revision => FirstRevision + History.Count - 1;
 
@@ -34,7 +37,7 @@ internal sealed record KeySpace
     public long Compacted { get; private init; } = -1;
 
     /// <summary>The granted time to live of each lease, in seconds.</summary>
-    public ImmutableSortedDictionary<long, long> Leases { get; private init; } =
+    public ImmutableSortedDictionary<long, long> Leases { get; init; } =
         ImmutableSortedDictionary<long, long>.Empty;
 
     private Pairs Present { get; init; }
@@ -43,8 +46,6 @@ internal sealed record KeySpace
 
     /// <summary>All revisions from the first on. Compaction removes none, so the last state has all events.</summary>
     private ImmutableList<Version> History { get; init; }
-
-    private long FirstRevision { get; init; } = 1;
 
     private UInt128 WritesPrint { get; init; }
 

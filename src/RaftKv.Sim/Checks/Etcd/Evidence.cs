@@ -9,8 +9,9 @@ internal sealed class Evidence
 {
     private readonly StoreRules _rules;
     private readonly SeedConfiguration _configuration;
+    private readonly long _firstRevision;
 
-    /// <summary>When a client first saw each revision or a later one.</summary>
+    /// <summary>When a client first saw each revision or a later one, from the first revision on.</summary>
     private readonly List<long> _seenTicks = [];
 
     /// <summary>The revisions that each member has shown from its own state.</summary>
@@ -25,9 +26,15 @@ internal sealed class Evidence
     /// <summary>The passwords that a member has accepted or refused.</summary>
     private readonly HashSet<string> _triedPasswords;
 
-    public Evidence(IReadOnlyList<Exchange> calls, StoreRules rules, SeedConfiguration configuration)
+    /// <summary>The tokens that logins have got. Others are from before a restore, which may have ended them.</summary>
+    private readonly HashSet<string> _tokens;
+
+    public Evidence(
+        IReadOnlyList<Exchange> calls, StoreRules rules, SeedConfiguration configuration, long firstRevision)
     {
         (_rules, _configuration) = (rules, configuration);
+        _firstRevision = firstRevision;
+        _tokens = [.. calls.Select(call => call.Response).OfType<AuthenticateResponse>().Select(login => login.Token)];
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
             .SelectMany(call => call.Responses.Select(response => (call.Server, response)))
             .ToLookup(each => each.Server, each => (each.response.Ticks, each.response.Message.Header.Revision));
@@ -61,10 +68,11 @@ internal sealed class Evidence
     public Dictionary<long, long> AliveTicks { get; } = [];
 
     /// <summary>The highest revision that a client has seen.</summary>
-    public long LastRevision => _seenTicks.Count - 1;
+    public long LastRevision => _firstRevision + _seenTicks.Count - 1;
 
     /// <summary>The time by which a revision existed.</summary>
-    public long SeenTicks(long revision) => revision < _seenTicks.Count ? _seenTicks[(int)revision] : long.MaxValue;
+    public long SeenTicks(long revision) =>
+        revision <= LastRevision ? _seenTicks[(int)(revision - _firstRevision)] : long.MaxValue;
 
     /// <summary>A request that needs the same permissions; null if the model cannot tell.</summary>
     private IMessage? ForPermissions(Exchange call) => call.Request switch
@@ -186,8 +194,9 @@ internal sealed class Evidence
     private void AddPermission(Exchange call, Timed request, string? refusal, long untilTicks)
     {
         // A token ends by the wall clock, which may jump. A malformed request may be refused for either reason.
+        var isOldToken = call.Login?.Token is { } token && !_tokens.Contains(token);
         if ((refusal is null && _configuration.Etcd!.Mix.Users == 0)
-            || (refusal == EtcdError.InvalidToken.Text && _configuration.Faults.ClockFaults)
+            || (refusal == EtcdError.InvalidToken.Text && (isOldToken || _configuration.Faults.ClockFaults))
             || _rules.IsMalformed(request.Message))
             return;
         var known = _shown[call.Server].Where(shown => shown.Ticks <= request.Ticks)
@@ -208,11 +217,12 @@ internal sealed class Evidence
 
     private void See(long revision, long ticks)
     {
+        var place = revision - _firstRevision;
         // No run has so many revisions. The fact of this answer fails.
-        if (revision is < 0 or > 1_000_000)
+        if (place is < 0 or > 1_000_000)
             return;
-        while (_seenTicks.Count <= revision)
+        while (_seenTicks.Count <= place)
             _seenTicks.Add(long.MaxValue);
-        _seenTicks[(int)revision] = Math.Min(_seenTicks[(int)revision], ticks);
+        _seenTicks[(int)place] = Math.Min(_seenTicks[(int)place], ticks);
     }
 }

@@ -8,6 +8,8 @@ namespace RaftKv.Sim.Etcd;
 /// <param name="Before">The state before the last change; null at the beginning.</param>
 internal sealed record Instant(EtcdState State, Instant? Before)
 {
+    public static Instant Empty { get; } = new(EtcdState.Empty, null);
+
     /// <summary>The earliest time at which each lease may end. It is 0 for a lease that has ended.</summary>
     public ImmutableDictionary<long, long> LeaseEnds { get; init; } = ImmutableDictionary<long, long>.Empty;
 

@@ -5,31 +5,35 @@ namespace RaftKv.Sim.Etcd;
 /// <summary>The verdict on the calls of a run.</summary>
 /// <param name="First">The earliest broken promise; null if there is none.</param>
 /// <param name="IsUndecided">Whether the search has reached its limit. Then the finding is only a suspicion.</param>
-internal sealed record Judgement(Finding? First, bool IsUndecided = false)
+/// <param name="Last">The end of the order that the search has found.</param>
+internal sealed record Judgement(Finding? First, bool IsUndecided = false, Instant? Last = null)
 {
     /// <summary>Judges the calls.</summary>
     /// <param name="calls">All calls, in the order in which they began.</param>
     /// <param name="changes">The events that the watch of all keys has reported.</param>
     /// <param name="configuration">The settings of the seed.</param>
     /// <param name="own">The compactions that leaders have made by themselves.</param>
+    /// <param name="start">The state before the calls; null: the empty store.</param>
     public static Judgement Of(
         IReadOnlyList<Exchange> calls, IEnumerable<Event> changes, SeedConfiguration configuration,
-        IEnumerable<Exchange>? own = null)
+        IEnumerable<Exchange>? own = null, Instant? start = null)
     {
         if (SharedKey(calls) is { } shared)
             return new(shared);
         var rules = new StoreRules(configuration);
         var all = calls.Concat(own ?? []).OrderBy(call => call.CalledTicks).ToList();
-        var search = new OrderSearch(
-            new Evidence(all, rules, configuration), rules, changes.ToLookup(change => change.Kv.ModRevision));
-        if (search.Run() is not { Keys: var keys } last)
+        start ??= Instant.Empty;
+        var evidence = new Evidence(all, rules, configuration, start.Revision);
+        var search = new OrderSearch(evidence, rules, changes.ToLookup(change => change.Kv.ModRevision));
+        if (search.Run(start) is not { Keys: var keys } last)
             return new(search.Explain(), search.IsUndecided);
         var compactions = all
             .Where(call => call.Request is CompactionRequest && (call.IsUnknown || call.Error is null)).ToList();
         var watches = calls.Where(call => call.Request is WatchRequest)
             .Select(call => new WatchCheck(call, keys, compactions, configuration.Etcd!.Limits.MaxRequestBytes).Run());
-        return new(calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
-            .Concat(SnapshotCheck.Run(last, all, rules)).MinBy(finding => finding.Ticks));
+        var first = calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
+            .Concat(SnapshotCheck.Run(last, all, rules)).MinBy(finding => finding.Ticks);
+        return new(first, Last: last);
     }
 
     /// <summary>Callers with one lease are one owner. Callers without a lease must not become one.</summary>

@@ -55,7 +55,11 @@ internal sealed class LockFact(Exchange call, Line line) : Fact(call, call.Calle
     private bool HadValue(KeySpace keys, RaftKv.Etcd.Protocol.KeyValue? pair)
     {
         while (pair is not null && pair.Value != line.Value)
-            pair = pair.Version > 1 ? keys.Get(pair.Key, pair.ModRevision - 1) : null;
+        {
+            var hasPast = pair.Version > 1 && pair.ModRevision > keys.FirstRevision;
+            pair = hasPast ? keys.Get(pair.Key, pair.ModRevision - 1) : null;
+        }
+
         return pair is not null;
     }
 }

@@ -25,11 +25,11 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
     /// <summary>Whether the search has ended at its limit, without a verdict.</summary>
     public bool IsUndecided => _visited.Count > MostPositions;
 
-    /// <summary>Searches.</summary>
+    /// <summary>Searches for an order that begins at an instant.</summary>
     /// <returns>The last instant of an order that explains everything; null if there is none.</returns>
-    public Instant? Run()
+    public Instant? Run(Instant first)
     {
-        var start = Settle(new Position(new Instant(EtcdState.Empty, null), [], 0, [], 0));
+        var start = Settle(new Position(first, [], 0, [], 0));
         var paths = new Stack<IEnumerator<Position>>([Enumerable.Repeat(start, 1).GetEnumerator()]);
         while (paths.TryPeek(out var ways) && !IsUndecided)
         {

@@ -88,7 +88,7 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         revision < 1 ? [] : _keys.Range(_zero, _zero, revision);
 
     private IEnumerable<Event> EventsFrom(long oldest) =>
-        Enumerable.Range((int)oldest, (int)(_revision - oldest + 1)).SelectMany(each => _keys.EventsAt(each));
+        Enumerable.Range(0, (int)(_revision - oldest + 1)).SelectMany(each => _keys.EventsAt(oldest + each));
 
     private string? RowsProblem(Dictionary<string, List<BoltElement>> buckets, long oldest)
     {

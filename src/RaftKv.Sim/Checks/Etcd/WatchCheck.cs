@@ -13,6 +13,8 @@ namespace RaftKv.Sim.Etcd;
 /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
 internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exchange> compactions, int fragmentBytes)
 {
+    private const string LostByRestore = "it needs changes from before the restore";
+
     private readonly Queue<WatchCreateRequest> _asked = new(
         call.Requests.Select(request => ((WatchRequest)request.Message).CreateRequest).OfType<WatchCreateRequest>());
 
@@ -90,6 +92,8 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
 
     private Problem? Events(Watch watch, WatchResponse response)
     {
+        if (watch.Next < keys.FirstRevision)
+            return Wrong(LostByRestore);
         foreach (var actual in response.Events)
         {
             if (Peek(watch) is not { } expected || !actual.Kv.Equals(expected.Kv) || actual.Type != expected.Type)
@@ -116,6 +120,8 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
     private Problem? Progress(Watch watch, WatchResponse response)
     {
         var revision = response.Header.Revision;
+        if (watch.Next < keys.FirstRevision)
+            return new(EtcdProperties.Progress, LostByRestore, watch);
         if (revision < watch.Next - 1)
             return new(EtcdProperties.Progress, $"the client has everything up to revision {watch.Next - 1}", watch);
         if (Peek(watch) is { } missing && missing.Kv.ModRevision <= revision)
@@ -144,7 +150,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
         return !WasCompacted(revision => revision == compacted) ? Wrong("nobody has compacted that revision")
             : compacted <= watch.Next ? Wrong($"it only needs revision {watch.Next} and later ones")
             : watch.IsCurrent && call.Snapshots.Before == call.Snapshots.After
-                && !Enumerable.Range((int)watch.Next, (int)(compacted - watch.Next)).SelectMany(at => keys.EventsAt(at))
+                && !Enumerable.Range(0, (int)(compacted - watch.Next)).SelectMany(at => keys.EventsAt(watch.Next + at))
                     .Any(change => KeySpace.Covers(first, watch.Request.RangeEnd, change.Kv.Key))
                 ? Wrong($"it has waited since revision {watch.Next}, and nothing in its range has changed")
             : null;

@@ -19,6 +19,8 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly Notes _notes;
     private readonly Witness _witness;
     private readonly List<SimNode> _hosts = [];
+    private readonly List<Exchange> _callsBeforeRestore = [];
+    private Instant _start = Instant.Empty;
     private bool _isVisited;
 
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
@@ -27,7 +29,11 @@ internal sealed class EtcdWorkload : IWorkload
         cluster.Configure = configuration.Etcd!.Configure;
         var spaceLog = new SpaceLog(run, configuration);
         _notes = new Notes(_world, new EtcdMembers(run, cluster, configuration), spaceLog, configuration);
-        cluster.ServerStarted += (_, server, _, _) => spaceLog.Observe(server.StateMachine);
+        cluster.ServerStarted += (host, _, _, _) =>
+        {
+            if (cluster.ServerOn(host) is { } server)
+                _notes.Space.Observe(server.StateMachine);
+        };
         _witness = _notes.Witness;
         for (var number = 1; number <= configuration.Workload.Clerks; number++)
         {
@@ -86,31 +92,67 @@ internal sealed class EtcdWorkload : IWorkload
     public void Judge()
     {
         // After another failure, the witness may lack changes.
-        if (_world.Failure is not null)
+        if (_world.Failure is not null || JudgeHistory() is null)
             return;
+        if (_notes.Settings.HasDrills)
+            Drill();
+        if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
+            new MoveCheck(_run, snapshot).Run();
+    }
+
+    /// <summary>Judges the calls so far, because a restore is about to undo some of them.</summary>
+    /// <param name="revision">A revision that the judged order must reach, even if no client has seen it.</param>
+    /// <returns>The end of that order; null if there is none.</returns>
+    public Instant? EndHistory(long revision)
+    {
+        _notes.Revision = Math.Max(_notes.Revision, revision);
+        _world.Await("the watch of all keys", () => _witness.Revision >= _notes.Revision);
+        return JudgeHistory();
+    }
+
+    /// <summary>Begins another history with the state of a backup. The clients go on, but no server runs.</summary>
+    public void BeginHistory(Instant judged, KvStateMachine log, long bump)
+    {
+        _world.Await("the last answers", () => _notes.Calls.TrueForAll(call => call.HasEnded || call.Process is null));
+        // The clients read those answers.
+        _world.Sleep(TimeSpan.FromMilliseconds(1));
+        var now = _world.Now.Ticks;
+        var rules = new StoreRules(_notes.Configuration);
+        _start = RestoredModel.Of(judged, log, bump, left => now + rules.ShortestTicks((long)left.TotalSeconds));
+        _witness.Restart(_start.Revision);
+        _notes.Revision = _start.Revision;
+        _notes.Members.ReplacedTicks = now;
+        _notes.Space = new SpaceLog(_run, _notes.Configuration);
+        _callsBeforeRestore.AddRange(_notes.Calls);
+        _notes.Calls.Clear();
+        var compaction = new CompactionRequest { Revision = _start.Keys.Compacted };
+        _notes.Calls.Add(Exchange.Unobserved("the restore's", new Timed(now, compaction)));
+    }
+
+    public SeedResult Complete(SeedResult result)
+    {
+        List<Exchange> calls = [.. _callsBeforeRestore, .. _notes.Calls];
+        return result with
+        {
+            Operations = calls.Sum(call => call.Requests.Count),
+            UnknownOperations = calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
+        };
+    }
+
+    /// <returns>The end of an order that explains the calls since the last restore; null if there is none.</returns>
+    private Instant? JudgeHistory()
+    {
         var judgement = AlarmCheck.Run(_notes.Calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
             [.. AlarmCheck.WithoutRefusals(_notes.Calls)], _witness.Changes, _notes.Configuration,
-            _notes.Space.Compactions(_witness.Revision));
+            _notes.Space.Compactions(_witness.Revision), _start);
         if (judgement.First is not var (ticks, property, details))
-        {
-            if (_notes.Settings.HasDrills)
-                Drill();
-            if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
-                new MoveCheck(_run, snapshot).Run();
-            return;
-        }
-
+            return judgement.Last;
         if (judgement.IsUndecided)
             _run.Undecided = $"the search has reached its limit; in its best order, {details}";
         else
             _world.Scheduler.FailEarlier(ticks, new InvariantViolationException(property, details));
+        return null;
     }
-
-    public SeedResult Complete(SeedResult result) => result with
-    {
-        Operations = _notes.Calls.Sum(call => call.Requests.Count),
-        UnknownOperations = _notes.Calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
-    };
 
     private void Drill()
     {

@@ -13,7 +13,7 @@ internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space,
 
     public EtcdMembers Members => members;
 
-    public SpaceLog Space => space;
+    public SpaceLog Space { get; set; } = space;
 
     public Witness Witness { get; } = new();
 
@@ -24,7 +24,7 @@ internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space,
     public List<Exchange> Calls { get; } = [];
 
     /// <summary>The highest revision in a response.</summary>
-    public long Revision { get; private set; } = 1;
+    public long Revision { get; set; } = 1;
 
     /// <summary>The revision that all watches must reach before they end; 0 until it is known.</summary>
     public long FinalRevision { get; set; }

@@ -42,6 +42,13 @@ internal sealed class Witness
     /// <summary>Waits until the witness has every revision that any client has seen.</summary>
     public Task CatchUpAsync(EtcdClient client) => client.UntilAsync(() => Revision >= client.Notes.Revision);
 
+    /// <summary>Forgets all changes, and continues after the revision with which a restored cluster begins.</summary>
+    public void Restart(long revision)
+    {
+        _changes.Clear();
+        Revision = revision;
+    }
+
     private void Take(WatchResponse response)
     {
         _changes.AddRange(response.Events.Where(change => change.Kv.ModRevision > Revision));

@@ -37,6 +37,9 @@ internal sealed class EtcdMembers
 
     public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
 
+    /// <summary>No server takes a call from up to this time: its connection led to a cluster that is gone.</summary>
+    public long ReplacedTicks { get; set; } = -1;
+
     /// <summary>Whether a server still works on a call that its client has given up.</summary>
     public bool HasAbandonedCalls =>
         _calls.Exists(served => served.Call is { HasEnded: false, Client.Exchange.HasEnded: true });
@@ -51,7 +54,8 @@ internal sealed class EtcdMembers
     public ServedCall? Accept(ClientCall client, byte[] request)
     {
         var exchange = client.Exchange;
-        if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped)
+        if (!_ports.TryGetValue(exchange.Member, out var port) || port.Loop.IsStopped
+            || exchange.CalledTicks <= ReplacedTicks)
             return null;
         var raft = port.Server.Replica.Raft;
         exchange.Server = raft.Id.Value;

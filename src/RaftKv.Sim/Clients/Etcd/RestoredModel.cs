@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Oracle;
+
+namespace RaftKv.Sim.Etcd;
+
+/// <summary>
+/// The state of the model after a restore. Its keys are those of the judged order at the backup's revision. That order
+/// leaves open when leases, users and the compaction have changed, so these come from the log up to the backup.
+/// </summary>
+internal static class RestoredModel
+{
+    /// <param name="judged">The end of the history in which the backup was made.</param>
+    /// <param name="log">The store that the log yields up to the backup's last entry.</param>
+    /// <param name="bump">How far the revision moves ahead.</param>
+    /// <param name="endOf">Gives the earliest end of a lease with a remaining time.</param>
+    public static Instant Of(Instant judged, KvStateMachine log, long bump, Func<TimeSpan, long> endOf)
+    {
+        var keys = judged.Since(log.Revision).Last().Keys;
+        // The first revision that can be read has no changes, so it needs one before it.
+        keys = bump > 0
+            ? keys.Bump(bump - 1).Skip().Compact(keys.Revision + bump)
+            : keys.Compact(log.OldestRevision > 1 ? log.OldestRevision : KeySpace.Empty.Compacted);
+        var leases = log.Query(KvRequest.ReadLeases()).Leases ?? [];
+        var ttls = leases.ToImmutableSortedDictionary(lease => lease.Id, lease => (long)lease.Ttl.TotalSeconds);
+        var users = StoredUsers.Parse(log.Read(UserRules.Key).GetValueOrDefault().Span)!;
+        return new Instant(new EtcdState(keys with { Leases = ttls }, AccountsOf(users)), Before: null)
+        {
+            LeaseEnds = leases.ToImmutableDictionary(lease => lease.Id, lease => endOf(lease.Remaining)),
+        };
+    }
+
+    private static Accounts AccountsOf(UserStore stored) => new()
+    {
+        IsEnabled = stored.Enabled,
+        Revision = Math.Max(stored.Revision, 1),
+        Users = stored.Users.ToImmutableSortedDictionary(user => user.Name, UserOf, StringComparer.Ordinal),
+        Roles = stored.Roles.ToImmutableSortedDictionary(
+            role => role.Name, role => role.Permissions.ToImmutableList(), StringComparer.Ordinal),
+    };
+
+    private static Accounts.User UserOf(User user) => new(
+        TakesPassword: user.Password is not null, QuickHasher.Reveal(user.Password), TokensFrom: 1,
+        user.Roles.ToImmutableSortedSet(StringComparer.Ordinal));
+}
