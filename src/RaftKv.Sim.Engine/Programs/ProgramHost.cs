@@ -125,7 +125,7 @@ internal sealed class ProgramHost
     public void Crashed(ProgramProcess process, Exception failure)
     {
         const int Aborted = 134;
-        World.Scheduler.Record(process.Loop, TraceKind.Exit, Aborted, 0, $"unhandled exception: {failure}");
+        World.Scheduler.Record(process.Loop, TraceKind.Exit, Aborted, 0, $"{ServerErrors.CrashLine}{failure}");
         var isOutage = Outages.Explain(failure);
         if (!_hasDiskFailed && !Restarts && !(isOutage && MissesDatabase(process)))
         {

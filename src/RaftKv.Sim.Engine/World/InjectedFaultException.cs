@@ -6,8 +6,14 @@ namespace RaftKv.Sim.World;
 /// </summary>
 internal sealed class InjectedFaultException() : Exception("The simulator has injected this fault.")
 {
+    /// <summary>The file that the failed operation names; null if it names none.</summary>
+    public string? File { get; private init; }
+
+    public bool IsDiskFull { get; private init; }
+
     /// <summary>Creates the exception that a disk throws.</summary>
-    public static IOException DiskError(string what) => new($"{what} (injected).", new InjectedFaultException());
+    public static IOException DiskError(string what, string? file = null, bool isDiskFull = false) =>
+        new($"{what} (injected).", new InjectedFaultException { File = file, IsDiskFull = isDiskFull });
 
     /// <summary>Whether a failure is an injected error, or wraps one.</summary>
     public static bool HasCaused(Exception failure) => failure.GetBaseException() is InjectedFaultException;

@@ -32,16 +32,16 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         SimFile? file = null;
-        await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name));
+        await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name), name);
         OpenFiles++;
         return new SimDiskFile(this, volume, file!);
     }
 
     public ValueTask RenameAsync(string from, string to) =>
-        WaitForNames($"rename {from}", isChange: true, () => volume.Rename(from, to));
+        WaitForNames($"rename {from}", isChange: true, () => volume.Rename(from, to), from);
 
     public ValueTask DeleteAsync(string name) =>
-        WaitForNames($"delete {name}", isChange: true, () => volume.Delete(name));
+        WaitForNames($"delete {name}", isChange: true, () => volume.Delete(name), name);
 
     public ValueTask FlushDirectoryAsync() => WaitForNames("flush the directory", isChange: false, () =>
     {
@@ -88,14 +88,14 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         return outcome;
     }
 
-    private ValueTask WaitForNames(string what, bool isChange, Action effect) => WaitFor(() =>
+    private ValueTask WaitForNames(string what, bool isChange, Action effect, string? file = null) => WaitFor(() =>
     {
         if (isChange && volume.Faults.IsReadOnly)
-            throw InjectedFaultException.DiskError($"Cannot {what}: the disk is read-only");
+            throw InjectedFaultException.DiskError($"Cannot {what}: the disk is read-only", file);
         if (volume.Faults.NextNameOperationFails)
         {
             volume.Faults.NextNameOperationFails = false;
-            throw InjectedFaultException.DiskError($"Cannot {what}: the disk has an error");
+            throw InjectedFaultException.DiskError($"Cannot {what}: the disk has an error", file);
         }
 
         effect();

@@ -19,7 +19,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
             if (volume.Faults.NextReadFails)
             {
                 volume.Faults.NextReadFails = false;
-                throw InjectedFaultException.DiskError($"{file.Name}: the disk could not read");
+                throw Error("the disk could not read");
             }
 
             bytes = file.Read(offset, destination.Span);
@@ -55,6 +55,9 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         _isDisposed = true;
     }
 
+    private IOException Error(string what, bool isDiskFull = false) =>
+        InjectedFaultException.DiskError($"{file.Name}: {what}", file.Name, isDiskFull);
+
     private void StoreLater(long offset, ReadOnlyMemory<byte> data) => disk.Do(() => Store(offset, data.Span));
 
     private void Store(long offset, ReadOnlySpan<byte> data)
@@ -64,7 +67,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         if (volume.Faults.NextWriteFails)
         {
             volume.Faults.NextWriteFails = false;
-            _writeFailure = InjectedFaultException.DiskError($"{file.Name}: the disk could not write");
+            _writeFailure = Error("the disk could not write");
             data = data[..(data.Length / 2)];
         }
 
@@ -75,7 +78,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
     {
         if (volume.Faults.IsReadOnly)
         {
-            _writeFailure = InjectedFaultException.DiskError($"{file.Name}: the disk is read-only");
+            _writeFailure = Error("the disk is read-only");
             return false;
         }
 
@@ -83,7 +86,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         var capacity = volume.Faults.CapacityBytes;
         if (growth <= 0 || capacity == long.MaxValue || growth <= capacity - volume.UsedBytes)
             return true;
-        _writeFailure = InjectedFaultException.DiskError($"{file.Name}: no space is left on the disk");
+        _writeFailure = Error("no space is left on the disk", isDiskFull: true);
         return false;
     }
 
@@ -94,7 +97,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         if (volume.Faults.NextFlushFails)
         {
             volume.Faults.NextFlushFails = false;
-            failure = InjectedFaultException.DiskError($"{file.Name}: the disk could not flush");
+            failure = Error("the disk could not flush");
             disk.Tell("fail to flush", file.Name, file.UnflushedSectors);
             file.FailFlush();
         }

@@ -165,7 +165,7 @@ internal sealed class BackupActs
         catch (IOException failure) when (InjectedFaultException.HasCaused(failure))
         {
             _site.Situations.Reach(Situation.CommandInterrupted);
-            return failure.Message.Contains("no space", StringComparison.Ordinal);
+            return failure.GetBaseException() is InjectedFaultException { IsDiskFull: true };
         }
     }
 

@@ -259,10 +259,11 @@ internal sealed class Machine
     /// <summary>Fails the run if the node goes on after its disk has reported an error.</summary>
     private void RequireExit()
     {
+        var error = Host.DiskFaults.ReportedError;
+        var file = (error?.InnerException as InjectedFaultException)?.File;
         // The file of the health check holds no data, so the node only reports its error.
-        var error = Host.DiskFaults.ReportedError?.Message ?? "an error";
-        if (_service is not null && !error.Contains("probe.tmp", StringComparison.Ordinal))
-            RequireExit(error);
+        if (_service is not null && file != Subdirectory.PrefixOf(Directory) + DiskProbe.FileName)
+            RequireExit(error?.Message ?? "an error");
     }
 
     private void RequireExit(string error)

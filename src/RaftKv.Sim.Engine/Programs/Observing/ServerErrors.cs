@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class ServerErrors
 {
-    private const string CrashLine = "unhandled exception: ";
+    public const string CrashLine = "unhandled exception: ";
 
     private static readonly string[] _events =
     [

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 internal sealed class DiskProbe(IDisk disk) : IDisposable
 {
     /// <summary>The next start deletes files with this extension.</summary>
-    private const string FileName = "probe.tmp";
+    public const string FileName = "probe.tmp";
 
     private readonly byte[] _byte = [0];
     private IDiskFile? _file;
