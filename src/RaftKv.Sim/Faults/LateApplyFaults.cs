@@ -42,10 +42,8 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
         if (cluster.ServerOn(host)?.Replica is not { } replica)
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
-        var end = World.Now + length;
-        replica.Applier.Delays = () => !IsStopped && World.Now < end;
         var delay = new TaskCompletionSource();
-        replica.Snapshots.RestoreDelay = delay.Task;
+        replica.Applier.Delay = () => IsStopped ? Task.CompletedTask : delay.Task;
         EvenLater(length, delay.SetResult);
         EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         World.Scheduler.Record(null, TraceKind.Fault, cluster.Hosts[host].Index, length.Ticks,

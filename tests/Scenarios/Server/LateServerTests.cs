@@ -19,8 +19,9 @@ public sealed class LateServerTests
         var users = new UserStore { Revision = 2, Secret = ByteString.CopyFromUtf8("secret") };
         cluster.Run(clerk => clerk.PutAsync("a", "v").AsTask());
         var delay = TimeSpan.FromMilliseconds(100);
-        var end = world.Now + delay;
-        replica.Applier.Delays = () => world.Now < end;
+        var end = new TaskCompletionSource();
+        replica.Applier.Delay = () => end.Task;
+        world.After(delay, end.SetResult);
         world.After(delay, ((IReplicaLoop)replica).ScheduleTurn);
         var swap = cluster.Run(
             clerk => Task.FromResult(clerk.CompareAndSwapAsync(UserRules.Key, null, users.ToByteArray()).AsTask()));

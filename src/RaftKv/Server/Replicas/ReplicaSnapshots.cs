@@ -27,9 +27,6 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
 
-    /// <summary>No restore ends before this task. The simulator sets it, because its states are small.</summary>
-    public Task RestoreDelay { get; set; } = Task.CompletedTask;
-
     /// <summary>The state machine, if it applies long commands in several turns.</summary>
     public IAppliesInSlices<TResult>? Slices { get; } = machine as IAppliesInSlices<TResult>;
 
@@ -172,7 +169,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         {
             var restore = new ReplicaRestore(machine.BeginRestore());
             await persister.RestoreSnapshotAsync(snapshot, restore);
-            await RestoreDelay;
+            await replica.Applier.Delay();
             if (replica.IsStopped)
                 return;
             var configuration = raft.ConfigurationAt(snapshot.Index);
