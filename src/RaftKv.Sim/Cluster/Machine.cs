@@ -262,7 +262,7 @@ internal sealed class Machine
         var error = Host.DiskFaults.ReportedError;
         var file = (error?.InnerException as InjectedFaultException)?.File;
         // The file of the health check holds no data, so the node only reports its error.
-        if (_service is not null && file != Subdirectory.PrefixOf(Directory) + DiskProbe.FileName)
+        if (_service is not null && file?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) != true)
             RequireExit(error?.Message ?? "an error");
     }
 

@@ -43,7 +43,7 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
         var delay = new TaskCompletionSource();
-        replica.Applier.Delay = () => IsStopped ? Task.CompletedTask : delay.Task;
+        replica.Snapshots.Delay = () => IsStopped ? Task.CompletedTask : delay.Task;
         EvenLater(length, delay.SetResult);
         EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         World.Scheduler.Record(null, TraceKind.Fault, cluster.Hosts[host].Index, length.Ticks,

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 using RaftKv.Sim;
 using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Oracle;
@@ -13,11 +14,14 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>The checks of the sweep's etcd clients accept what etcd may do, and nothing else.</summary>
 public sealed class EtcdJudgementTests
 {
+    private const long Bump = 1_000_000_000_000;
+
     private static readonly ByteString _key = CopyFromUtf8("k");
     private static readonly EtcdError _timedOut = new(14, "etcdserver: request timed out");
 
     private readonly List<Exchange> _calls = [];
     private readonly List<Event> _changes = [];
+    private Instant _start = Instant.Empty;
 
     [Theory]
     [InlineData(true, null)]
@@ -130,6 +134,35 @@ public sealed class EtcdJudgementTests
         Assert.Equal(broken, Judge()?.Property);
     }
 
+    [Theory]
+    [InlineData("in the backup", Bump + 2, null)]
+    [InlineData("after the backup", Bump + 2, EtcdProperties.Linearizability)]
+    [InlineData("in the backup", 2, EtcdProperties.Linearizability)]
+    public void A_restored_cluster_has_the_keys_of_the_backup_at_a_later_revision(
+        string value, long revision, string? broken)
+    {
+        var pair = new Pair(Put(0, "in the backup", revision: 2)) { Value = CopyFromUtf8(value) };
+        Put(10, "after the backup", revision: 3);
+        RestoreFirstPut();
+        var response = new RangeResponse { Header = At(revision), Kvs = { pair }, Count = 1 };
+        Call(20, new RangeRequest { Key = _key }, response);
+
+        Assert.Equal(broken, Judge()?.Property);
+    }
+
+    [Fact]
+    public void A_watch_does_not_pass_a_restore_in_silence()
+    {
+        Put(0, "a", revision: 2);
+        RestoreFirstPut();
+        var create = new WatchRequest { CreateRequest = new() { Key = _key, StartRevision = 3 } };
+        var watch = Call(20, create, new WatchResponse { Header = At(Bump + 2), Created = true });
+        watch.Error = _timedOut;
+        watch.Responses.Add(new(watch.EndedTicks, new WatchResponse { Header = At(Bump + 2), WatchId = -1 }));
+
+        Assert.EndsWith("it needs changes from before the restore", Judge()!.Details, StringComparison.Ordinal);
+    }
+
     private static ResponseHeader At(long revision) => new() { Revision = revision, MemberId = 1 };
 
     private Pair Change(string value, long revision)
@@ -160,13 +193,25 @@ public sealed class EtcdJudgementTests
         return call;
     }
 
-    private Finding? Judge()
+    private void RestoreFirstPut()
+    {
+        var log = new KvStateMachine(new KvOptions());
+        log.State.BeginHistory();
+        log.BumpRevision(2 - log.Revision);
+        _start = RestoredModel.Of(Verdict().Last!, log, Bump, _ => 0);
+        _calls.Clear();
+        _changes.Clear();
+    }
+
+    private Finding? Judge() => Verdict().First;
+
+    private Judgement Verdict()
     {
         var choose = new Decisions(1).Stream(Concern.Configuration);
         var drawn = EtcdSettings.Draw(SeedConfiguration.Draw(choose), choose);
         var judgement = Judgement.Of(
-            _calls, _changes, drawn with { Faults = drawn.Faults with { ClockFaults = false } });
+            _calls, _changes, drawn with { Faults = drawn.Faults with { ClockFaults = false } }, start: _start);
         Assert.False(judgement.IsUndecided);
-        return judgement.First;
+        return judgement;
     }
 }

@@ -20,7 +20,7 @@ public sealed class LateServerTests
         cluster.Run(clerk => clerk.PutAsync("a", "v").AsTask());
         var delay = TimeSpan.FromMilliseconds(100);
         var end = new TaskCompletionSource();
-        replica.Applier.Delay = () => end.Task;
+        replica.Snapshots.Delay = () => end.Task;
         world.After(delay, end.SetResult);
         world.After(delay, ((IReplicaLoop)replica).ScheduleTurn);
         var swap = cluster.Run(

@@ -154,8 +154,9 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
                 && revocations.TrueForAll(other => other.CalledTicks > call.EndedTicks)
                 && leases.GetValueOrDefault(id) != ttl)
                 return $"it lacks the lease {id} with {ttl} s";
-            if (leases.ContainsKey(id)
-                && revocations.Exists(other => other.Response is not null && other.EndedTicks < call.CalledTicks))
+            // An earlier revocation may have ended a restored lease with this id.
+            if (leases.ContainsKey(id) && revocations.Exists(other => other.Response is not null
+                && other.CalledTicks > grant.EndedTicks && other.EndedTicks < call.CalledTicks))
                 return $"it has the lease {id}, which was revoked before";
         }
 

@@ -19,7 +19,6 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly Notes _notes;
     private readonly Witness _witness;
     private readonly List<SimNode> _hosts = [];
-    private readonly List<Exchange> _callsBeforeRestore = [];
     private Instant _start = Instant.Empty;
     private bool _isVisited;
 
@@ -123,27 +122,22 @@ internal sealed class EtcdWorkload : IWorkload
         _notes.Revision = _start.Revision;
         _notes.Members.ReplacedTicks = now;
         _notes.Space = new SpaceLog(_run, _notes.Configuration);
-        _callsBeforeRestore.AddRange(_notes.Calls);
-        _notes.Calls.Clear();
         var compaction = new CompactionRequest { Revision = _start.Keys.Compacted };
-        _notes.Calls.Add(Exchange.Unobserved("the restore's", new Timed(now, compaction)));
+        _notes.Calls.Add(Exchange.Unobserved("the restore's", new Timed(now + 1, compaction)));
     }
 
-    public SeedResult Complete(SeedResult result)
+    public SeedResult Complete(SeedResult result) => result with
     {
-        List<Exchange> calls = [.. _callsBeforeRestore, .. _notes.Calls];
-        return result with
-        {
-            Operations = calls.Sum(call => call.Requests.Count),
-            UnknownOperations = calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
-        };
-    }
+        Operations = _notes.Calls.Sum(call => call.Requests.Count),
+        UnknownOperations = _notes.Calls.Count(call => call.IsUnknown && !MethodPaths.IsStream(call.Path)),
+    };
 
     /// <returns>The end of an order that explains the calls since the last restore; null if there is none.</returns>
     private Instant? JudgeHistory()
     {
-        var judgement = AlarmCheck.Run(_notes.Calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
-            [.. AlarmCheck.WithoutRefusals(_notes.Calls)], _witness.Changes, _notes.Configuration,
+        var calls = _notes.Calls.FindAll(call => call.CalledTicks > _notes.Members.ReplacedTicks);
+        var judgement = AlarmCheck.Run(calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
+            [.. AlarmCheck.WithoutRefusals(calls)], _witness.Changes, _notes.Configuration,
             _notes.Space.Compactions(_witness.Revision), _start);
         if (judgement.First is not var (ticks, property, details))
             return judgement.Last;

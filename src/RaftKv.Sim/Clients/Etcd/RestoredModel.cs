@@ -37,9 +37,11 @@ internal static class RestoredModel
         IsEnabled = stored.Enabled,
         Revision = Math.Max(stored.Revision, 1),
         Users = stored.Users.ToImmutableSortedDictionary(user => user.Name, UserOf, StringComparer.Ordinal),
-        Roles = stored.Roles.ToImmutableSortedDictionary(
-            role => role.Name, role => role.Permissions.ToImmutableList(), StringComparer.Ordinal),
+        Roles = stored.Roles.ToImmutableSortedDictionary(role => role.Name, PermissionsOf, StringComparer.Ordinal),
     };
+
+    private static ImmutableList<Permission> PermissionsOf(Role role) =>
+        [.. role.Permissions.OrderBy(permission => permission.Key, KeySpace.ByteOrder)];
 
     private static Accounts.User UserOf(User user) => new(
         TakesPassword: user.Password is not null, QuickHasher.Reveal(user.Password), TokensFrom: 1,

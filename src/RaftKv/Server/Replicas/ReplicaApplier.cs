@@ -13,9 +13,6 @@ internal sealed class ReplicaApplier<TResult>(
     /// <summary>The last entry that the state machine has applied, or that its snapshot contains.</summary>
     public required LogIndex Applied { get; set; }
 
-    /// <summary>No entry is applied and no restore ends before this task. The simulator delays both with it.</summary>
-    public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
-
     /// <summary>The node's life, if this is the group that agrees on it.</summary>
     public ClusterLife? Life { get; set; }
 
@@ -34,7 +31,7 @@ internal sealed class ReplicaApplier<TResult>(
             if (entry.Index != Applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {Applied}");
-            if (Life?.MayApply(entry) == false || !Delay().IsCompleted)
+            if (Life?.MayApply(entry) == false || !replica.Snapshots.Delay().IsCompleted)
                 break;
             var wasBegun = replica.Snapshots.Slices is { IsApplying: true };
             if (!TryApply(entry, out var result))

@@ -27,6 +27,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
 
+    /// <summary>No restore ends and no entry is applied before this task. The simulator sets it.</summary>
+    public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
+
     /// <summary>The state machine, if it applies long commands in several turns.</summary>
     public IAppliesInSlices<TResult>? Slices { get; } = machine as IAppliesInSlices<TResult>;
 
@@ -169,7 +172,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         {
             var restore = new ReplicaRestore(machine.BeginRestore());
             await persister.RestoreSnapshotAsync(snapshot, restore);
-            await replica.Applier.Delay();
+            await Delay();
             if (replica.IsStopped)
                 return;
             var configuration = raft.ConfigurationAt(snapshot.Index);
