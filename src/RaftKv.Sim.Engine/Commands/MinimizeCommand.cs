@@ -26,6 +26,7 @@ internal static class MinimizeCommand
             return ExitCode.Good;
         }
 
+        ScheduleFile.RequireWritable(path);
         output.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
         var total = minimizer.Smallest.Plan!.Count;
         output.WriteLine($"{total} incidents at first");

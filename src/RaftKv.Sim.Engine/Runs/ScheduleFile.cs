@@ -114,6 +114,14 @@ internal sealed record ScheduleFile
         }
     }
 
+    /// <summary>Throws if a file cannot be written. It creates the folder, but changes no file.</summary>
+    public static void RequireWritable(string path)
+    {
+        Directory.CreateDirectory(FolderOf(path));
+        var options = Path.Exists(path) ? FileOptions.None : FileOptions.DeleteOnClose;
+        File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, options: options).Dispose();
+    }
+
     /// <summary>Writes the file, and creates its folder if there is none.</summary>
     public void Write(string path)
     {

@@ -44,6 +44,33 @@ public sealed class ExploreTests : IDisposable
         Assert.Equal(ExitCode.WrongUsage, Run("report", "1", "-o", page).ExitCode);
     }
 
+    [Theory]
+    [InlineData("explore --steps 1000", "file/finding.html")]
+    [InlineData("explore --steps 1000", "taken.html")]
+    [InlineData("minimize 1 --until Leader", "file/smallest.json")]
+    public void A_file_that_cannot_be_written_is_refused_before_the_work(string command, string name)
+    {
+        File.WriteAllText(Path.Combine(_folder.FullName, "file"), "");
+        _folder.CreateSubdirectory("taken.json");
+
+        var (exitCode, output) = Run([.. command.Split(' '), "-o", Path.Combine(_folder.FullName, name)]);
+
+        Assert.Equal(ExitCode.WrongUsage, exitCode);
+        Assert.StartsWith("Cannot use a file: ", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_search_without_a_finding_changes_no_file()
+    {
+        var page = Path.Combine(_folder.FullName, "earlier.html");
+        File.WriteAllText(page, "an earlier finding");
+
+        Assert.Equal(ExitCode.Undecided, Run("explore", "--steps", "1000", "-o", page).ExitCode);
+
+        Assert.Equal([page], Directory.GetFiles(_folder.FullName));
+        Assert.Equal("an earlier finding", File.ReadAllText(page));
+    }
+
     [Fact]
     public void A_failing_schedule_is_reduced_drawn_and_replayed()
     {
