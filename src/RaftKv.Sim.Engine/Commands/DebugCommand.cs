@@ -11,12 +11,7 @@ internal static class DebugCommand
     public static Command Create(Scenario scenario)
     {
         var run = ScheduleArgument.Create(scenario);
-        var at = new Option<double>("--at")
-        {
-            Description = "The time of the first stop. Default: the start.",
-            HelpName = "SECONDS",
-            CustomParser = NumberOption.Parser("--at", 0.0, 1e9, "a number of seconds"),
-        };
+        var at = NumberOption.Seconds("--at", "The time of the first stop. Default: the start.", least: 0, most: 1e9);
         var command = new Command(
             "debug",
             "Stop a run, and look at its servers, disks and messages. For programs: wait for a .NET debugger.")

@@ -9,11 +9,8 @@ internal static class DivergeCommand
     public static Command Create()
     {
         var run = new Argument<string>("SEED|FILE") { Description = "The seed to run, or a file written by minimize." };
-        var other = new Option<string?>("--with")
-        {
-            Description = "The main assembly of another build of this program. Default: this build.",
-            HelpName = "DLL",
-        };
+        var other = TextOption.Of(
+            "--with", "DLL", "The main assembly of another build of this program. Default: this build.");
         var command = new Command("diverge", "Run a schedule twice and show the first difference.") { run, other };
         command.SetAction(parsed =>
         {

@@ -18,13 +18,9 @@ internal static class ReportCommand
             HelpName = "FILE",
         };
         output.Validators.Add(RequirePage);
-        var timeLimit = new Option<double>("--time-limit")
-        {
-            Description = "Stop searching after this time, and write what is known.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => FailureReport.DefaultTimeLimit.TotalSeconds,
-            CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
-        };
+        var timeLimit = NumberOption.Seconds(
+            "--time-limit", "Stop searching after this time, and write what is known.",
+            usual: FailureReport.DefaultTimeLimit.TotalSeconds);
         var command = new Command("report", "Explain a failing seed on one page: smallest schedule, picture, cause.")
         {
             run, output, timeLimit,

@@ -15,11 +15,8 @@ internal static class ScheduleArgument
     };
 
     /// <summary>The option that ends the run at a moment of interest, as if it were a failure.</summary>
-    public static Option<string?> CreateUntil() => new("--until")
-    {
-        Description = "Treat the first trace line with this text as the failure.",
-        HelpName = "TEXT",
-    };
+    public static Option<string?> CreateUntil() =>
+        TextOption.Of("--until", "TEXT", "Treat the first trace line with this text as the failure.");
 
     /// <summary>The schedule that a command line asks for.</summary>
     public static Schedule Of(ParseResult parsed, Argument<Schedule> run, Option<string?> until)

@@ -20,32 +20,16 @@ internal static class SweepCommand
     /// </param>
     public static Command Create(Scenario scenario, Func<TextWriter, ProgramOptions?>? findProgram)
     {
-        var seeds = new Option<string?>("--seeds")
-        {
-            Description = $"The first and the last seed. Default: 1..{DefaultSeeds}; "
-                + "with --time-limit, all seeds from 1 on until the time is over. A.. has no last seed.",
-            HelpName = "A..B",
-        };
-        var shard = new Option<string?>("--shard")
-        {
-            Description = "Run part I of N only, with I from 0 to N-1. 'merge' adds up the results of all parts.",
-            HelpName = "I/N",
-        };
+        var seeds = TextOption.Of(
+            "--seeds", "A..B", $"The first and the last seed. Default: 1..{DefaultSeeds}; "
+                + "with --time-limit, all seeds from 1 on until the time is over. A.. has no last seed.");
+        var shard = TextOption.Of(
+            "--shard", "I/N", "Run part I of N only, with I from 0 to N-1. 'merge' adds up the results of all parts.");
         var jobs = JobsOption();
-        var timeLimit = new Option<double>("--time-limit")
-        {
-            Description = "Start no further seeds after this time.",
-            HelpName = "SECONDS",
-            CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
-        };
+        var timeLimit = NumberOption.Seconds("--time-limit", "Start no further seeds after this time.");
         var stopAfter = StopAfterOption();
-        var reports = new Option<int>("--reports")
-        {
-            Description = "Explain the first N failures in failures/seed-SEED.html.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 1,
-            CustomParser = NumberOption.Parser("--reports", 0, 1000),
-        };
+        var reports = NumberOption.Count(
+            "--reports", "Explain the first N failures in failures/seed-SEED.html.", 0, 1000, usual: 1);
         var program = new Option<bool>("--program")
         {
             Description = "Run the real server program, with its sockets, files and command line. "

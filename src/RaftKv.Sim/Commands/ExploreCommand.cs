@@ -15,13 +15,8 @@ internal static class ExploreCommand
 
     public static Command Create()
     {
-        var steps = new Option<long>("--steps")
-        {
-            Description = "The number of steps of all schedules together.",
-            HelpName = "N",
-            DefaultValueFactory = _ => DefaultSteps,
-            CustomParser = NumberOption.Parser("--steps", 1, MostSteps),
-        };
+        var steps = NumberOption.Count(
+            "--steps", "The number of steps of all schedules together.", 1, MostSteps, usual: DefaultSteps);
         var depth = NumberOption.Count(
             "--depth", "First run all schedules with up to this many deviations.", 0, MostDepth, usual: 1);
         var seed = NumberOption.Count("--seed", "Another seed gives another search.", 0, int.MaxValue, usual: 1);

@@ -59,35 +59,22 @@ internal static class RunCommand
             DefaultValueFactory = _ => FaultKinds.All,
             CustomParser = result => FaultNames.Parse(result.Tokens.Single().Value, result.AddError),
         };
-        var duration = new Option<double>("--duration")
-        {
-            Description = "The simulated time for which faults occur.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => 20,
-            CustomParser = NumberOption.Parser("--duration", 0.001, 1e6, "a number of seconds"),
-        };
+        var duration = NumberOption.Seconds("--duration", "The simulated time for which faults occur.", usual: 20);
         var targets = TextOption.Of(
             "--targets", "HOSTS", "The hosts that faults may hit, such as node1,client. Default: all but the client.");
         var history = TextOption.Of(
             "--history", "PATH",
             "A file that the client writes before it ends: a history of operations. It must be linearizable.");
-        var maxLatency = new Option<long>("--max-latency")
-        {
-            Description = "The longest time that an operation of --history may take in a seed without faults, in the "
-                + "history's unit.",
-            HelpName = "N",
-            CustomParser = NumberOption.Parser("--max-latency", 1, long.MaxValue),
-        };
+        var maxLatency = NumberOption.Count(
+            "--max-latency",
+            "The longest time that an operation of --history may take in a seed without faults, in the history's unit.",
+            1, long.MaxValue);
         var twice = new Option<bool>("--twice")
         {
             Description = "Run each seed again in a new process, and fail it if the traces differ.",
         };
-        var reports = new Option<int>("--reports")
-        {
-            Description = "Explain the first N failures in failures/seed-SEED.html. Default: 0.",
-            HelpName = "N",
-            CustomParser = NumberOption.Parser("--reports", 0, 1000),
-        };
+        var reports = NumberOption.Count(
+            "--reports", "Explain the first N failures in failures/seed-SEED.html. Default: 0.", 0, 1000);
         var stopAfter = SweepCommand.StopAfterOption();
         var jobs = SweepCommand.JobsOption();
         var trace = new Option<bool>("--trace") { Description = "Run the first seed only, and print its trace." };

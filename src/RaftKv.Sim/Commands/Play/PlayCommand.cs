@@ -17,12 +17,8 @@ internal static class PlayCommand
         string[] names = [.. Lesson.All.Select(each => each.Name)];
         var lesson = TextOption.Of("--lesson", "NAME", $"Begin with a lesson: {string.Join(", ", names)}.");
         lesson.AcceptOnlyFromAmong(names);
-        var port = new Option<int>("--port")
-        {
-            Description = "The port on 127.0.0.1. Default: a free one.",
-            HelpName = "N",
-            CustomParser = NumberOption.Parser("--port", 1024, IPEndPoint.MaxPort),
-        };
+        var port = NumberOption.Count(
+            "--port", "The port on 127.0.0.1. Default: a free one.", 1024, IPEndPoint.MaxPort);
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address of the page." };
         var command = new Command("play", "Watch a cluster in the browser, break it, and learn Raft.")
         {
