@@ -12,11 +12,8 @@ internal static class ReportCommand
     public static Command Create(Scenario scenario)
     {
         var run = ScheduleArgument.Create(scenario);
-        var output = new Option<string?>("--output", "-o")
-        {
-            Description = "Where to write the page (default: failures/seed-SEED.html).",
-            HelpName = "FILE",
-        };
+        var output = TextOption.Of("--output", "FILE", "Where to write the page (default: failures/seed-SEED.html).");
+        output.Aliases.Add("-o");
         output.Validators.Add(RequirePage);
         var timeLimit = NumberOption.Seconds(
             "--time-limit", "Stop searching after this time, and write what is known.",

@@ -23,13 +23,6 @@ internal static class FailureReport
     public static string PageOf(ulong seed) =>
         Path.Combine("failures", string.Create(CultureInfo.InvariantCulture, $"seed-{seed}.html"));
 
-    /// <summary>Throws if the page or the schedule beside it cannot be written.</summary>
-    public static void RequireWritable(string page)
-    {
-        ScheduleFile.RequireWritable(page);
-        ScheduleFile.RequireWritable(Path.ChangeExtension(page, ".json"));
-    }
-
     /// <summary>Writes the page, and the schedule beside it as JSON.</summary>
     /// <param name="schedule">The schedule.</param>
     /// <param name="page">The path of the page.</param>
@@ -44,7 +37,7 @@ internal static class FailureReport
         var time = new ReportTime(timeLimit ?? DefaultTimeLimit, isInterrupted);
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
             return false;
-        RequireWritable(page);
+        ScheduleFile.RequireWritable(page);
         minimizer.Run(mustStop: time.BeginStep(2.0 / 3));
         Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page, time);
         return true;

@@ -55,15 +55,13 @@ internal sealed class HealthWatch
 
     public HealthReport Live(Machine machine) => Ask(machine, "livez", () => ProbeOf(machine).LiveAsync());
 
-    public static bool Fails(HealthReport report, string check) =>
-        report.Results.Any(result => result.Check == check && result.Problem is not null);
-
     /// <summary>Requires that a check of a node fails now, in all forms of the answer.</summary>
     public void RequireFailure(Machine machine, string check, string although)
     {
         var report = Ready(machine);
+        var fails = report.Results.Any(result => result.Check == check && result.Problem is not null);
         Promise.Health.Require(
-            Fails(report, check) && report.HttpStatus == 503
+            fails && report.HttpStatus == 503
             && report.ToText().Contains($"[-]{check} failed", StringComparison.Ordinal)
             && report.ToJson().Contains("\"health\":\"false\"", StringComparison.Ordinal),
             $"the check '{check}' of {machine.Address} passes although {although}: {report.ToJson().TrimEnd()}");

@@ -56,9 +56,9 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         return true;
     }
 
-    private static async Task<StoreRecovery> OpenAsync(Machine node, string[] copies, int shards, NodePlatform platform)
+    private static async Task<StoreRecovery> OpenAsync(Machine node, string[] copies, NodePlatform platform)
     {
-        var recovery = await StoreRecovery.OpenAsync(node.Options, shards, platform.Disk);
+        var recovery = await StoreRecovery.OpenAsync(node.Options, shards: 0, platform.Disk);
         foreach (var copy in copies)
             await recovery.AddSurvivorAsync(node.Open(copy));
         return recovery;
@@ -66,7 +66,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
 
     private static async Task CompleteAsync(Machine node, string[] copies, long bump, NodePlatform platform)
     {
-        using var recovery = await OpenAsync(node, copies, 0, platform);
+        using var recovery = await OpenAsync(node, copies, platform);
         await (bump == Bump
             ? recovery.CompleteAsync(platform.Entropy)
             : recovery.CompleteAsync(platform.Entropy, bump));
@@ -115,7 +115,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         Findings? found = null;
         var refusal = site.Offline(node, async platform =>
         {
-            using var recovery = await OpenAsync(node, copies, 0, platform);
+            using var recovery = await OpenAsync(node, copies, platform);
             found = new Findings(recovery.Copies, recovery.MissingShards, recovery.HighestId);
         });
         return found ?? throw Promise.WholeOrNothing.Broken($"`recover` refuses {node.Address}: {refusal!.Message}");
@@ -128,7 +128,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
             return;
         string[] copies = [CopyTo(node, foreign.Machine.FilesIn(foreign.Directory))];
         Promise.Refusal.Require(
-            site.Offline(node, async platform => (await OpenAsync(node, copies, 0, platform)).Dispose()) is not null,
+            site.Offline(node, async platform => (await OpenAsync(node, copies, platform)).Dispose()) is not null,
             $"`recover` mixes the data of {old} with that of {foreign.Cluster}");
     }
 

@@ -11,9 +11,9 @@ namespace RaftKv.Sim.Operator;
 /// <summary><c>snapshot restore</c>, of any backup, on any machines.</summary>
 internal sealed class RestoreActs(Site site, BackupActs backups)
 {
+    public const string Source = "backups";
+    public const string Name = "backup";
     private const long Bump = StoreBackup.DefaultRevisionBump;
-    private const string Source = "backups";
-    private const string Name = "backup";
 
     /// <summary>With etcd's clients: the end of the history in which each backup was made.</summary>
     private readonly Dictionary<Backup, Instant> _histories = [];

@@ -14,8 +14,6 @@ namespace RaftKv.Sim.Operator;
 /// </summary>
 internal sealed class SecondLifeActs(Site site, BackupActs backups)
 {
-    private const string Source = "backups";
-    private const string Name = "backup";
     private const string Key = "life";
 
     private Machine[]? _machines;
@@ -75,9 +73,9 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
                 continue;
             }
 
-            node.FilesIn(Source).Write(Name, backup.Bytes);
-            node.Run(
-                platform => StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk));
+            node.FilesIn(RestoreActs.Source).Write(RestoreActs.Name, backup.Bytes);
+            node.Run(platform => StoreBackup.RestoreAsync(
+                node.Open(RestoreActs.Source), RestoreActs.Name, node.Options, founders, platform.Disk));
         }
 
         Array.ForEach(nodes, node => node.Serve());

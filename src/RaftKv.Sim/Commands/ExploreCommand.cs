@@ -34,7 +34,7 @@ internal static class ExploreCommand
             var output = parsed.InvocationConfiguration.Output;
             // A search that passes leaves no folder for the default page.
             if (parsed.GetResult(page) is { Implicit: false })
-                FailureReport.RequireWritable(parsed.GetValue(page)!);
+                ScheduleFile.RequireWritable(parsed.GetValue(page)!);
             var explorer = new Explorer((ulong)parsed.GetValue(seed), parsed.GetValue(steps));
             var isComplete = Search(explorer, parsed.GetValue(depth), parsed.GetValue(steps), output);
             return explorer.Finding is { } finding

@@ -44,10 +44,6 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
         ];
     }
 
-    /// <summary>A missing file with a library's line numbers; null if all exist.</summary>
-    public static string? MissingSymbolsFile =>
-        _libraries.Select(library => Path.ChangeExtension(library, ".pdb")).FirstOrDefault(file => !File.Exists(file));
-
     /// <summary>
     /// The file and line of each place, below <c>src</c>; null for static constructors and adapters for old names.
     /// </summary>
@@ -56,9 +52,10 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
     /// <summary>Reads <c>--seeds</c>. If they cannot run with probes, writes why and returns null.</summary>
     public static SeedRange? RangeOrComplain(string text, TextWriter error)
     {
+        var symbols = _libraries.Select(library => Path.ChangeExtension(library, ".pdb"));
         if (!SeedRange.TryParse(text, out var range) || range.IsEndless)
             error.WriteLine($"--seeds: '{text}' is not of the form A..B with A at most B.");
-        else if (MissingSymbolsFile is { } missing)
+        else if (symbols.FirstOrDefault(file => !File.Exists(file)) is { } missing)
             error.WriteLine($"There is no {missing}. Build the simulator from the source code to use this command.");
         else
             return range;

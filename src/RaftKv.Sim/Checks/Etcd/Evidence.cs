@@ -193,8 +193,8 @@ internal sealed class Evidence
 
     private void AddPermission(Exchange call, Timed request, string? refusal, long untilTicks)
     {
-        // A token ends by the wall clock, which may jump. A malformed request may be refused for either reason.
         var isOldToken = call.Login?.Token is { } token && !_tokens.Contains(token);
+        // A token ends by the wall clock, which may jump. A malformed request may be refused for either reason.
         if ((refusal is null && _configuration.Etcd!.Mix.Users == 0)
             || (refusal == EtcdError.InvalidToken.Text && (isOldToken || _configuration.Faults.ClockFaults))
             || _rules.IsMalformed(request.Message))

@@ -1,5 +1,4 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Etcd;
@@ -22,10 +21,7 @@ internal sealed class SnapshotUsersFact(Exchange call, string users) : Fact(call
         try
         {
             using var image = new SnapshotImage(SnapshotCheck.BytesOf(call));
-            var users = StoredUsers.Parse(image.Restore().Read(UserRules.Key).GetValueOrDefault().Span)!;
-            return new SnapshotUsersFact(call, Describe(
-                users.Enabled, users.Users.Select(user => (user.Name, user.Password is not null, Join(user.Roles))),
-                users.Roles.Select(role => (role.Name, Join(role.Permissions.Select(CallText.Of))))));
+            return new SnapshotUsersFact(call, Describe(RestoredModel.AccountsOf(image.Restore())));
         }
         catch (InvalidDataException)
         {
@@ -42,16 +38,13 @@ internal sealed class SnapshotUsersFact(Exchange call, string users) : Fact(call
     private static string Join<T>(IEnumerable<T> items) =>
         $"[{string.Join(' ', items.Select(item => $"{item}").Order(StringComparer.Ordinal))}]";
 
-    private static string Describe(
-        bool isEnabled, IEnumerable<(string, bool, string)> users, IEnumerable<(string, string)> roles) =>
-        $"authentication {(isEnabled ? "on" : "off")}, the users {Join(users)} and the roles {Join(roles)}";
-
-    private string Expected(Instant instant)
+    private static string Describe(Accounts accounts)
     {
-        var accounts = instant.Since(Math.Min(_revision, instant.Revision)).Last().Accounts;
-        return Describe(
-            accounts.IsEnabled,
-            accounts.Users.Select(user => (user.Key, user.Value.TakesPassword, Join(user.Value.Roles))),
-            accounts.Roles.Select(role => (role.Key, Join(role.Value.Select(CallText.Of)))));
+        var users = Join(accounts.Users.Select(user => (user.Key, user.Value.TakesPassword, Join(user.Value.Roles))));
+        var roles = Join(accounts.Roles.Select(role => (role.Key, Join(role.Value.Select(CallText.Of)))));
+        return $"authentication {(accounts.IsEnabled ? "on" : "off")}, the users {users} and the roles {roles}";
     }
+
+    private string Expected(Instant instant) =>
+        Describe(instant.Since(Math.Min(_revision, instant.Revision)).Last().Accounts);
 }

@@ -13,8 +13,6 @@ namespace RaftKv.Sim.Etcd;
 /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
 internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exchange> compactions, int fragmentBytes)
 {
-    private const string LostByRestore = "it needs changes from before the restore";
-
     private readonly Queue<WatchCreateRequest> _asked = new(
         call.Requests.Select(request => ((WatchRequest)request.Message).CreateRequest).OfType<WatchCreateRequest>());
 
@@ -47,6 +45,9 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
     {
         if (response.Created)
             return Create(response);
+        var meant = _watches.Where(each => response.WatchId == -1 || response.WatchId == each.Key);
+        if (!response.Canceled && meant.FirstOrDefault(each => each.Value.Next < keys.FirstRevision).Value is { } old)
+            return new(EtcdProperties.Events, "it needs changes from before the restore", old);
         if (response is { WatchId: -1, Events.Count: 0, Canceled: false })
             return _watches.Values.Select(watch => Progress(watch, response)).OfType<Problem>().FirstOrDefault();
         if (response is { Canceled: true, CompactRevision: 0 } && _compacted.Remove(response.WatchId))
@@ -92,8 +93,6 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
 
     private Problem? Events(Watch watch, WatchResponse response)
     {
-        if (watch.Next < keys.FirstRevision)
-            return Wrong(LostByRestore);
         foreach (var actual in response.Events)
         {
             if (Peek(watch) is not { } expected || !actual.Kv.Equals(expected.Kv) || actual.Type != expected.Type)
@@ -120,8 +119,6 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
     private Problem? Progress(Watch watch, WatchResponse response)
     {
         var revision = response.Header.Revision;
-        if (watch.Next < keys.FirstRevision)
-            return new(EtcdProperties.Progress, LostByRestore, watch);
         if (revision < watch.Next - 1)
             return new(EtcdProperties.Progress, $"the client has everything up to revision {watch.Next - 1}", watch);
         if (Peek(watch) is { } missing && missing.Kv.ModRevision <= revision)

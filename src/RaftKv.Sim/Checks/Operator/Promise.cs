@@ -63,14 +63,9 @@ internal sealed record Promise(string Name, string Explanation)
     public static readonly Promise Progress = new(
         "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");
 
-    private static readonly Promise[] _all =
-    [
-        Backup, Keep, Restore, Revisions, Watch, Identity, WholeOrNothing, Refusal, Repair, Health, Upgrade,
-        Placement, LostData, Progress,
-    ];
-
     /// <summary>Explains a property; null if it is no promise to an operator.</summary>
-    public static string? Explain(string property) => Array.Find(_all, each => each.Name == property)?.Explanation;
+    public static string? Explain(string property) => typeof(Promise).GetFields()
+        .Select(field => (Promise)field.GetValue(null)!).FirstOrDefault(each => each.Name == property)?.Explanation;
 
     /// <summary>Fails the run unless a condition holds.</summary>
     public void Require([DoesNotReturnIf(false)] bool holds, string otherwise)

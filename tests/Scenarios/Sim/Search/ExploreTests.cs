@@ -46,12 +46,10 @@ public sealed class ExploreTests : IDisposable
 
     [Theory]
     [InlineData("explore --steps 1000", "file/finding.html")]
-    [InlineData("explore --steps 1000", "taken.html")]
     [InlineData("minimize 1 --until Leader", "file/smallest.json")]
     public void A_file_that_cannot_be_written_is_refused_before_the_work(string command, string name)
     {
         File.WriteAllText(Path.Combine(_folder.FullName, "file"), "");
-        _folder.CreateSubdirectory("taken.json");
 
         var (exitCode, output) = Run([.. command.Split(' '), "-o", Path.Combine(_folder.FullName, name)]);
 

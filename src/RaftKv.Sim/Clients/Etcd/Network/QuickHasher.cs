@@ -38,10 +38,6 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
         return ByteString.CopyFromUtf8($"$2a$04${digits[..53]}");
     }
 
-    /// <summary>The password that <see cref="HashAsync"/> has got; null if no password matches.</summary>
-    public static string? Reveal(Password? password) =>
-        password is { Hash.IsEmpty: false } ? password.Hash.ToStringUtf8().Split(' ', 2)[1] : null;
-
     /// <summary>Like a real hash, it is never empty. An empty one stands for a password that nothing matches.</summary>
     private static ByteString Hash(ByteString salt, string password) =>
         ByteString.CopyFromUtf8($"#{salt.ToStringUtf8()}{password}");

@@ -25,12 +25,15 @@ internal static class RestoredModel
             : keys.Compact(log.OldestRevision > 1 ? log.OldestRevision : KeySpace.Empty.Compacted);
         var leases = log.Query(KvRequest.ReadLeases()).Leases ?? [];
         var ttls = leases.ToImmutableSortedDictionary(lease => lease.Id, lease => (long)lease.Ttl.TotalSeconds);
-        var users = StoredUsers.Parse(log.Read(UserRules.Key).GetValueOrDefault().Span)!;
-        return new Instant(new EtcdState(keys with { Leases = ttls }, AccountsOf(users)), Before: null)
+        return new Instant(new EtcdState(keys with { Leases = ttls }, AccountsOf(log)), Before: null)
         {
             LeaseEnds = leases.ToImmutableDictionary(lease => lease.Id, lease => endOf(lease.Remaining)),
         };
     }
+
+    /// <summary>The users and roles of a store.</summary>
+    public static Accounts AccountsOf(KvStateMachine store) =>
+        AccountsOf(StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!);
 
     private static Accounts AccountsOf(UserStore stored) => new()
     {
@@ -43,7 +46,10 @@ internal static class RestoredModel
     private static ImmutableList<Permission> PermissionsOf(Role role) =>
         [.. role.Permissions.OrderBy(permission => permission.Key, KeySpace.ByteOrder)];
 
+    /// <summary>A simulated member's hash is a salt, a space, and the password.</summary>
     private static Accounts.User UserOf(User user) => new(
-        TakesPassword: user.Password is not null, QuickHasher.Reveal(user.Password), TokensFrom: 1,
-        user.Roles.ToImmutableSortedSet(StringComparer.Ordinal));
+        TakesPassword: user.Password is not null,
+        Password: user.Password is { Hash: { IsEmpty: false } hash } ? hash.ToStringUtf8().Split(' ')[^1] : null,
+        TokensFrom: 1,
+        Roles: user.Roles.ToImmutableSortedSet(StringComparer.Ordinal));
 }
