@@ -115,6 +115,9 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         // A lone founder has nobody to ask, so the others must be able to reach it.
         var lone = Nodes.Find(each => _flags[each].Initial.Count == 1);
         var node = lone ?? site.Pick(Nodes);
+        // A member that has joined asks only those that its flags name. If they are all gone, it rightly waits.
+        if (lone is null && !_flags[node].IsNew && _flags[node].Initial.Intersect(Nodes).All(each => each == node))
+            return false;
         if (lone is not null)
             site.Stabilize();
         site.Insist("the wait for durable terms", () => Nodes.TrueForAll(

@@ -11,18 +11,16 @@ namespace RaftKv.Sim.Operator;
 internal sealed class HealthWatch
 {
     private readonly Site _site;
+    private readonly SimNode _host;
     private readonly Dictionary<Machine, (int Generation, HealthProbe Probe)> _probes = [];
 
     public HealthWatch(Site site)
     {
         _site = site;
-        Host = site.World.AddNode("monitor", _ => { });
-        Host.Start();
-        Monitor = new RepeatedOperation(site.World, 1, "readyz", Host, TimeSpan.FromMilliseconds(500), MonitorAsync);
+        _host = site.World.AddNode("monitor", _ => { });
+        _host.Start();
+        Monitor = new RepeatedOperation(site.World, 1, "readyz", _host, TimeSpan.FromMilliseconds(500), MonitorAsync);
     }
-
-    /// <summary>The host that asks.</summary>
-    public SimNode Host { get; }
 
     /// <summary>Asks any node now and then, as a load balancer does.</summary>
     public RepeatedOperation Monitor { get; }
@@ -96,7 +94,7 @@ internal sealed class HealthWatch
     private HealthProbe ProbeOf(Machine machine)
     {
         if (!_probes.TryGetValue(machine, out var known) || known.Generation != machine.Host.Generation)
-            _probes[machine] = known = (machine.Host.Generation, new(machine.Host.Platform!.Loop, Host.Time));
+            _probes[machine] = known = (machine.Host.Generation, new(machine.Host.Platform!.Loop, _host.Time));
         known.Probe.Health = machine.Server?.Node.Health;
         return known.Probe;
     }
@@ -105,7 +103,7 @@ internal sealed class HealthWatch
     {
         Task<HealthReport>? asking = null;
         var asked = _site.World.Now;
-        Host.Post(() => asking = ask());
+        _host.Post(() => asking = ask());
         _site.World.Await($"/{page} of {machine.Address}", () => asking is { IsCompleted: true });
         Promise.Health.Require(
             _site.World.Now - asked <= TimeSpan.FromSeconds(3), $"/{page} of {machine.Address} takes more than 3 s");
