@@ -12,19 +12,12 @@ internal static class ReportCommand
     public static Command Create(Scenario scenario)
     {
         var run = ScheduleArgument.Create(scenario);
-        var output = new Option<string?>("--output", "-o")
-        {
-            Description = "Where to write the page (default: failures/seed-SEED.html).",
-            HelpName = "FILE",
-        };
+        var output = TextOption.Of("--output", "FILE", "Where to write the page (default: failures/seed-SEED.html).");
+        output.Aliases.Add("-o");
         output.Validators.Add(RequirePage);
-        var timeLimit = new Option<double>("--time-limit")
-        {
-            Description = "Stop searching after this time, and write what is known.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => FailureReport.DefaultTimeLimit.TotalSeconds,
-            CustomParser = NumberOption.Parser("--time-limit", 0.001, 1e6, "a number of seconds"),
-        };
+        var timeLimit = NumberOption.Seconds(
+            "--time-limit", "Stop searching after this time, and write what is known.",
+            usual: FailureReport.DefaultTimeLimit.TotalSeconds);
         var command = new Command("report", "Explain a failing seed on one page: smallest schedule, picture, cause.")
         {
             run, output, timeLimit,

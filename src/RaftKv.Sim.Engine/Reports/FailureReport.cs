@@ -37,6 +37,7 @@ internal static class FailureReport
         var time = new ReportTime(timeLimit ?? DefaultTimeLimit, isInterrupted);
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
             return false;
+        ScheduleFile.RequireWritable(page);
         minimizer.Run(mustStop: time.BeginStep(2.0 / 3));
         Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page, time);
         return true;

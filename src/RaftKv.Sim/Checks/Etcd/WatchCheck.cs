@@ -45,6 +45,9 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
     {
         if (response.Created)
             return Create(response);
+        var meant = _watches.Where(each => response.WatchId == -1 || response.WatchId == each.Key);
+        if (!response.Canceled && meant.FirstOrDefault(each => each.Value.Next < keys.FirstRevision).Value is { } old)
+            return new(EtcdProperties.Events, "it needs changes from before the restore", old);
         if (response is { WatchId: -1, Events.Count: 0, Canceled: false })
             return _watches.Values.Select(watch => Progress(watch, response)).OfType<Problem>().FirstOrDefault();
         if (response is { Canceled: true, CompactRevision: 0 } && _compacted.Remove(response.WatchId))
@@ -144,7 +147,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
         return !WasCompacted(revision => revision == compacted) ? Wrong("nobody has compacted that revision")
             : compacted <= watch.Next ? Wrong($"it only needs revision {watch.Next} and later ones")
             : watch.IsCurrent && call.Snapshots.Before == call.Snapshots.After
-                && !Enumerable.Range((int)watch.Next, (int)(compacted - watch.Next)).SelectMany(at => keys.EventsAt(at))
+                && !Enumerable.Range(0, (int)(compacted - watch.Next)).SelectMany(at => keys.EventsAt(watch.Next + at))
                     .Any(change => KeySpace.Covers(first, watch.Request.RangeEnd, change.Kv.Key))
                 ? Wrong($"it has waited since revision {watch.Next}, and nothing in its range has changed")
             : null;
