@@ -31,6 +31,22 @@ public sealed class CleanUpTests
         KvResult Run(KvRequest request) => rig.Apply(Of(request, number: ++number, first: number));
     }
 
+    [Fact]
+    public void Commands_that_are_not_encoded_free_records_too()
+    {
+        var machine = new KvStateMachine(new KvOptions());
+        var client = machine.Apply(new(1), Open(1)).Session!.Client.Value;
+
+        machine.Apply(new(2), Put("k", "1", client, 1));
+        machine.Apply(new(3), Of(KvRequest.BeginHistory));
+        Assert.Empty(machine.ReadEvents(new KvScan(), revision: 1).Events!.Changes);
+
+        machine.Apply(new(4), Put("k", "2", client, 2));
+        machine.Apply(new(5), Put("k", "3", client, 3));
+        machine.Apply(new(6), Of(KvRequest.Compact(3)) with { ClientId = default });
+        Assert.False(machine.History.CanDrop);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -182,6 +182,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var result = Begin(index, command);
         while (_execution.IsPaused)
             result = End(command, _execution.Resume());
+        _state.TidyHistory();
+        MeasureHistory();
         return result;
     }
 
