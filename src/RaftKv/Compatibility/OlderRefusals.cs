@@ -10,7 +10,7 @@ namespace RaftKv.KeyValue;
 internal static partial class OlderRefusals
 {
     /// <summary>
-    /// The quota in a command that takes the place of a write without room, while a member knows no alarms. No store
+    /// The quota in a command that takes the place of a write without room, if no alarm can refuse that. No store
     /// fits into it, so every release refuses the command.
     /// </summary>
     public const long NoRoomQuota = 1;

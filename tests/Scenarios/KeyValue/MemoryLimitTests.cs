@@ -60,6 +60,49 @@ public sealed class MemoryLimitTests
             Assert.InRange(store.State.Memory.EntriesBytes, 0, _storeShare);
         });
 
+    [Theory]
+    [InlineData("delete")]
+    [InlineData("delete range")]
+    [InlineData("overwrite")]
+    [InlineData("delete before")]
+    public void New_keys_do_not_take_the_place_of_long_values(string how) =>
+        Run([WithMemory(Limit, historyCounts: false)], async store =>
+        {
+            for (var round = 0; round < 30; round++)
+                await store.ExecuteAsync(Puts($"long{round}/", 1, 80_000));
+            await FillAsync(store);
+
+            for (var round = 0; round < 30; round++)
+            {
+                var key = $"long{round}/0";
+                var puts = Puts($"new{round}/", 100, 100);
+                var removal = how switch
+                {
+                    "delete range" => KvRequest.DeleteRange(KvScan.Of(key)),
+                    "overwrite" => KvRequest.Put(key, "short"),
+                    _ => KvRequest.Delete(key),
+                };
+                var earlier = how == "delete before" ? store.ExecuteAsync(removal) : Task.FromResult(default(KvResult));
+                var request = how == "delete before" ? puts : KvRequest.Transact(new([], [removal, puts], []));
+                await Task.WhenAll(earlier, store.ExecuteAsync(request));
+            }
+
+            Assert.InRange(store.State.Memory.EntriesBytes, 0, _storeShare);
+        });
+
+    [Fact]
+    public void A_long_value_can_be_shortened_or_deleted_when_the_memory_is_full() =>
+        Run([WithMemory(Limit, historyCounts: false)], async store =>
+        {
+            await store.ExecuteAsync(Puts("long/", 2, 80_000));
+            await FillAsync(store);
+            KvRequest[] parts = [KvRequest.Delete("long/0"), KvRequest.Put("long/1", "short"), Puts("0/", 50, 100)];
+
+            var result = await store.ExecuteAsync(KvRequest.Transact(new([], parts, [])));
+
+            Assert.Equal(KvStatus.Ok, result.Status);
+        });
+
     [Fact]
     public void The_status_says_that_a_larger_quota_does_not_help_when_the_memory_is_full() =>
         Run([WithMemory(Limit, historyCounts: false)], async store =>

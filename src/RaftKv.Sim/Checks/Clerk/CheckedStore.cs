@@ -67,6 +67,10 @@ internal sealed class CheckedStore
             return;
         }
 
+        // A leader without memory has proposed another command in the place of this one.
+        if (Oracle.HasLittleMemory && refusal is { Reason: KvReason.StoreFull, Limit: 1 })
+            return;
+
         // These reasons do not depend on the state.
         if (refusal is null or { Reason: >= KvReason.KeyTooLong })
         {

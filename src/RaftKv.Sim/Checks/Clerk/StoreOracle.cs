@@ -53,7 +53,7 @@ internal sealed class StoreOracle
         : _configuration.Raft.LeaseReads ? 100 + _configuration.Raft.ClockDriftPercent
         : 200;
 
-    private bool HasLittleMemory => _configuration.Operations?.MemoryBytes > 0;
+    public bool HasLittleMemory => _configuration.Operations?.MemoryBytes > 0;
 
     /// <summary>The index of the last command that any server has applied.</summary>
     public LogIndex Index { get; private set; }

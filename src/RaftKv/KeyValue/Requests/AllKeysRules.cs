@@ -32,7 +32,8 @@ internal static class AllKeysRules
             ? range with { From = KvKey.AfterInternal, HidesInternalKeys = false }
             : range);
 
-    private static bool HasPart(KvRequest request, Func<KvRequest, bool> isWanted) =>
+    /// <summary>Whether a request, or an operation within it, meets a condition.</summary>
+    public static bool HasPart(KvRequest request, Func<KvRequest, bool> isWanted) =>
         request.Transaction is { } transaction
             ? HasPart(transaction.Then, isWanted) || HasPart(transaction.Else, isWanted)
             : isWanted(request);

@@ -26,7 +26,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.Acknowledged => Text(
             $"the client has already acknowledged the response to request {Actual}; the first open request is {Limit}"),
         KvReason.StoreFull when Limit == OlderRefusals.NoRoomQuota =>
-            "the store is full: keys and history have reached the quota; delete keys and compact",
+            "the store is full: keys and history have reached the quota or filled the memory; delete keys and compact",
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")
             + "; delete keys, or ask `raftkv client status` whether to raise MaxStoreMegabytes or to add memory",

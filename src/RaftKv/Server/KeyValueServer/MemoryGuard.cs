@@ -57,6 +57,14 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
     public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
 
+    /// <summary>
+    /// Whether a request may take memory for the room of a long value that it, or a write in progress, removes. The
+    /// quota would allow that, but the long value may be on the disk.
+    /// </summary>
+    public bool MayTradeLongValue(KvRequest request) => options.ValueMemory is not null
+        && AllKeysRules.HasPart(request, TakesMemory)
+        && (server.Replica.Proposals.Count > 0 || AllKeysRules.HasPart(request, MayRemoveLongValue));
+
     /// <summary>Adds a warning to a leader's status while the memory is nearly full.</summary>
     public ServerStatus WithWarning(ServerStatus status)
     {
@@ -90,6 +98,13 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         if (result.Refusal is { Reason: KvReason.StoreFull or KvReason.NoSpace } refusal && TakeLog() is { } log)
             LogRefusal(log, refusal);
     }
+
+    private bool TakesMemory(KvRequest part) => CostOf(part) > 0
+        && (part.Operation == KvOperation.Append || server.StateMachine.State.Store.Find(part.Key) is not { } old
+            || CostOf(part) - WriteBytes + KvEntry.ObjectsBytes > old.ResidentBytes);
+
+    private bool MayRemoveLongValue(KvRequest part) => part.Operation == KvOperation.DeleteRange
+        || (!part.IsReadOnly && server.StateMachine.State.Store.Find(part.Key)?.Length >= _movableFrom);
 
     /// <summary>The log for one warning; <see langword="null"/> if the last one is too recent.</summary>
     private ILogger? TakeLog()

@@ -38,8 +38,19 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
         if (memoryCost <= room)
             return memoryCost + memory.PendingBytes <= room ? command : null;
         var member = memory.Warn();
-        return hasAlarms ? Refuse(command, member) : WithoutGrowth(command);
+        if (hasAlarms)
+            return Refuse(command, member);
+        // No quota refuses a write that makes the store smaller.
+        var mayExceedMemory = server.StateMachine.HasHistory && memory.MayTradeLongValue(command.Request);
+        return mayExceedMemory ? RefusedInPlaceOf(command) : WithoutGrowth(command);
     }
+
+    /// <summary>
+    /// A command that every release refuses. It has the write's number, so a retry of an applied write still gets its
+    /// result.
+    /// </summary>
+    private static KvCommand RefusedInPlaceOf(KvCommand write) =>
+        write with { Request = KvRequest.GrantLease(TimeSpan.FromSeconds(1)), Limits = _noRoom };
 
     /// <summary>Lowers the quota to the store's size, so that only writes that do not enlarge it succeed.</summary>
     /// <remarks>
@@ -64,14 +75,10 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
         && server.UsedBytes + cost > quota && server.StateMachine.Alarms.Raised.Count == 0;
 
     /// <summary>Returns what to propose for a write that overflows, so that the replicas refuse it.</summary>
-    /// <remarks>
-    /// Unless all members know alarms, a command that every release refuses takes the write's place. It has the write's
-    /// number, so a retry of an applied write still gets its result.
-    /// </remarks>
     private KvCommand Refuse(KvCommand command, NodeId member)
     {
         if (!server.AllHaveEtcdRules())
-            return command with { Request = KvRequest.GrantLease(TimeSpan.FromSeconds(1)), Limits = _noRoom };
+            return RefusedInPlaceOf(command);
         Raise(member);
         return command;
     }
