@@ -98,6 +98,8 @@ internal sealed class Simulation
             _operator?.RequireHealth();
         _workload.Judge();
         _settling?.RequireRest(_workload.ClerkHosts);
+        if (_configuration.DrillsStore && _world.Failure is null)
+            new StoreDrill(_world, _configuration).Run();
     }
 
     /// <summary>The time in which a repaired cluster must recover.</summary>

@@ -30,6 +30,7 @@ internal static class CommonConditions
         {
             Inspects = choose.Choose("inspects", 4) == 1,
             Etcd = drawn is { Etcd: { } etcd, Operator: null } ? DrawMore(etcd, drawn, choose) : drawn.Etcd,
+            DrillsStore = Often(choose, "store alone"),
         };
 
         int TwoKeys(int keys) => (1 << choose.Choose("key", keys)) | (1 << choose.Choose("key", keys));

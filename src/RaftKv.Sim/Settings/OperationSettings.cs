@@ -109,6 +109,24 @@ internal sealed record OperationSettings
         return others > 4 && drawn.Storage.Limits.MaxStoreBytes > 0 ? WithLittleMemory(drawn, choose) : drawn;
     }
 
+    /// <summary>Draws the limits and sizes of a store without a cluster.</summary>
+    public static SeedConfiguration DrawDrill(SeedConfiguration seed, IDecisions choose)
+    {
+        var limits = DrawLimits(seed.Storage, choose).Limits with
+        {
+            MaxKeyBytes = 32,
+            MaxValueBytes = Pick(choose, "value bytes", 15, 30, 1_500),
+            MaxTransactionOperations = 100,
+            MaxTransactionBytes = Pick(choose, "transaction bytes", 15, 40, 5_000),
+            MaxStoreBytes = Pick(choose, "quota", 0, 0, 4_500, 6_000),
+            MaxSessions = Pick(choose, "sessions", 2, 100, 100, 100, 100),
+            SessionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "session time-out", 4, 1_000, 1_000)),
+        };
+        var sizes = SmallSizes.DrawLimits(seed.Sizes, choose);
+        var storage = seed.Storage with { Limits = limits, UnlikeServers = 0 };
+        return seed with { Operations = null, Operator = null, Sizes = sizes, Storage = storage };
+    }
+
     /// <summary>Applies <see cref="HasTightServers"/> and <see cref="MemoryBytes"/>.</summary>
     public KvServerOptions Configure(KvServerOptions old)
     {

@@ -36,6 +36,9 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it also checks their status and metrics while they work.</summary>
     public bool Inspects { get; init; }
 
+    /// <summary>Whether the run ends with requests to a store without a cluster.</summary>
+    public bool DrillsStore { get; init; }
+
     public required ClusterFaultSettings ClusterFaults { get; init; }
     public required WorkloadSettings Workload { get; init; }
     public required RaftSettings Raft { get; init; }

@@ -55,7 +55,7 @@ internal sealed class RequestModel
         var most = _limits.MaxTransactionBytes;
         if (answer.Refusal is { Reason: KvReason.ReadsTooMuch })
             return _request.Operation != KvOperation.Scan && (_keyBytes + _valueBytes > most || MayCutPages);
-        if (answer.Results is { Count: > 1 } && _valueBytes > most)
+        if (answer is { Results.Count: > 1 } or { Page.Items.Count: > 1 } && _valueBytes > most)
             return false;
         return CallText.Of(answer) == CallText.Of(MayCutPages ? CutLike(answer, Result, _request.Range?.From) : Result);
     }

@@ -20,7 +20,11 @@ internal static class RequestRules
     public static bool Hides(KvScan range, ReadOnlySpan<byte> key) => IsInternal(key) && !IsInternal(range.Prefix.Span);
 
     /// <summary>Whether a server with these limits runs a request.</summary>
-    public static bool IsValid(KvRequest request, KvLimits limits)
+    public static bool IsValid(KvRequest request, KvLimits limits) => IsWellFormed(request, limits)
+        && Parts(request).All(part => part.Operation == KvOperation.Get || !IsInternal(part.Key.Span));
+
+    /// <summary>Like <see cref="IsValid"/>, for a caller that may write the cluster's own keys.</summary>
+    public static bool IsWellFormed(KvRequest request, KvLimits limits)
     {
         if (request.Transaction is null)
             return IsValidPart(request, limits);
@@ -30,10 +34,11 @@ internal static class RequestRules
             + compares.Sum(compare => compare.Key.Length + (compare.Expected?.Length ?? 0));
         return parts.Length + compares.Length <= limits.MaxTransactionOperations && Depth(request) <= 16
             && bytes <= limits.MaxTransactionBytes && parts.All(part => IsValidPart(part, limits))
+            && parts.All(part => part.Operation is not (KvOperation.CompareAndSwap or >= KvOperation.Compact))
             && compares.All(compare => (compare.Expected?.Length ?? 0) <= limits.MaxValueBytes
                 && (compare.Range is { } range
                     ? IsPlain(range) && Fits(range, limits)
-                    : compare.Key.Length <= limits.MaxKeyBytes));
+                    : Fits(compare.Key, limits)));
     }
 
     /// <summary>Whether a sharded store reads all its shards for a request.</summary>
@@ -78,15 +83,17 @@ internal static class RequestRules
     private static bool IsValidPart(KvRequest part, KvLimits limits) => part.Operation switch
     {
         KvOperation.Transaction => true,
-        KvOperation.Scan or KvOperation.Watch => part.Range!.Revision >= 0 && Fits(part.Range, limits),
+        KvOperation.Scan or KvOperation.Watch =>
+            part.Range is { Revision: >= 0, Limit: >= 0 } && Fits(part.Range, limits),
         KvOperation.DeleteRange => IsPlain(part.Range!) && Fits(part.Range!, limits),
         KvOperation.Compact => part.Revision > 0,
-        KvOperation.GrantLease => part.Time >= TimeSpan.FromMilliseconds(1) && part.Time.TotalSeconds <= 9e9,
+        KvOperation.GrantLease => part.Time >= TimeSpan.FromMilliseconds(1) && part.Time.TotalSeconds <= 9e9
+            && part.Lease >= 0,
         KvOperation.KeepLease or KvOperation.RevokeLease => part.Lease > 0,
-        KvOperation.ReadLeases => true,
-        _ => part.Key.Length <= limits.MaxKeyBytes && part.Value.Length <= limits.MaxValueBytes
+        KvOperation.ReadLeases => part.Lease >= 0,
+        _ => Fits(part.Key, limits) && part.Value.Length <= limits.MaxValueBytes && part.Lease >= 0
             && (part.Expected?.Length ?? 0) <= limits.MaxValueBytes && HasOwnOptions(part)
-            && (part.Operation == KvOperation.Get || !IsInternal(part.Key.Span)),
+            && (part.Operation is not (KvOperation.Get or KvOperation.Delete) || part.Value.IsEmpty),
     };
 
     private static bool HasOwnOptions(KvRequest part) => part.Operation == KvOperation.Put
@@ -95,6 +102,8 @@ internal static class RequestRules
             && (part.Operation == KvOperation.Delete || !part.ReturnPrevious);
 
     private static bool IsPlain(KvScan range) => range is { Limit: 0, Revision: 0, CountOnly: false };
+
+    private static bool Fits(KvKey key, KvLimits limits) => key.Length > 0 && key.Length <= limits.MaxKeyBytes;
 
     private static bool Fits(KvScan range, KvLimits limits) => (OnlyKey(range)?.Length
         ?? Math.Max(Math.Max(range.Prefix.Length, range.From.Length), range.To?.Length ?? 0)) <= limits.MaxKeyBytes;

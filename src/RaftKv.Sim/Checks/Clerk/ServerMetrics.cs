@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 
 namespace RaftKv.Sim.Workload;
@@ -37,6 +38,22 @@ internal static class ServerMetrics
         Require("raftkv_leases", state.Leases.Count, state.Leases.Count);
         Require("raftkv_sessions", 0, oracle.Sessions.Count);
         Require("etcd_mvcc_db_total_size_in_bytes", state.Bytes, state.Bytes + oracle.Sessions.MostBytes);
+        Equal("raftkv_watches", server.Watches.All.Count());
+        Equal("raftkv_connections", server.ConnectionCount);
+        Equal("raftkv_history_bytes", server.StateMachine.HistoryBytes);
+        Equal("raftkv_client_retries_total applied", server.StateMachine.RepeatedWrites);
+        Equal("raftkv_client_retries_total under_way", server.RepeatedRequests);
+        Equal("etcd_server_proposals_pending", server.Replica.Proposals.Count);
+        Equal("etcd_server_proposals_failed_total", server.Replica.Proposals.Failed);
+        Equal("raftkv_log_bytes", server.Replica.Raft.Log.PayloadBytes);
+        Equal("etcd_disk_wal_write_bytes_total", server.Node.BytesWritten.Log);
+        Equal("raftkv_snapshot_write_bytes_total", server.Node.BytesWritten.Snapshots);
+        Equal("raftkv_last_backup_timestamp_seconds", server.Node.LastBackupSeconds);
+        Equal("raftkv_memory_limit_bytes", server.Node.Memory.LimitBytes);
+        foreach (var use in LabelNames<MemoryUse>.All)
+            Equal($"raftkv_memory_bytes {use.Label}", server.Node.Memory.BytesOf(use.Value));
+
+        void Equal(string name, long value) => Require(name, value, value);
 
         void Require(string name, long least, long most)
         {

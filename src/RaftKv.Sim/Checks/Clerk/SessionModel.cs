@@ -16,8 +16,10 @@ internal sealed class SessionModel(Action<string, string> fail)
     public int Count => _sessions.Count;
 
     /// <summary>The most memory that the sessions can count against a quota.</summary>
-    public long MostBytes =>
-        _sessions.Values.Sum(session => 200 + session.Results.Values.Sum(result => Weigh(result, perPart: 200)));
+    public long MostBytes => _sessions.Values.Sum(BytesOf);
+
+    /// <summary>The memory of the sessions that no server can have replaced.</summary>
+    public long LeastBytes => _sessions.Values.Where(session => !session.MayBeReplaced).Sum(BytesOf);
 
     /// <summary>Ends the sessions whose time is over.</summary>
     public void Advance(long nowMs)
@@ -78,6 +80,8 @@ internal sealed class SessionModel(Action<string, string> fail)
                 + CallText.Difference(CallText.Of(result), CallText.Of(first)));
         return null;
     }
+
+    private static long BytesOf(Session session) => 200 + session.Results.Values.Sum(each => Weigh(each, perPart: 200));
 
     /// <summary>The bytes of keys and values in a result, and some more for each of its parts.</summary>
     private static long Weigh(KvResult result, int perPart) =>

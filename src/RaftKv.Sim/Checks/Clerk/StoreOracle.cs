@@ -258,7 +258,8 @@ internal sealed class StoreOracle
             return model.Allows(result);
         var (old, needed) = (before.Bytes, model.State.Bytes);
         if (result.Refusal is not { Reason: KvReason.StoreFull } full)
-            return model.Allows(result) && (result.Status != KvStatus.Ok || needed <= old || needed <= quota);
+            return model.Allows(result) && !(returnsValues && old + Sessions.LeastBytes > quota + (quota / 8))
+                && (result.Status != KvStatus.Ok || needed <= old || needed + Sessions.LeastBytes <= quota);
         return (needed > old && IsFull(needed, quota)) || (returnsValues && IsFull(old, quota + (quota / 8)));
 
         bool IsFull(long data, long limit) => (long)full.Limit == limit && (long)full.Actual > limit

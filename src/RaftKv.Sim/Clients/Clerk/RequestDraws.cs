@@ -23,6 +23,9 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
     private int _values;
     private int? _shard;
 
+    /// <summary>Whether some keys belong to the cluster itself, or come before those.</summary>
+    public bool DrawsAllKeys { get; set; }
+
     private KvLimits Limits => configuration.Storage.Limits;
 
     public static KvKey KeyOf(int number) => number < _tricky.Length ? _tricky[number] : $"k{number}";
@@ -45,6 +48,8 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
     /// <summary>A key. Those of one operation are mostly in one shard.</summary>
     public KvKey Key()
     {
+        if (DrawsAllKeys && OneIn(6))
+            return Any<KvKey>("\0raftkv/", "\0raftkv/x", "\0a");
         if (OneIn(60))
             return new string('z', Limits.MaxKeyBytes + choose.Choose("too long", 2));
         for (var tries = 0; ; tries++)
@@ -149,6 +154,35 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         };
     }
 
+    /// <summary>Any request that a state machine runs. An almost empty store gets keys and leases first.</summary>
+    public KvRequest Request() => choose.Choose("request", store.Oracle.Present.KeyCount < 5 ? 4 : 25) switch
+    {
+        0 or 23 => KvRequest.GrantLease(TimeSpan.FromMilliseconds(Any(1, 6, 12, 300)), Any(0, 1, 2, -1)),
+        < 3 when (store.Oracle.Leases.Count == 0 ? 0 : Lease()) is var lease => KvRequest.Transact(
+            new([], Some(8, () => KvRequest.Put(Key(), Value()) with { Lease = lease }), [])),
+        < 7 => Read(),
+        < 10 => KvRequest.Scan(Page(isPast: true)),
+        < 13 => Put(),
+        < 15 => Delete(),
+        15 => KvRequest.Append(Key(), Value()),
+        16 when Key() is var key => KvRequest.CompareAndSwap(key, Expected(key), Value()),
+        17 => KvRequest.Compact(Revision()),
+        18 => Any(KvRequest.RenewLease(Lease()), KvRequest.ReadLeases(OneIn(3) ? 0 : Lease())),
+        19 => KvRequest.RevokeLease(Lease()),
+        _ => KvRequest.Transact(Transaction(writes: true)),
+    };
+
+    /// <summary>Like <see cref="Invalid"/>, with the requests that a Clerk cannot send.</summary>
+    public KvRequest Malformed() => Within(Any(0, 0, 1), choose.Choose("malformed", 9) switch
+    {
+        < 4 => new KvRequest((KvOperation)(1 + Below(5)), Any("", "a", "a", "a"), new byte[Any(0, 0, 1)]) with
+        { Lease = Any(-1, 0, 0, 1), KeepValue = OneIn(4), KeepLease = OneIn(4), ReturnPrevious = OneIn(4) },
+        4 => KvRequest.GrantLease(TimeSpan.FromMilliseconds(Any(1, 9e12) + Any(-0.5, 0, 1)), Any(-1, 0, 1)),
+        5 => Any(KvRequest.Scan(Page()), KvRequest.DeleteRange(Page()), KvRequest.ReadLeases(Any(-1, 0))),
+        6 => KvRequest.Transact(new([Compare() with { Key = Any("", "a"), Range = OneIn(2) ? Page() : null }], [], [])),
+        _ => Invalid(),
+    });
+
     /// <summary>A request that is invalid in every state, or at the edge of that.</summary>
     public KvRequest Invalid() => choose.Choose("invalid", 14) switch
     {
@@ -173,6 +207,8 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         value.Length % 2 == 0 && Utf8.IsValid(value.Span)
             ? KvCompare.Of(key, relation, Encoding.UTF8.GetString(value.Span))
             : KvCompare.Of(key, relation, value);
+
+    private KvScan Page() => Range() with { Limit = Any(-1, 0, 0, 1), Revision = Any(-1, 0, 0, 1) };
 
     private static KvRequest Within(int transactions, KvRequest request) =>
         transactions == 0 ? request : KvRequest.Transact(new([], [Within(transactions - 1, request)], []));

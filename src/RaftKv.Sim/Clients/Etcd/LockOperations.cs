@@ -14,7 +14,7 @@ internal sealed class LockOperations(Operation operation)
     public Task RunAsync() => operation.Choose(10) switch
     {
         0 => operation.CallAsync(new LeaderRequest { Name = _name }),
-        1 => operation.InBackground(Activity.Observer, ObserveAsync),
+        1 or 2 => operation.InBackground(Activity.Observer, ObserveAsync),
         _ => operation.InBackground(Activity.Lock, HoldAsync),
     };
 
