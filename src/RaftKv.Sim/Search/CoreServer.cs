@@ -119,9 +119,9 @@ internal sealed class CoreServer
         if (Raft.NextDeadline <= now)
             _inbox.Insert(_cluster.Now % 2 == 0 ? 0 : _inbox.Count, Input.TimePassed);
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
-            Raft.Step(now, input, effects);
+            Duties.Step(Raft, now, input, effects);
         _inbox.Clear();
-        Raft.Step(now, Input.BatchEnd, effects);
+        Duties.Step(Raft, now, Input.BatchEnd, effects);
         _cluster.Trace?.Show(Raft);
 
         CarryOut(effects);

@@ -124,7 +124,7 @@ internal static class FaultModel
                 break;
             case Add or Promote or Demote or Remove or Replace:
                 cluster.HasDemoted |= deviation.Kind == Demote;
-                server.Post(Input.ChangeMembership(0, ChangesOf(deviation.Kind, other, server.Raft), force: true));
+                server.Post(Input.ChangeMembership(0, ChangesOf(deviation.Kind, other, server.Raft), force: false));
                 break;
         }
     }

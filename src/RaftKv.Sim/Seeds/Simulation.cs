@@ -57,6 +57,18 @@ internal sealed class Simulation
         Schedule schedule, TextWriter? trace = null, EscapeDetector? escapes = null, bool recordsIncidents = false,
         Action<SimWorld>? prepare = null) => schedule.Run(trace, escapes, recordsIncidents, prepare);
 
+    /// <summary>Follows a run that has passed, and checks limits that faults would hide.</summary>
+    public void RunDrills()
+    {
+        OptionRanges.Check(_world);
+        if (_configuration is not { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
+            || _configuration.ClusterFaults.ConnectsSlowly)
+            return;
+        new HangingLeaderDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
+        if (_world.Failure is null)
+            new ConnectionDrill(_world).Run();
+    }
+
     public void Run()
     {
         foreach (var host in _cluster.Hosts)

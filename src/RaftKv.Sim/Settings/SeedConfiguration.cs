@@ -33,7 +33,7 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
     public bool ChecksState { get; init; }
 
-    /// <summary>Whether it also checks their status and metrics while they work.</summary>
+    /// <summary>Whether it also checks their status and metrics while they work, and ends with drills.</summary>
     public bool Inspects { get; init; }
 
     public required ClusterFaultSettings ClusterFaults { get; init; }

@@ -1,0 +1,89 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>Sets options to an end of their range, which must pass, and just beyond it, which must be named.</summary>
+internal static class OptionRanges
+{
+    private const long Mebibyte = 1 << 20;
+    private const long Ms = TimeSpan.TicksPerMillisecond;
+
+    /// <summary>The ranges beside the other defaults. Times are in ticks. Any other number must be positive.</summary>
+    private static (long Least, long? Most) RangeOf(object options, string name) => name switch
+    {
+        "SnapshotBytesPerSecond" or "SnapshotLogPercent" or "TrailingEntries" or "TrailingBytes" or "MaxStoreBytes"
+            or "MaxHistoryBytes" or "KeepHistoryFor" or "KeepRevisions" or "CompareStatesEvery" => (0, null),
+        "MaxBodyBytes" => (1024, 1024 * Mebibyte),
+        "MinBackoff" => (1, 500 * Ms),
+        "MaxBackoff" => ((options is ClerkOptions ? 10 : 20) * Ms, 60_000 * Ms),
+        "StallTimeout" => (1, 600_000 * Ms),
+        "IdleTimeout" => (10_000 * Ms, null),
+        "ElectionTimeout" => (150 * Ms, TimeSpan.TicksPerDay),
+        "HeartbeatInterval" => (1, 150 * Ms),
+        "ElectionPriority" => (0, 10),
+        "SegmentBytes" => (4096, null),
+        "SnapshotChunkBytes" => (64, Mebibyte),
+        "MaxKeyBytes" => (1, 64 * 1024),
+        "MaxValueBytes" => (0, 64 * Mebibyte),
+        "MaxScanItems" => (1, 100_000),
+        "MaxScanBytes" or "MaxTransactionBytes" => (1, 64 * Mebibyte),
+        "MaxTransactionOperations" => (1, 10_000),
+        "MaxSessions" => (1, 10_000_000),
+        "SessionTimeout" => (Ms, 30 * TimeSpan.TicksPerDay),
+        "MaxPendingPerSession" when options is not ClerkOptions => (1, Mebibyte),
+        _ => (1, null),
+    };
+
+    public static void Check(SimWorld world)
+    {
+        var clerk = new ClerkOptions { ClusterId = "c", Endpoints = ["n1"] };
+        var replica = new ReplicaOptions { Raft = new RaftOptions { Id = new NodeId(1) } };
+        var server = new KvServerOptions { ClusterId = "c", Address = "n1", Replica = replica };
+        Check(world, clerk, clerk.Validate);
+        Check(world, server, server.Validate);
+    }
+
+    /// <summary>Tries a third of the numbers in a record of options, and in the records that it contains.</summary>
+    private static void Check(SimWorld world, object options, Action validate)
+    {
+        var properties = options.GetType().GetProperties().Where(property => property.CanWrite);
+        foreach (var option in properties.OrderBy(property => property.Name, StringComparer.Ordinal))
+        {
+            var usual = option.GetValue(options);
+            if (usual?.GetType().GetMethod("Validate") is not null)
+                Check(world, usual, validate);
+            if (usual is not (int or long or TimeSpan) || world.Choose.Choose("option", 3) > 0)
+                continue;
+            var (least, most) = RangeOf(options, option.Name);
+            foreach (var value in new[] { least - 1, least, most, most + 1 }.OfType<long>())
+            {
+                option.SetValue(options, usual switch { int => (int)value, long => value, _ => new TimeSpan(value) });
+                var refusal = RefusalOf(validate);
+                // A size in its range may still not fit into a message.
+                var isRight = value == least || value == most
+                    ? refusal?.Contains("must hold", StringComparison.Ordinal) != false
+                    : refusal?.Contains(option.Name, StringComparison.Ordinal) == true;
+                if (!isRight)
+                    world.Fail("options are checked", $"{option.Name} = {value} gets {refusal ?? "no refusal"}");
+            }
+
+            option.SetValue(options, usual);
+        }
+    }
+
+    private static string? RefusalOf(Action validate)
+    {
+        try
+        {
+            validate();
+            return null;
+        }
+        catch (ArgumentException refusal)
+        {
+            return refusal.Message;
+        }
+    }
+}
