@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Holds a server to the limits in <see cref="RpcOptions"/>: it must close the right connection, neither early nor
-/// late. The drill first stops all other hosts, so that its minutes cost no heartbeats.
+/// late. The drill first stops all other hosts, so that its waits cost no heartbeats.
 /// </summary>
 internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
 {
@@ -23,7 +23,8 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
             host.Crash(isPowerLoss: false);
         // All clients share the room for two of the largest messages.
         var options = new RpcOptions { MaxConnections = 3, MaxBodyBytes = 8000, MaxBufferedBytes = 1 };
-        var stall = options.StallTimeout;
+        var stall = TimeSpan.FromSeconds(2);
+        options = options with { StallTimeout = stall, IdleTimeout = stall * 4 };
         var self = new RpcIdentity(SimCluster.ClusterId, new NodeId(1));
         var server = world.AddNode("strict", platform => _ = new RpcServer(platform, self, "strict", options));
         server.Start();
