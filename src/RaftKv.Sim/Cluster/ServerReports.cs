@@ -134,14 +134,15 @@ internal sealed class ServerReports
         Equal("etcd_server_is_learner", _raft.Configuration.IsVoter(_raft.Id) ? 0 : 1);
         Between("etcd_server_leader_changes_seen_total", _leaders.Count, _changes);
         Between("raftkv_elections_started_total", _stoodIn.Count, terms);
-        Equal("raftkv_elections_won_total", _ledIn.Count);
+        // After a pause, a candidate can win and be deposed in one turn.
+        Between("raftkv_elections_won_total", _ledIn.Count, _stoodIn.Count);
         Equal("raftkv_term", _raft.Term.Value);
         foreach (var role in LabelNames<Role>.All)
             Equal($"raftkv_role {role.Label}", _raft.Role == role.Value ? 1 : 0);
         Equal("etcd_server_proposals_committed_total", _raft.CommitIndex.Value);
         Equal("etcd_server_proposals_applied_total", _server.Replica.Applied.Value);
         Equal("raftkv_log_entries", _raft.LastIndex - _raft.FirstIndex + 1);
-        Between("raftkv_append_entries_sent_total", 0, _ledIn.Count == 0 ? 0 : long.MaxValue);
+        Between("raftkv_append_entries_sent_total", 0, _raft.ElectionsWon == 0 ? 0 : long.MaxValue);
         Between("raftkv_snapshot_bytes", _raft.Snapshot == SnapshotId.None ? 0 : 1, _machine.Disk.Volume.UsedBytes);
         Equal("raftkv_sessions", store.SessionCount);
         Equal("raftkv_keys", store.KeyCount);
