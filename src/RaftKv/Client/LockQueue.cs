@@ -6,6 +6,9 @@ namespace RaftKv.Client;
 /// <summary>Takes a lock for a Clerk. It keeps a lease alive while it waits in a <see cref="LockLine"/>.</summary>
 internal sealed class LockQueue(Clerk clerk)
 {
+    /// <summary>How many leases a caller may lose when its wait is over. One may fall victim to an election.</summary>
+    private const int LateLeases = 3;
+
     private static readonly TimeSpan _lockTime = TimeSpan.FromSeconds(10);
 
     /// <inheritdoc cref="Clerk.TryLockAsync"/>
@@ -41,8 +44,11 @@ internal sealed class LockQueue(Clerk clerk)
         var line = new LockLine(name, request => request.Operation == KvOperation.Scan
             ? clerk.ReadAsync(request, ReadOptions.Default, cancellationToken)
             : clerk.ExecuteAsync(request, cancellationToken));
-        while (true)
+        var lateLeases = 0;
+        while (lateLeases < LateLeases)
         {
+            if (Deadline.Until(clerk.Time, end) == TimeSpan.Zero)
+                lateLeases++;
             var lease = await KeptLease.GrantAsync(clerk, time, cancellationToken);
             var isTaken = false;
             try
@@ -67,5 +73,9 @@ internal sealed class LockQueue(Clerk clerk)
                     _ = lease.RevokeAsync();
             }
         }
+
+        throw new ClerkUnavailableException(
+            $"The lease for the lock {name} ends again and again before the servers have answered. Give the lock a "
+            + "longer time.");
     }
 }

@@ -65,6 +65,19 @@ public sealed class LockTests
     });
 
     [Fact]
+    public void A_try_ends_although_each_of_its_leases_expires_too_early() => KvLab.Run(3, lab =>
+    {
+        var client = lab.NewClient();
+        var done = client.Begin(async () =>
+        {
+            var failure = await Assert.ThrowsAsync<ClerkUnavailableException>(
+                () => client.Clerk.TryLockAsync("lock", time: TimeSpan.FromMilliseconds(1)).AsTask());
+            Assert.Contains("a longer time", failure.Message, StringComparison.Ordinal);
+        });
+        lab.Await("the end", () => done.IsDone, _patience);
+    });
+
+    [Fact]
     public void An_owner_without_servers_loses_the_lock_before_another_gets_it() => KvLab.Run(3, lab =>
     {
         var (owner, next) = (lab.NewClient(), lab.NewClient());
