@@ -5,7 +5,7 @@ namespace RaftKv.Server;
 /// <summary>Sends the core's messages. It holds a message until the write that the message names is durable.</summary>
 internal sealed class ReplicaOutbox(SendToPeer send, ReplicaObserver? observer)
 {
-    private readonly Queue<OutboundMessage> _heldMessages = [];
+    private readonly List<OutboundMessage> _heldMessages = [];
 
     /// <summary>The last durable write that the core knows of. The disk may be up to a turn ahead.</summary>
     public long DurableToken { get; set; }
@@ -18,13 +18,40 @@ internal sealed class ReplicaOutbox(SendToPeer send, ReplicaObserver? observer)
         if (outbound.After <= DurableToken)
             Send(outbound.Message);
         else
-            _heldMessages.Enqueue(outbound);
+            Hold(outbound);
     }
 
     public void ReleaseHeldMessages()
     {
-        while (_heldMessages.TryPeek(out var outbound) && outbound.After <= DurableToken)
-            Send(_heldMessages.Dequeue().Message);
+        var sent = 0;
+        for (; sent < _heldMessages.Count && _heldMessages[sent].After <= DurableToken; sent++)
+            Send(_heldMessages[sent].Message);
+        _heldMessages.RemoveRange(0, sent);
+    }
+
+    /// <summary>Whether a message says all that an earlier one does.</summary>
+    private static bool Repeats(in Message later, in Message earlier)
+    {
+        if (later.To != earlier.To || later.Kind != earlier.Kind || later.Term != earlier.Term)
+            return false;
+        return later.Kind switch
+        {
+            MessageKind.AppendReply => later.AppendReply with { Round = 0 } == earlier.AppendReply with { Round = 0 },
+            MessageKind.ReadIndex => true,
+            _ => later.Number == earlier.Number,
+        };
+    }
+
+    /// <summary>While a disk hangs, each heartbeat would add a reply. So only the last repetition waits.</summary>
+    private void Hold(in OutboundMessage outbound)
+    {
+        for (var at = _heldMessages.Count - 1; at >= 0 && _heldMessages[at].After == outbound.After; at--)
+        {
+            if (Repeats(outbound.Message, _heldMessages[at].Message))
+                _heldMessages.RemoveAt(at);
+        }
+
+        _heldMessages.Add(outbound);
     }
 
     private void Send(in Message message)
