@@ -23,6 +23,7 @@ public sealed class EscapeDetector : EventListener
         [" System.Environment.", " System.Diagnostics.Tracing.", $"{typeof(EscapeDetector).FullName}."];
 
     private int _thread;
+    private bool _isHeard;
     private string? _escape;
 
     /// <summary>Begins to watch the current thread.</summary>
@@ -48,8 +49,12 @@ public sealed class EscapeDetector : EventListener
     /// <inheritdoc/>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
-        if (Environment.CurrentManagedThreadId == _thread)
+        if (Environment.CurrentManagedThreadId != _thread)
+            return;
+        // The first event is the detector's own test. A stack trace would load all symbols for it.
+        if (_isHeard)
             _escape ??= string.Join(Environment.NewLine, Callers().Prepend(Explanation));
+        _isHeard = true;
     }
 
     /// <summary>The stack of the simulated code, without that of the detector and the scheduler.</summary>
@@ -65,7 +70,7 @@ public sealed class EscapeDetector : EventListener
             () =>
             {
                 ThreadPool.UnsafeQueueUserWorkItem(static _ => { }, null);
-                return _escape is not null;
+                return _isHeard;
             },
             TimeSpan.FromSeconds(5));
         if (!isHeard)

@@ -125,6 +125,24 @@ internal sealed class SimFile(string name)
         Flush();
     }
 
+    /// <summary>What a power loss would leave of this file, which stays as it is. Only read the result.</summary>
+    public SimFile AfterPowerLoss(IDecisions decisions)
+    {
+        if (UnflushedSectors == 0 && _lengths.Count == 0)
+            return this;
+        var copy = new SimFile(Name) { Length = Length, _cache = [.. _cache], _firstBlank = _firstBlank };
+        copy._saved = [.. _saved];
+        copy._savedBytes = _savedBytes;
+        copy._versions.AddRange(_versions);
+        copy._lengths.AddRange(_lengths);
+        foreach (var (sector, version) in _latest)
+            copy._latest.Add(sector, version);
+        foreach (var (sector, durable) in _dropped)
+            copy._dropped.Add(sector, durable);
+        copy.LosePower(decisions);
+        return copy;
+    }
+
     /// <summary>Flips one bit on the disk.</summary>
     public void FlipBit(long offset, int bit)
     {

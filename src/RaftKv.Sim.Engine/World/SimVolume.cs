@@ -16,6 +16,9 @@ internal sealed class SimVolume
     /// <summary>The files that programs see, in ordinal order of their names.</summary>
     public IReadOnlyDictionary<string, SimFile> Files => _names;
 
+    /// <summary>How often a file was created, renamed or deleted.</summary>
+    public int NameChanges { get; private set; }
+
     /// <summary>The total length of all files, in bytes.</summary>
     public long UsedBytes
     {
@@ -81,15 +84,7 @@ internal sealed class SimVolume
     /// <summary>Simulates a power loss. No process may be using the disk.</summary>
     public void LosePower(IDecisions decisions)
     {
-        var isKept = false;
-        foreach (var change in _unflushed)
-        {
-            if (!change.JoinsPrevious)
-                isKept = decisions.Choose("name", 2) == 0;
-            if (isKept)
-                change.Apply(_durable);
-        }
-
+        KeepSomeChanges(_durable, decisions);
         _unflushed.Clear();
         _names = new SortedDictionary<string, SimFile>(_durable, StringComparer.Ordinal);
         foreach (var (name, file) in _names)
@@ -97,6 +92,16 @@ internal sealed class SimVolume
             file.Name = name;
             file.LosePower(decisions);
         }
+    }
+
+    /// <summary>The files that a power loss would leave. The disk stays as it is. Only read the result.</summary>
+    public IReadOnlyDictionary<string, SimFile> AfterPowerLoss(IDecisions decisions)
+    {
+        var names = new SortedDictionary<string, SimFile>(_durable, StringComparer.Ordinal);
+        KeepSomeChanges(names, decisions);
+        foreach (var (name, file) in names.ToArray())
+            names[name] = file.AfterPowerLoss(decisions);
+        return names;
     }
 
     /// <summary>Replaces the disk with an empty one.</summary>
@@ -107,8 +112,21 @@ internal sealed class SimVolume
         _names.Clear();
     }
 
+    private void KeepSomeChanges(SortedDictionary<string, SimFile> names, IDecisions decisions)
+    {
+        var isKept = false;
+        foreach (var change in _unflushed)
+        {
+            if (!change.JoinsPrevious)
+                isKept = decisions.Choose("name", 2) == 0;
+            if (isKept)
+                change.Apply(names);
+        }
+    }
+
     private void Change(in NameChange change)
     {
+        NameChanges++;
         change.Apply(_names);
         if (change.To is { } name)
             change.File.Name = name;

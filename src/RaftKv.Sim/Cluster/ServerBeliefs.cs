@@ -24,6 +24,7 @@ internal sealed class ServerBeliefs
     private readonly Machine _machine;
     private readonly KvServer _server;
     private readonly ServerReports? _reports;
+    private readonly CrashPoints? _crashPoints;
     private readonly LogIndex _committedAtStart;
     private SnapshotId _snapshot;
     private SnapshotId _lastCut;
@@ -37,6 +38,7 @@ internal sealed class ServerBeliefs
         _machine = machine;
         _server = server;
         _reports = inspects ? ServerReports.Follow(machine, server) : null;
+        _crashPoints = machine.Directory == Subdirectory.Root ? new CrashPoints(world, machine, server) : null;
         _committedAtStart = cluster.Checks.LastCommitted;
         server.StateMachine.Applied += (index, _, _) => Check(index);
     }
@@ -83,6 +85,7 @@ internal sealed class ServerBeliefs
         if (_server.Replica.Raft.Snapshot != _snapshot)
             CheckNewSnapshot();
         CheckLogLength();
+        _crashPoints?.Check();
         if (_server.StateMachine.History.CanDrop)
             RequireCleanUp(looks: 2);
         if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })

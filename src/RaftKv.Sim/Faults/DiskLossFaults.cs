@@ -80,8 +80,19 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
             victim.Exit(refusal.Message);
         };
         victim.Host.Start();
+        if (configuration.ClusterFaults.LosesLeaderWithDisk)
+            Later(configuration.ElectionTimeout * 4, RestartLeader);
         if (cluster.AddServer() is { } successor)
             Replace(victim.Member.Id, successor);
+    }
+
+    /// <summary>Causes an election, in which the server without data gets asked for its vote.</summary>
+    private void RestartLeader()
+    {
+        if (cluster.Leader(Choose) is not { Host: var host })
+            return;
+        host.Crash(isPowerLoss: false);
+        host.Start();
     }
 
     /// <summary>Takes the next step, also after the faults have ended, because this is a repair.</summary>

@@ -18,14 +18,16 @@ internal sealed record Lesson
     private static readonly TimeSpan _instant = TimeSpan.FromMicroseconds(1);
 
     /// <summary>All lessons, in the order of their files.</summary>
-    public static IReadOnlyList<Lesson> All { get; } =
-    [
-        .. typeof(Lesson).Assembly.GetManifestResourceNames()
-            .Where(name => name.StartsWith(Resources, StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal).Select(Read),
-    ];
+    public static IReadOnlyList<Lesson> All => field ??= [.. Files.Select(Read)];
 
-    /// <summary>The name on the command line.</summary>
+    /// <summary>The names of all lessons. Each start of the simulator needs them, so no file is read.</summary>
+    public static IEnumerable<string> Names => Files.Select(file => file.Split('-', 2)[1]);
+
+    private static IEnumerable<string> Files => typeof(Lesson).Assembly.GetManifestResourceNames()
+        .Where(name => name.StartsWith(Resources, StringComparison.Ordinal))
+        .Order(StringComparer.Ordinal);
+
+    /// <summary>The name on the command line, which is also that of the file after its number.</summary>
     public required string Name { get; init; }
 
     public required string Title { get; init; }

@@ -20,6 +20,9 @@ internal sealed record ClusterFaultSettings
     /// <summary>Whether that disk only has a damaged log then.</summary>
     public bool DamagesLog { get; init; }
 
+    /// <summary>Whether the leader restarts soon after a disk is lost.</summary>
+    public bool LosesLeaderWithDisk { get; init; }
+
     /// <summary>
     /// The percentage of leaders that a fault hits moments after their election. It hits the others later. 0: no leader
     /// faults.

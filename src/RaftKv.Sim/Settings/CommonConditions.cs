@@ -60,6 +60,7 @@ internal static class CommonConditions
         {
             LateApplyEvery = choose.Choose("late apply", 4) == 1 ? drawn.Faults.Duration / 6 : default,
             PoorLinkEvery = choose.Choose("poor links", 6) == 1 ? drawn.Faults.Duration / 4 : default,
+            LosesLeaderWithDisk = drawn.ClusterFaults.DiskLossAfter > TimeSpan.Zero && Often(choose, "lost leader"),
             FarLatency = hasFarServer ? LongestRoundTrip(drawn) / Pick(choose, "far server", 2, 4) : default,
         };
     }

@@ -30,6 +30,9 @@ internal sealed record EtcdMix
 
     public int Snapshots { get; init; }
 
+    /// <summary>The percentage of operations after which the caller reads at once, from any member.</summary>
+    public int ReadBackPercent { get; init; }
+
     public static EtcdMix Draw(IDecisions choose) => new()
     {
         Ranges = Pick(choose, "ranges", 10, 25),
@@ -43,5 +46,6 @@ internal sealed record EtcdMix
         Users = Pick(choose, "users", 0, 0, 0, 15),
         Members = Pick(choose, "members", 0, 0, 8),
         Snapshots = Pick(choose, "snapshots", 0, 1, 2),
+        ReadBackPercent = Pick(choose, "read back", 0, 10, 30),
     };
 }

@@ -21,6 +21,8 @@ internal static class DurablePromises
             case MessageKind.RequestVote when durable.VotedFor != node.Id:
             case MessageKind.VoteReply when message.VoteReply.Granted && durable.VotedFor != message.To:
                 throw Violation(node, message, $"the durable vote is for {durable.VotedFor}");
+            case MessageKind.VoteReply when message.VoteReply.Granted && raft.IsBlank:
+                throw Violation(node, message, "its disk is empty, so it may have voted before");
             // A snapshot may have replaced the entries since. They were durable when the reply was released.
             case MessageKind.AppendReply when message.AppendReply is { Accepted: true, Index: var index }
                                               && index > LogIndex.Max(raft.DurableIndex, raft.Snapshot.Index):

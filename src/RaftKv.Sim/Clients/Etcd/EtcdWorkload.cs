@@ -178,9 +178,17 @@ internal sealed class EtcdWorkload : IWorkload
             _world.Trace.Incident = planned.Incident;
             var running = RunAsync(operation, planned.Incident);
             _world.Trace.Incident = null;
+            var revision = _notes.Revision;
             await running;
+            if (_notes.Revision > revision && operation.Choose(100) < _notes.Settings.Mix.ReadBackPercent)
+                await ReadBackAsync(operation);
         }
     }
+
+    /// <summary>A member that lags shows it only in the moment after a write.</summary>
+    private Task ReadBackAsync(Operation operation) => _notes.Settings.Mix.Snapshots > 0 && operation.OneIn(3)
+        ? new SnapshotOperations(operation).RunAsync()
+        : RangeOperations.RunAsync(operation, new KeyRequests(operation).Range());
 
     private IEnumerable<PlannedIncident> Draw(int lane)
     {

@@ -14,7 +14,7 @@ internal static class PlayCommand
         var run = ScheduleArgument.Create(ClusterScenario.Instance);
         run.Arity = ArgumentArity.ZeroOrOne;
         run.Description = "The seed or schedule to open. Default: three servers, and no faults but yours.";
-        string[] names = [.. Lesson.All.Select(each => each.Name)];
+        string[] names = [.. Lesson.Names];
         var lesson = TextOption.Of("--lesson", "NAME", $"Begin with a lesson: {string.Join(", ", names)}.");
         lesson.AcceptOnlyFromAmong(names);
         var port = NumberOption.Count(
