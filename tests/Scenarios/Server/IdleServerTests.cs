@@ -90,6 +90,24 @@ public sealed class IdleServerTests
     }
 
     [Fact]
+    public void A_follower_that_answers_a_new_leader_late_learns_of_its_commit_before_the_next_heartbeat()
+    {
+        var cluster = new QuietCluster(nodes: 3);
+        var (leader, successor) = (cluster.Leader, cluster.Follower);
+        var slow = 3 - leader - successor;
+        var hosts = cluster.World.Nodes;
+        var link = cluster.World.Network.Link(hosts[slow].Index, hosts[successor].Index);
+        link.ExtraLatency = TimeSpan.FromMilliseconds(4);
+        var replica = cluster.Servers[leader].Replica;
+        var firstOfSuccessor = replica.Raft.LastIndex.Next;
+
+        hosts[leader].Post(() => _ = replica.TransferAsync(new NodeId(successor + 1)));
+
+        Assert.True(cluster.World.RunUntil(
+            () => cluster.Servers[slow].Replica.Applied >= firstOfSuccessor, TimeSpan.FromMilliseconds(30)));
+    }
+
+    [Fact]
     public void A_commit_costs_one_notice_for_each_follower()
     {
         var cluster = new QuietCluster(nodes: 3);

@@ -12,19 +12,25 @@ internal sealed class CommitNotice(Raft raft)
     private const long DelayTicks = TimeSpan.TicksPerMillisecond;
 
     private LogIndex _commit;
+    private bool _wasUnannounced;
 
     /// <summary>When the notice is due, in ticks; <see cref="long.MaxValue"/>: never.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
 
-    /// <summary>Sets the deadline at the end of a turn. Each commit gets one notice at most.</summary>
+    /// <summary>
+    /// Sets the deadline at the end of a turn. Each commit gets one notice, and another one for a follower that catches
+    /// up after all others know it.
+    /// </summary>
     public void TurnEnded(long now)
     {
-        if (!raft.HasUnannouncedCommit)
+        var isUnannounced = raft.HasUnannouncedCommit;
+        if (!isUnannounced)
             Deadline = long.MaxValue;
-        else if (raft.CommitIndex > _commit)
+        else if (raft.CommitIndex > _commit || !_wasUnannounced)
             Deadline = now + DelayTicks;
         else if (Deadline <= now)
             Deadline = long.MaxValue;
         _commit = raft.CommitIndex;
+        _wasUnannounced = isUnannounced;
     }
 }
