@@ -88,6 +88,8 @@ internal sealed class InternalKeyFilter(KvStateMachine store)
     private long CountInternalKeys(KvScan range, long revision)
     {
         var overlap = InternalKeys.All with { From = range.First, To = range.End, Revision = revision };
-        return store.Query(KvRequest.Scan(overlap)).Page?.Items.Count ?? 0;
+        // A page may hold fewer keys than there are. Only a store with a history can count them.
+        var page = store.Query(KvRequest.Scan(overlap with { CountOnly = store.HasHistory })).Page;
+        return page is null ? 0 : Math.Max(page.Count, page.Items.Count);
     }
 }
