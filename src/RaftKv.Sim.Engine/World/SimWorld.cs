@@ -35,6 +35,9 @@ public sealed class SimWorld
 
     internal Scheduler Scheduler { get; }
 
+    /// <summary>The lines that all nodes have logged into the trace, without those for debugging.</summary>
+    internal long LogLines => (_logging as TraceLogging)?.Lines ?? 0;
+
     internal NetworkFabric Network { get; }
 
     internal Trace Trace => Scheduler.Trace;

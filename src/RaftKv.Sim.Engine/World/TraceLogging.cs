@@ -5,6 +5,9 @@ namespace RaftKv.Sim.World;
 /// <summary>Adds the log messages of nodes to the trace.</summary>
 internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogger
 {
+    /// <summary>The number of messages that an operator sees by default.</summary>
+    public long Lines { get; private set; }
+
     public ILogger CreateLogger(string categoryName) => this;
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The trace is the provider.");
@@ -16,10 +19,14 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter) =>
+        Func<TState, Exception?, string> formatter)
+    {
+        if (logLevel >= LogLevel.Information)
+            Lines++;
         scheduler.Record(
             scheduler.Current, TraceKind.Node, eventId.Id, (int)logLevel,
             $"{Text(formatter(state, exception), exception)}");
+    }
 
     public void Dispose()
     {

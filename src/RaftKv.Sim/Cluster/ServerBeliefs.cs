@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -86,6 +87,8 @@ internal sealed class ServerBeliefs
             CheckNewSnapshot();
         CheckLogLength();
         _crashPoints?.Check();
+        if (_machine.Node?.Options.KeyValue.ValueMemory is { } values)
+            CheckValues(values);
         if (_server.StateMachine.History.CanDrop)
             RequireCleanUp(looks: 2);
         if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })
@@ -105,6 +108,13 @@ internal sealed class ServerBeliefs
         var end = DataFiles.LastBatchIn(name, bytes).End;
         if (end > 0 && bytes.AsSpan(end).ContainsAnyExcept((byte)0))
             throw Broken(Truth, $"takes {name} for empty after offset {end}, but it has the rest of a write there");
+    }
+
+    private void CheckValues(ValueMemory values)
+    {
+        var counted = values.Account.BytesOf(MemoryUse.Values);
+        if (values.Bytes > values.MaxBytes || values.Bytes != counted)
+            throw Broken(Leftovers.Bounds, $"keeps {values.Bytes} of {values.MaxBytes} bytes, and counts {counted}");
     }
 
     private void CheckNewSnapshot()

@@ -21,6 +21,7 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     // An idle replica may renew a session, take over a group, or ask for the map of the shards.
     private const int IdleEntriesPerReplica = 3;
     private const int IdleMessagesPerReplica = 12;
+    private const int IdleLinesPerReplica = 3;
 
     /// <summary>The entry and the notice of its commit, each with a reply, for each replica.</summary>
     private const int MessagesPerEntry = 4;
@@ -64,7 +65,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     {
         var messagesBefore = MessagesBetweenServers();
         var entriesBefore = CommittedEntries();
+        var linesBefore = world.LogLines;
         world.RunFor(Timeout * Idle);
+        var lines = world.LogLines - linesBefore;
         var messages = MessagesBetweenServers() - messagesBefore;
         var entries = CommittedEntries() - entriesBefore;
 
@@ -80,6 +83,8 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
             world.Fail(Quiet, $"{during} commit {entries} entries");
         else if (messages > most)
             world.Fail(Quiet, $"{during} send {messages} messages, but need at most {most}");
+        else if (replicas.All(raft => raft.Leader != NodeId.None) && lines > IdleLinesPerReplica * replicas.Length)
+            world.Fail(Quiet, $"{during} log {lines} lines");
     }
 
     private long MessagesBetweenServers() =>

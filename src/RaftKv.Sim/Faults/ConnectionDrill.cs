@@ -34,6 +34,10 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
 
         RequireEnd(Connect(hello[..^1]), stall, stall, others: 0, "sends half a greeting");
         RequireEnd(Connect([.. hello, .. Request(0), .. Request(9)[..^1]]), stall, stall * 2, others: 0, "stalls");
+        var damaged = Request(9);
+        // A wrong length would only make the server wait.
+        damaged[sizeof(int) + world.Choose.Choose("damage", damaged.Length - sizeof(int))] ^= 1;
+        RequireEnd(Connect([.. hello, .. damaged]), TimeSpan.Zero, TimeSpan.Zero, others: 0, "sends a damaged frame");
         var deaf = Connect(hello);
         world.Network.Link(server.Index, _peers.Index).Hold();
         Send(deaf, Request(0));
@@ -41,10 +45,14 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
         world.Network.Link(server.Index, _peers.Index).Release();
 
         var large = Request(options.MaxBodyBytes);
+        // Another server has memory of its own.
+        var helloOfServer = (self with { Node = new NodeId(2), Address = "peers" }).Introduce(self.Node);
+        var member = Connect([.. helloOfServer.Write(new FrameWriter()), .. large[..7500]]);
         var active = Connect([.. hello, .. large[..5000]]);
         var greedy = Connect([.. hello, .. large[..7000]]);
         var idle = Connect([.. hello, .. large[..5000]]);
-        RequireEnd(greedy, TimeSpan.Zero, TimeSpan.Zero, others: 2, "takes the most of too much memory");
+        RequireEnd(greedy, TimeSpan.Zero, TimeSpan.Zero, others: 3, "takes the most of too much memory");
+        _peers.Post(member.Dispose);
         Send(idle, large[5000..]);
         Send(active, large[5000..]);
         Connect(hello);

@@ -64,7 +64,7 @@ internal sealed class Simulation
         if (_configuration is not { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
             || _configuration.ClusterFaults.ConnectsSlowly)
             return;
-        new HangingLeaderDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
+        new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
         if (_world.Failure is null)
             new ConnectionDrill(_world).Run();
     }

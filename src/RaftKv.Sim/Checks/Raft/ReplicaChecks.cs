@@ -12,7 +12,10 @@ namespace RaftKv.Sim;
 /// <param name="state">Returns the present state of the state machine.</param>
 internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<ReplicaState> state) : ReplicaObserver
 {
+    private const int MessagesPerSample = 64;
+
     private Raft? _raft;
+    private int _messages;
     private Func<bool>? _holdsLease;
     private (Role Role, Term Term, LogIndex Commit) _traced;
     private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm, LogIndex Durable)? _shape;
@@ -59,6 +62,9 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         Show(_raft!);
         checks.Sending(_raft!, message);
+        var isRejection = message.Kind == MessageKind.AppendReply && !message.AppendReply.Accepted;
+        if (_messages++ % MessagesPerSample == 0 || isRejection)
+            Encodings.Check(message);
     }
 
     public override void Applied(in LogEntry entry)

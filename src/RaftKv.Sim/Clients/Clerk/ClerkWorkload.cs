@@ -161,6 +161,8 @@ internal sealed class ClerkWorkload : IWorkload
             ServerMetrics.Check(leader.Server!, Store.Oracle);
         if (_tally?.Violation is var (property, details))
             _run.Fail(property, details);
+        if (_world.Failure is null)
+            _tally?.RequireAnswer();
     }
 
     public SeedResult Complete(SeedResult result) => result with

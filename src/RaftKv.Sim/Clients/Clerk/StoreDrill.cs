@@ -1,6 +1,7 @@
 using System.Buffers;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Workload;
@@ -106,8 +107,13 @@ internal sealed class StoreDrill
         _log.Add(command with { TimeMs = Math.Max(0, _store.TimeMs + _draw.Any(-1, 0, 1, 1)) });
         var index = new LogIndex(_log.Count);
         var bytes = KvCommandCodec.Encode(_log[^1]);
-        _oracle.Applied(index, _log[^1], _store.Apply(index, bytes));
+        var original = _store.Apply(index, bytes);
+        _oracle.Applied(index, _log[^1], original);
         var result = _copy.Apply(index, _log[^1]);
+        Require("the result of the copy", CallText.Of(result), CallText.Of(original));
+        // Only a leader makes the commands without a client, and those that hide the internal keys.
+        if (client != default && !_draw.DrawsAllKeys && _draw.OneIn(4))
+            Encodings.Check(command, result);
         Require("the version of a command", bytes[0], StoredFormats.VersionOf(request));
         Require("the hash of the copy", _copy.StateHash, _store.StateHash);
         return result;

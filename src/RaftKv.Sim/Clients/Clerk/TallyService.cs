@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -72,6 +73,28 @@ internal sealed class TallyService
             {
                 _refused.Add(number);
             }
+        }
+    }
+
+    /// <summary>Under faults, any call may fail. After them, a node that runs the service must answer.</summary>
+    public void RequireAnswer()
+    {
+        var server = Enumerable.Range(0, _nodes).FirstOrDefault(
+            host => _cluster.ServerOn(host)?.Node.Find(_group) is not null, defaultValue: -1);
+        if (server < 0)
+            return;
+        var patience = TimeSpan.FromSeconds(30);
+        byte[] query = [QueryStale, .. BitConverter.GetBytes(++_lastNumber)];
+        Task? call = null;
+        _world.AddNode("tally reader", platform => call = AskAsync(platform)).Start();
+        if (!_world.RunUntil(() => call is { IsCompletedSuccessfully: true }, patience))
+            _world.Fail("progress after the faults", $"the tally has no answer: {call?.Exception?.Message}");
+
+        async Task AskAsync(NodePlatform platform)
+        {
+            var options = new RpcOptions { ConnectTimeout = patience };
+            using var client = new ServiceClient(platform, SimCluster.ClusterId, _cluster.Hosts[server].Name, options);
+            await client.CallAsync(_service, _group, query, patience);
         }
     }
 

@@ -67,6 +67,7 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
                 RequireError(await client.RepeatAsync(request), status);
         }
 
+        await new GuestDrill(client, cluster).RunAsync();
         await EndTokensAsync();
         await RaceLoginAsync();
         // The first loss may leave a wrong state, and only a second loss shows it.

@@ -25,6 +25,8 @@ public sealed class ValueMemory(
     /// <summary>The present bytes of values and history in memory, without short ones.</summary>
     public long Bytes { get; private set; }
 
+    internal long MaxBytes => maxBytes;
+
     internal int SmallestBytes => smallestBytes;
 
     /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>

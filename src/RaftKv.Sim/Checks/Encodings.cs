@@ -1,0 +1,53 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Workload;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>Decodes what was encoded, and compares. A field that is only a hint could get lost unnoticed.</summary>
+internal static class Encodings
+{
+    private const string Property = "a message arrives as it was sent";
+
+    public static void Check(in Message sent)
+    {
+        var frame = MessageCodec.Write(new FrameWriter(), sent);
+        if (!MessageCodec.TryRead(frame[Frame.HeaderBytes..], out var received, out var error))
+            throw new InvariantViolationException(Property, $"{sent} cannot be read: {error}");
+        if (WithoutPayload(received) != WithoutPayload(sent))
+            throw new InvariantViolationException(Property, $"{sent} arrives as {received}");
+    }
+
+    public static void Check(KvCommand sent, KvResult result)
+    {
+        var frames = new FrameWriter();
+        _ = CommandCodec.TryWrite(frames, 1, sent, out var frame, out _);
+        var problem = CommandCodec.Read(frame[Frame.HeaderBytes..], int.MaxValue, out var received);
+        Require(problem?.Text ?? Text(received!), Text(sent));
+
+        frame = ReplyCodec.Write(frames, 1, new KvReply(result));
+        var isRead = ReplyCodec.TryRead(frame[Frame.HeaderBytes..], out var reply, out var error);
+        Require(isRead ? CallText.Of(reply!.Result) : error!, CallText.Of(result));
+    }
+
+    /// <summary>The checks of the logs and of the states compare the payloads.</summary>
+    private static Message WithoutPayload(in Message message) => message.Kind switch
+    {
+        MessageKind.AppendEntries => new(
+            message.From, message.To, message.Term, message.Number, message.AppendEntries with { Entries = default }),
+        MessageKind.InstallSnapshot => default,
+        _ => message,
+    };
+
+    /// <summary>The leader adds the time and the limits.</summary>
+    private static string Text(KvCommand command) =>
+        Convert.ToHexString(KvCommandCodec.Encode(command with { TimeMs = 0, Limits = KvLimits.Default }));
+
+    private static void Require(string received, string sent)
+    {
+        if (received != sent)
+            throw new InvariantViolationException(Property, $"it arrives as {CallText.Difference(received, sent)}");
+    }
+}
