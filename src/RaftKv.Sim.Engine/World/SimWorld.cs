@@ -35,8 +35,8 @@ public sealed class SimWorld
 
     internal Scheduler Scheduler { get; }
 
-    /// <summary>The lines that all nodes have logged into the trace, without those for debugging.</summary>
-    internal long LogLines => (_logging as TraceLogging)?.Lines ?? 0;
+    /// <summary>What all nodes log into the trace; null if the options name another log.</summary>
+    internal TraceLogging? Log => _logging as TraceLogging;
 
     internal NetworkFabric Network { get; }
 

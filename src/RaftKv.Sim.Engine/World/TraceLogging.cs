@@ -8,6 +8,9 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
     /// <summary>The number of messages that an operator sees by default.</summary>
     public long Lines { get; private set; }
 
+    /// <summary>Occurs with the text of each such message.</summary>
+    public event Action<string>? Logged;
+
     public ILogger CreateLogger(string categoryName) => this;
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The trace is the provider.");
@@ -22,7 +25,11 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
         Func<TState, Exception?, string> formatter)
     {
         if (logLevel >= LogLevel.Information)
+        {
             Lines++;
+            Logged?.Invoke(formatter(state, exception));
+        }
+
         scheduler.Record(
             scheduler.Current, TraceKind.Node, eventId.Id, (int)logLevel,
             $"{Text(formatter(state, exception), exception)}");

@@ -32,6 +32,14 @@ internal static class Encodings
         Require(isRead ? CallText.Of(reply!.Result) : error!, CallText.Of(result));
     }
 
+    /// <summary>A session keeps a result in this form for a retry.</summary>
+    public static void CheckStored(KvResult result)
+    {
+        var bytes = KvResultCodec.Encode(result);
+        var reader = new SpanReader(bytes, "result");
+        Require(CallText.Of(KvResultCodec.Read(ref reader, bytes)), CallText.Of(result));
+    }
+
     /// <summary>The checks of the logs and of the states compare the payloads.</summary>
     private static Message WithoutPayload(in Message message) => message.Kind switch
     {

@@ -1,9 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
-using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 
 namespace RaftKv.Sim;
 
@@ -30,36 +28,26 @@ internal sealed class CrashPoints(SimWorld world, Machine machine, KvServer serv
         _nameChanges = volume.NameChanges;
         _checks++;
 
-        // Faults must not aim at the moments of this start.
-        var listener = Moments.Listener;
-        Moments.Listener = null;
-        var opening = OpenAsync(new ReadOnlyDisk(volume.AfterPowerLoss(_choose)));
-        Moments.Listener = listener;
-        if (!opening.IsCompleted)
-            throw new InvalidOperationException("The storage waits for something other than its disk.");
-        if (opening.Exception?.InnerException is { } refusal)
+        try
+        {
+            Compare(StoredState.Read(server, volume.AfterPowerLoss(_choose), readsSnapshot: false));
+        }
+        catch (IOException refusal)
+        {
             throw Broken($"could not start: {refusal.Message}");
-        Compare(opening.GetAwaiter().GetResult(), server.Replica.Raft);
+        }
     }
 
-    private async Task<RecoveredState> OpenAsync(IDisk disk)
+    private void Compare(StoredState found)
     {
-        var options = server.Node.Options;
-        var owner = new StorageIdentity(options.ClusterId, options.Id);
-        using var storage = await NodeStorage.OpenAsync(disk, options.Storage, owner, isNew: false);
-        var stored = options.StoredAs(server.Group, server.Replica.Raft.Id);
-        return (await storage.OpenGroupAsync(stored, FirstStart.Refused)).State;
-    }
-
-    private void Compare(RecoveredState found, Raft raft)
-    {
+        var raft = server.Replica.Raft;
         var durable = raft.DurableHardState;
-        var hasLostVote = durable.VotedFor != NodeId.None && found.HardState.VotedFor != durable.VotedFor;
-        if (found.HardState.Term < durable.Term || (found.HardState.Term == durable.Term && hasLostVote))
-            throw Broken($"would have {found.HardState}, but {durable} is durable");
-        var last = found.Entries.Count == 0 ? found.Snapshot.Index : found.Entries[^1].Index;
-        if (last < raft.DurableIndex)
-            throw Broken($"would have entries up to {last}, but {raft.DurableIndex} is durable");
+        var kept = found.Log.HardState;
+        var hasLostVote = durable.VotedFor != NodeId.None && kept.VotedFor != durable.VotedFor;
+        if (kept.Term < durable.Term || (kept.Term == durable.Term && hasLostVote))
+            throw Broken($"would have {kept}, but {durable} is durable");
+        if (found.LastIndex < raft.DurableIndex)
+            throw Broken($"would have entries up to {found.LastIndex}, but {raft.DurableIndex} is durable");
     }
 
     private InvariantViolationException Broken(string problem) =>

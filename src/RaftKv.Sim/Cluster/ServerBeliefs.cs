@@ -30,6 +30,7 @@ internal sealed class ServerBeliefs
     private SnapshotId _snapshot;
     private SnapshotId _lastCut;
     private int _commandsWithoutSnapshot;
+    private long _bytesWithoutSnapshot;
     private ulong? _usersDigest;
 
     private ServerBeliefs(SimWorld world, SimCluster cluster, Machine machine, KvServer server, bool inspects)
@@ -85,7 +86,7 @@ internal sealed class ServerBeliefs
     {
         if (_server.Replica.Raft.Snapshot != _snapshot)
             CheckNewSnapshot();
-        CheckLogLength();
+        CheckLogLength(applying);
         _crashPoints?.Check();
         if (_machine.Node?.Options.KeyValue.ValueMemory is { } values)
             CheckValues(values);
@@ -133,7 +134,7 @@ internal sealed class ServerBeliefs
             throw Broken(Leftovers.Bounds, $"has {whole} whole snapshots, but at most {most} can be in use");
     }
 
-    private void CheckLogLength()
+    private void CheckLogLength(LogIndex applying)
     {
         // A snapshot may begin and end between two commands, and never be in force if the leader sends the same one.
         var snapshots = _server.Replica.Snapshots;
@@ -144,6 +145,12 @@ internal sealed class ServerBeliefs
         if (_machine.Node?.Options.Replica is { SnapshotLogPercent: 0, SnapshotEveryEntries: var every }
             && _commandsWithoutSnapshot > every + 1)
             throw Broken(Leftovers.Bounds, $"has applied more than {every} commands without beginning a snapshot");
+
+        _bytesWithoutSnapshot = hasBegunOne ? 0 : _bytesWithoutSnapshot;
+        if (_bytesWithoutSnapshot > _machine.Node?.Options.Replica.MaxLogBytes / 2)
+            throw Broken(Leftovers.Bounds, $"has applied {_bytesWithoutSnapshot} bytes without beginning a snapshot");
+        if (!snapshots.IsSaving)
+            _bytesWithoutSnapshot += _server.Replica.Raft.Log[applying].Data.Length;
     }
 
     /// <summary>

@@ -46,6 +46,9 @@ internal sealed class ServerReports
             .Select(each => each with { Silence = TimeSpan.Zero }).OrderBy(each => each.Id);
         if (status.Faults.Count > 0 || !reported.SequenceEqual(followers.Select(id => new FollowerStatus(id))))
             return $"all is well, but the leader reports {Text(status)}";
+        if (server.Replica.Raft.Followers.FirstOrDefault(
+            each => !each.IsRemoved && each.Condition != NoticeKind.FollowerReplicates) is { } blamed)
+            return $"all is well, but the last that the leader has logged of {blamed.Id} is {blamed.Condition}";
 
         var members = cluster.Groups.Where(group => group.Id == server.Group).SelectMany(cluster.ServersOf)
             .Where(other => status.Configuration.Find(other.Replica.Raft.Id) is not null);

@@ -65,9 +65,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     {
         var messagesBefore = MessagesBetweenServers();
         var entriesBefore = CommittedEntries();
-        var linesBefore = world.LogLines;
+        var linesBefore = world.Log?.Lines;
         world.RunFor(Timeout * Idle);
-        var lines = world.LogLines - linesBefore;
+        var lines = world.Log?.Lines - linesBefore;
         var messages = MessagesBetweenServers() - messagesBefore;
         var entries = CommittedEntries() - entriesBefore;
 

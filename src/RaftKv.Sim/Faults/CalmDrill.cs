@@ -42,6 +42,10 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
         if (members.Voters.Count < 3 || Followers(members, raft.Term) < members.Members.Count)
             return;
         RemoveDelays();
+        // A connection between two followers may have died unnoticed.
+        var ofFollowers = cluster.Hosts.Where(host => host != leader.Host).SelectMany(host => host.Connections);
+        foreach (var connection in ofFollowers.Where(each => each.RemoteAddress != leader.Address))
+            connection.Break();
         _host.Start();
         var options = new ClerkOptions
         {
@@ -102,7 +106,6 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
         var firstOfSuccessor = replica.Raft.LastIndex.Next;
         var term = replica.Raft.Term.Next;
         Require("a transfer of leadership", leader.Host, async () => await replica.TransferAsync(), _moment);
-        // A connection between two followers may have died unnoticed.
         if (world.RunUntil(() => Followers(members, term) == members.Members.Count, _moment))
             RequireApplied(members, firstOfSuccessor);
     }

@@ -61,6 +61,9 @@ internal sealed class Simulation
     public void RunDrills()
     {
         OptionRanges.Check(_world);
+        if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
+            && machine.Directory == Subdirectory.Root)
+            new DamageDrill(_world, machine, machine.Server).Run();
         if (_configuration is not { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
             || _configuration.ClusterFaults.ConnectsSlowly)
             return;

@@ -15,6 +15,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     private const int MessagesPerSample = 64;
 
     private Raft? _raft;
+    private FlowLimits? _limits;
     private int _messages;
     private Func<bool>? _holdsLease;
     private (Role Role, Term Term, LogIndex Commit) _traced;
@@ -36,6 +37,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
         // After a power loss, the host's clock may begin anew.
         var loop = scheduler.Current;
         _holdsLease = () => loop is { IsStopped: false } && server.Replica.HoldsLease;
+        _limits = new FlowLimits(server);
         Started(server.Replica.Raft);
     }
 
@@ -62,9 +64,13 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         Show(_raft!);
         checks.Sending(_raft!, message);
+        _limits?.Sending(message);
         var isRejection = message.Kind == MessageKind.AppendReply && !message.AppendReply.Accepted;
-        if (_messages++ % MessagesPerSample == 0 || isRejection)
+        var isSampled = _messages++ % MessagesPerSample == 0;
+        if (isSampled || isRejection)
             Encodings.Check(message);
+        if (isSampled)
+            _limits?.CheckLogBytes();
     }
 
     public override void Applied(in LogEntry entry)

@@ -3,28 +3,87 @@ using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Workload;
 
-/// <summary>The class that some seeds of the store's sweep host. It numbers its bookings.</summary>
+/// <summary>
+/// The class that some seeds of the store's sweep host. Its answers depend on what a snapshot could lose: the order of
+/// items, a comparer, the type of a record, and which objects are shared.
+/// </summary>
 internal sealed class Ledger
 {
-    private readonly Dictionary<int, long> _balances = [];
+    /// <summary>So many linked objects do not fit into one line of a snapshot.</summary>
+    private const int LongChain = 70;
+
+    private static readonly string?[] _notes = [null, "rent", "RENT", "\ud800"];
+
+    private readonly Dictionary<int, Account> _accounts = [];
+    private readonly SortedDictionary<string, Account> _byNote = new(StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<(int Account, bool IsDebit)> _kinds = [];
+    private readonly Stack<Booking> _undoable = [];
+    private Carry? _carried;
     private long _bookings;
 
     public static ClassUnderTest Test { get; } = new ClassUnderTest(typeof(Ledger))
-        .WithCall<Ledger>((ledger, draw) => ledger.Book(draw.Choose("account", 3), draw.Choose("amount", 9) - 3))
-        .WithCall<Ledger>((ledger, draw) => ledger.Close(draw.Choose("account", 9)))
-        .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)));
+        .WithCall<Ledger>((ledger, draw) =>
+            ledger.Book(draw.Choose("account", 3), draw.Choose("amount", 9) - 3, _notes[draw.Choose("note", 4)]))
+        .WithCall<Ledger>((ledger, draw) => ledger.Close(draw.Choose("account", 9), draw.Choose("carry", 20) == 1))
+        .WithCall<Ledger>((ledger, draw) => ledger.Undo())
+        .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)))
+        .WithCall<Ledger>((ledger, draw) => ledger.Report());
 
-    public long Book(int account, int amount)
+    public long Book(int account, int amount, string? note = null)
     {
         var balance = BalanceOf(account) + amount;
         if (balance < 0)
             throw new CommandRefusedException($"account {account} lacks {-balance}");
-        _balances[account] = balance;
+        _accounts.TryAdd(account, new Account());
+        var booked = _accounts[account];
+        booked.Balance = balance;
+        _kinds.Add((account, amount < 0));
+        if (note is not null)
+            _byNote[note] = booked;
+        _undoable.Push(amount < 0 ? new Debit(booked, -amount) : new Credit(booked, amount));
         return ++_bookings;
     }
 
-    public void Close(int account) => _balances.Remove(account);
+    public void Close(int account, bool carries)
+    {
+        _accounts.Remove(account);
+        _kinds.RemoveWhere(kind => kind.Account == account);
+        _carried = null;
+        for (var links = carries ? LongChain : 0; links > 0; links--)
+            _carried = new Carry { Earlier = _carried };
+    }
+
+    public long? Undo()
+    {
+        _carried = null;
+        if (!_undoable.TryPop(out var last))
+            return null;
+        last.Account.Balance -= last.Change;
+        return last.Change;
+    }
 
     [Query]
-    public long BalanceOf(int account) => _balances.GetValueOrDefault(account);
+    public long BalanceOf(int account) => _accounts.GetValueOrDefault(account)?.Balance ?? 0;
+
+    [Query]
+    public (int Kinds, long[] ByNote, int Carried) Report() =>
+        (_kinds.Count, [.. _byNote.Values.Select(account => account.Balance)], _carried?.Length ?? 0);
+
+    private sealed class Account
+    {
+        public long Balance { get; set; }
+    }
+
+    private sealed class Carry
+    {
+        public Carry? Earlier { get; init; }
+
+        public int Length => 1 + (Earlier?.Length ?? 0);
+    }
+
+    private abstract record Booking(Account Account, long Change);
+
+    private sealed record Credit(Account Account, int Amount) : Booking(Account, Amount);
+
+    private sealed record Debit(Account Account, int Amount) : Booking(Account, -Amount);
 }

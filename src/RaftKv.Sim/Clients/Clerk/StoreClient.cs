@@ -200,6 +200,8 @@ internal sealed class StoreClient : RepeatingFaults
         }
 
         _jobs.RemoveAt(_jobs.FindIndex(each => ReferenceEquals(each, job)));
+        if (IsClosed && Calls.SelectMany(calls => calls.Open).FirstOrDefault() is { } open)
+            World.Fail("an observer learns of each end", $"{open} has ended, but the Clerk's observer was not told");
         if (job.Title is not null)
             World.Scheduler.Record(World.Scheduler.Current, TraceKind.Client, 0, 1, $"{verb} {job.Title}{job.Outcome}");
     }

@@ -95,6 +95,8 @@ internal sealed class StoreDrill
             Apply(KvRequest.ExpireLeases);
         if (!_store.State.Sessions.Contains(_clients[client]))
             _clients[client] = Apply(KvRequest.OpenSession).Session?.Client ?? new ClientId(1);
+        if (_draw.OneIn(10))
+            Apply(_draw.Any(KvRequest.KeepAlive, KvRequest.KeepAlive, KvRequest.CloseSession), _clients[client]);
         Apply(request, _clients[client]);
     }
 
@@ -111,6 +113,10 @@ internal sealed class StoreDrill
         _oracle.Applied(index, _log[^1], original);
         var result = _copy.Apply(index, _log[^1]);
         Require("the result of the copy", CallText.Of(result), CallText.Of(original));
+        if (result.Status == KvStatus.Ok && !RequestRules.Writes(request))
+            Require($"the revision of {request}", result.Revision, _store.Revision);
+        if (client != default && result.Status is KvStatus.Ok or KvStatus.Rejected)
+            Encodings.CheckStored(result);
         // Only a leader makes the commands without a client, and those that hide the internal keys.
         if (client != default && !_draw.DrawsAllKeys && _draw.OneIn(4))
             Encodings.Check(command, result);

@@ -21,6 +21,9 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
 
     public TimeSpan ElectionTimeout => notes.Configuration.ElectionTimeout;
 
+    /// <summary>How long a call that the client repeats may wait for one member.</summary>
+    public TimeSpan AttemptTimeout { get; set; } = notes.Configuration.ElectionTimeout * 8;
+
     public void ChangeMember() => _member = Member + 1;
 
     /// <summary>Begins a call. Its method is that of the request, unless a path names another one.</summary>
@@ -68,7 +71,7 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
     {
         while (true)
         {
-            var call = await EndAsync(Open(request, Member, login, requiresLeader: true), ElectionTimeout * 8);
+            var call = await EndAsync(Open(request, Member, login, requiresLeader: true), AttemptTimeout);
             if (AlarmCheck.IsRefused(call)
                 || (!call.IsUnknown && call.Error?.Code != (int)RaftKv.Etcd.Calls.GrpcStatus.ResourceExhausted))
                 return call;

@@ -1,0 +1,60 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.Server;
+
+namespace RaftKv.Sim;
+
+/// <summary>Holds what one server sends, and what its log keeps, to the limits in its options.</summary>
+internal sealed class FlowLimits(KvServer server)
+{
+    private const string Property = "a server keeps the limits of its options";
+
+    private readonly Raft _raft = server.Replica.Raft;
+    private readonly long _startedAt = server.Node.Time.GetTimestamp();
+
+    /// <summary>The time since the start at which the rate will have allowed all pieces of snapshots so far.</summary>
+    private TimeSpan _paidAt;
+
+    public void Sending(in Message message)
+    {
+        if (message.Kind == MessageKind.AppendEntries)
+            CheckBatch(message.AppendEntries.Entries.Span);
+        else if (message.Kind == MessageKind.InstallSnapshot)
+            CheckPiece(message.InstallSnapshot.Data.Length);
+    }
+
+    /// <summary>The limit on a log's memory relies on this running count.</summary>
+    public void CheckLogBytes()
+    {
+        var bytes = 0L;
+        for (var index = _raft.FirstIndex; index <= _raft.LastIndex; index = index.Next)
+            bytes += _raft.Log[index].Data.Length;
+        if (bytes != _raft.Log.PayloadBytes)
+            throw Broken($"counts {_raft.Log.PayloadBytes} bytes for a log of {bytes}");
+    }
+
+    private void CheckBatch(ReadOnlySpan<LogEntry> entries)
+    {
+        var bytes = 0L;
+        foreach (ref readonly var entry in entries)
+            bytes += entry.Data.Length;
+        if (entries.Length > 1 && bytes > _raft.Options.MaxAppendBytes)
+            throw Broken($"sends {bytes} bytes of entries at once, but may send {_raft.Options.MaxAppendBytes}");
+    }
+
+    private void CheckPiece(int bytes)
+    {
+        var rate = _raft.Options.SnapshotBytesPerSecond;
+        if (rate == 0)
+            return;
+        var now = server.Node.Time.GetElapsedTime(_startedAt);
+        _paidAt = (_paidAt > now ? _paidAt : now) + TimeSpan.FromSeconds((double)bytes / rate);
+        // All followers get a piece at once, and one more may have been on its way from the disk.
+        var burst = 2.0 * _raft.Configuration.Members.Count * server.Node.Options.Storage.SnapshotChunkBytes;
+        var excess = (_paidAt - now).TotalSeconds * rate;
+        if (excess > burst)
+            throw Broken($"has sent {excess:0} bytes of snapshots more than {rate} a second allow");
+    }
+
+    private InvariantViolationException Broken(string problem) => new(Property, $"{_raft.Id} {problem}");
+}
