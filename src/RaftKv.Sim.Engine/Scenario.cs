@@ -58,6 +58,9 @@ public abstract class Scenario
     /// <summary>The one of <see cref="Focuses"/> that settings belong to.</summary>
     internal virtual string FocusOf(ScenarioSettings settings) => "";
 
+    /// <summary>Names a setting that a user has put outside its range; null if there is none.</summary>
+    internal virtual string? ProblemOf(ScenarioSettings settings) => null;
+
     /// <summary>
     /// Whether a sweep runs a seed again with its trace, which must not change the run. Reports rely on that.
     /// </summary>

@@ -106,7 +106,10 @@ internal sealed record ScheduleFile
                 throw new InvalidDataException(
                     $"{path} is a schedule of the scenario '{read.Scenario}', but this program runs "
                     + $"'{scenario.Name}'. Give it to the program that wrote it.");
-            return read with { Format = ThisFormat, Programs = programs, Schedule = read.ScheduleOf(scenario) };
+            var schedule = read.ScheduleOf(scenario);
+            if (scenario.ProblemOf(schedule.Settings) is { } problem)
+                throw new InvalidDataException($"{path} cannot run: {problem}");
+            return read with { Format = ThisFormat, Programs = programs, Schedule = schedule };
         }
         catch (JsonException malformed)
         {

@@ -44,6 +44,9 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
 
+    internal override string? ProblemOf(ScenarioSettings settings) =>
+        SettingRanges.ProblemOf((SeedConfiguration)settings);
+
     internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>
