@@ -30,7 +30,7 @@ internal sealed class CrashPoints(SimWorld world, Machine machine, KvServer serv
 
         try
         {
-            Compare(StoredState.Read(server, volume.AfterPowerLoss(_choose), readsSnapshot: false));
+            Compare(DiskContent.Read(server, volume.AfterPowerLoss(_choose), readsSnapshot: false));
         }
         catch (IOException refusal)
         {
@@ -38,7 +38,7 @@ internal sealed class CrashPoints(SimWorld world, Machine machine, KvServer serv
         }
     }
 
-    private void Compare(StoredState found)
+    private void Compare(DiskContent found)
     {
         var raft = server.Replica.Raft;
         var durable = raft.DurableHardState;

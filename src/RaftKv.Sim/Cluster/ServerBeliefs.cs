@@ -147,7 +147,7 @@ internal sealed class ServerBeliefs
             throw Broken(Leftovers.Bounds, $"has applied more than {every} commands without beginning a snapshot");
 
         _bytesWithoutSnapshot = hasBegunOne ? 0 : _bytesWithoutSnapshot;
-        if (_bytesWithoutSnapshot > _machine.Node?.Options.Replica.MaxLogBytes / 2)
+        if (_bytesWithoutSnapshot > snapshots.MaxLogBytes / 2)
             throw Broken(Leftovers.Bounds, $"has applied {_bytesWithoutSnapshot} bytes without beginning a snapshot");
         if (!snapshots.IsSaving)
             _bytesWithoutSnapshot += _server.Replica.Raft.Log[applying].Data.Length;

@@ -20,7 +20,7 @@ internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer serv
     public void Run()
     {
         var files = machine.Disk.Volume.AfterPowerLoss(_choose);
-        var intact = $"{StoredState.Read(server, files, readsSnapshot: true)}";
+        var intact = $"{DiskContent.Read(server, files, readsSnapshot: true)}";
         string[] names = [.. files.Keys.Where(name => files[name].Length > 0)];
         var lastOfLog = names.Last(name => SegmentHeader.TryParseName(name, out _));
         for (var copies = 0; copies < Copies; copies++)
@@ -37,7 +37,7 @@ internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer serv
     {
         try
         {
-            return $"{StoredState.Read(server, files, readsSnapshot: true)}";
+            return $"{DiskContent.Read(server, files, readsSnapshot: true)}";
         }
         catch (IOException refusal)
             when (refusal is CorruptStorageException or ForeignStorageException or MissingStorageException)

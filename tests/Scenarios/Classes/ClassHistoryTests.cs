@@ -24,7 +24,7 @@ public sealed class ClassHistoryTests
     [InlineData("denied", "a failed call is not applied")]
     public void A_fault_of_the_servers_violates_a_property(string fault, string? property)
     {
-        var book = _history.Begin(1, RequestOf(nameof(Ledger.Book), 0, 5));
+        var book = _history.Begin(1, RequestOf(nameof(Ledger.Book), 0, 5, "rent"));
         var command = new KvCommand(book.Request, new ClientId(1), new RequestId(1), new RequestId(1));
         _history.Sending(command);
         var old = Ledger.Test.Class.Create();

@@ -15,12 +15,35 @@ internal sealed class FlowLimits(KvServer server)
     /// <summary>The time since the start at which the rate will have allowed all pieces of snapshots so far.</summary>
     private TimeSpan _paidAt;
 
+    /// <summary>The snapshot for which a full log waits, since when, and its last entry once that is certain.</summary>
+    private (SnapshotId Snapshot, long Since, LogIndex? Last) _full;
+
     public void Sending(in Message message)
     {
         if (message.Kind == MessageKind.AppendEntries)
             CheckBatch(message.AppendEntries.Entries.Span);
         else if (message.Kind == MessageKind.InstallSnapshot)
             CheckPiece(message.InstallSnapshot.Data.Length);
+    }
+
+    /// <summary>While a snapshot is saved, a log that exceeds its memory by a quarter must take no command.</summary>
+    public void TurnEnded()
+    {
+        var snapshots = server.Replica.Snapshots;
+        if (!snapshots.IsSaving || snapshots.LogBytes / 1.25 < snapshots.MaxLogBytes)
+        {
+            _full = default;
+            return;
+        }
+
+        var now = server.Node.Time.GetTimestamp();
+        if (_full.Snapshot != snapshots.LastCut)
+            _full = (snapshots.LastCut, now, null);
+        if (_raft.LastIndex > _full.Last && _raft.Log[_raft.LastIndex].Kind == EntryKind.Command)
+            throw Broken($"lets its log grow to {snapshots.LogBytes} bytes, but its limit is {snapshots.MaxLogBytes}");
+        // Commands that were accepted before may still wait for a turn.
+        if (now > _full.Since)
+            _full.Last = _raft.LastIndex;
     }
 
     /// <summary>The limit on a log's memory relies on this running count.</summary>

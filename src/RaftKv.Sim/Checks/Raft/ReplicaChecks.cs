@@ -103,6 +103,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
             return;
         Show(_raft);
         checks.Observe(_raft);
+        _limits?.TurnEnded();
         var now = (_raft.Role, _raft.Term, _raft.CommitIndex);
         if (now == _traced)
             return;

@@ -68,6 +68,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
 
+    /// <inheritdoc cref="ReplicaOptions.MaxLogBytes"/>
+    public long MaxLogBytes => options.MaxLogBytes;
+
     /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
     public long NewestBytes => persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
 

@@ -10,13 +10,13 @@ namespace RaftKv.Sim;
 /// <summary>What a server would find in some files at its next start.</summary>
 /// <param name="Log">Its term, its vote and its entries.</param>
 /// <param name="SnapshotHash">The hash of its snapshot's content; 0 if that was not read.</param>
-internal sealed record StoredState(RecoveredState Log, ulong SnapshotHash)
+internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
 {
     public LogIndex LastIndex => Log.Entries.Count == 0 ? Log.Snapshot.Index : Log.Entries[^1].Index;
 
     /// <summary>Reads the files at once, and does not change them.</summary>
     /// <exception cref="IOException">The server would refuse to start.</exception>
-    public static StoredState Read(KvServer server, IReadOnlyDictionary<string, SimFile> files, bool readsSnapshot)
+    public static DiskContent Read(KvServer server, IReadOnlyDictionary<string, SimFile> files, bool readsSnapshot)
     {
         // Faults must not aim at the moments of this start.
         var listener = Moments.Listener;
@@ -37,7 +37,7 @@ internal sealed record StoredState(RecoveredState Log, ulong SnapshotHash)
             + $"#{entries.GetCurrentHashAsUInt64():x}";
     }
 
-    private static async Task<StoredState> ReadAsync(KvServer server, ReadOnlyDisk disk, bool readsSnapshot)
+    private static async Task<DiskContent> ReadAsync(KvServer server, ReadOnlyDisk disk, bool readsSnapshot)
     {
         var options = server.Node.Options;
         var owner = new StorageIdentity(options.ClusterId, options.Id);
@@ -45,10 +45,10 @@ internal sealed record StoredState(RecoveredState Log, ulong SnapshotHash)
         var stored = options.StoredAs(server.Group, server.Replica.Raft.Id);
         var (persister, log) = await storage.OpenGroupAsync(stored, FirstStart.Refused);
         if (!readsSnapshot || log.Snapshot == SnapshotId.None)
-            return new StoredState(log, 0);
+            return new DiskContent(log, 0);
         var content = new HashedContent();
         await persister.RestoreSnapshotAsync(log.Snapshot, content);
-        return new StoredState(log, content.Hash.GetCurrentHashAsUInt64());
+        return new DiskContent(log, content.Hash.GetCurrentHashAsUInt64());
     }
 
     private sealed class HashedContent : ISnapshotRestore
