@@ -119,6 +119,8 @@ internal static class Leftovers
     {
         if (node.Rpc.Accepted.Count > host.Connections.Count)
             return $"{node.Rpc.Accepted.Count} accepted connections, but only {host.Connections.Count} are open";
+        if (node.Rpc.Replies.Waiting != 0)
+            return $"{node.Rpc.Replies.Waiting} replies that wait for a turn";
         foreach (var connections in host.Connections.GroupBy(connection => connection.RemoteHost))
         {
             if (connections.Count() > ConnectionsPerPeer)

@@ -12,9 +12,12 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
 {
+    private const string Property = "a server keeps the limits of its connections";
+
     private static readonly TimeSpan _moment = TimeSpan.FromMilliseconds(100);
 
     private readonly SimNode _peers = world.AddNode("peers", _ => { });
+    private int _receivedBytes;
     private ulong _lastRequest;
 
     public void Run()
@@ -37,7 +40,12 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
         var damaged = Request(9);
         // A wrong length would only make the server wait.
         damaged[sizeof(int) + world.Choose.Choose("damage", damaged.Length - sizeof(int))] ^= 1;
-        RequireEnd(Connect([.. hello, .. damaged]), TimeSpan.Zero, TimeSpan.Zero, others: 0, "sends a damaged frame");
+        var greeted = Connect(hello);
+        var receivedBefore = _receivedBytes;
+        Send(greeted, damaged);
+        RequireEnd(greeted, TimeSpan.Zero, TimeSpan.Zero, others: 0, "sends a damaged frame");
+        if (_receivedBytes > receivedBefore)
+            world.Fail(Property, "a frame with a wrong checksum gets an answer");
         var deaf = Connect(hello);
         world.Network.Link(server.Index, _peers.Index).Hold();
         Send(deaf, Request(0));
@@ -63,9 +71,7 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
         RequireEnd(active, options.IdleTimeout, options.IdleTimeout + (stall * 2), others: 0, "is idle");
     }
 
-    public void Received(ReadOnlySpan<byte> bytes)
-    {
-    }
+    public void Received(ReadOnlySpan<byte> bytes) => _receivedBytes += bytes.Length;
 
     public void Closed(string reason)
     {
@@ -104,7 +110,7 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
         var waited = world.Now - since;
         var open = _peers.Connections.Count(IsOpen);
         if (!hasEnded || open != others || waited < least - (_moment * 3))
-            world.Fail("a server keeps the limits of its connections",
+            world.Fail(Property,
                 $"a peer {behaviour}: after {waited}, {open} are open, but {others} must be after {least} to {most}");
     }
 }

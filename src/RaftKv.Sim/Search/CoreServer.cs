@@ -118,10 +118,13 @@ internal sealed class CoreServer
         // A timer may fire before or after the other inputs. A deviation that is 1 ms longer gets the other order.
         if (Raft.NextDeadline <= now)
             _inbox.Insert(_cluster.Now % 2 == 0 ? 0 : _inbox.Count, Input.TimePassed);
+        var round = Raft.Rounds.Last;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
             Duties.Step(Raft, now, input, effects);
         _inbox.Clear();
         Duties.Step(Raft, now, Input.BatchEnd, effects);
+        if (Raft.Role == Role.Leader && Raft.Rounds.Last != round)
+            Duties.RoundBegun(Raft, effects);
         _cluster.Trace?.Show(Raft);
 
         CarryOut(effects);

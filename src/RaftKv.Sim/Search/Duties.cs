@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Sim.Checks;
@@ -17,6 +18,8 @@ internal static class Duties
         var deadline = raft.ElectionDeadline;
         var wasLate = now > raft.Now && now - raft.NextDeadline >= Timeout / 2;
         var mayWrite = input.Kind == InputKind.Propose && MayWrite(raft);
+        var choosesSuccessor = input.Kind == InputKind.Transfer && input.Target == NodeId.None
+            && raft.Successor == NodeId.None;
         var notices = effects.Notices.Count;
         raft.Step(now, input, effects);
         var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
@@ -25,10 +28,41 @@ internal static class Duties
             Require(raft, mayWrite == IsAppended(effects), "take writes up to its limit, except during a transfer");
         else if (input.Kind == InputKind.ChangeMembership)
             CheckChange(raft, input.Changes!, effects);
+        else if (choosesSuccessor && raft.Successor != NodeId.None)
+            Require(raft, !HasBetterSuccessor(raft), "choose the responding voter with the longest log");
         else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != deadline)
             Require(raft, raft.IsReplacingLeader && IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
             Require(raft, message.Term < raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");
+    }
+
+    /// <summary>Call this at the end of a turn in which a leader has begun a round of heartbeats.</summary>
+    public static void RoundBegun(Raft raft, Effects effects)
+    {
+        for (var at = 0; at < raft.Followers.Count; at++)
+        {
+            var follower = raft.Followers[at];
+            Require(raft, follower.IsBlank || HasAppendFor(follower.Id, effects), "send a heartbeat to each follower");
+        }
+    }
+
+    private static bool HasAppendFor(NodeId follower, Effects effects)
+    {
+        foreach (ref readonly var outbound in CollectionsMarshal.AsSpan(effects.Messages))
+        {
+            if (outbound.Message.Kind == MessageKind.AppendEntries && outbound.Message.To == follower)
+                return true;
+        }
+
+        return false;
+    }
+
+    private static bool HasBetterSuccessor(Raft raft)
+    {
+        var chosen = raft.Followers.Single(each => each.Id == raft.Successor);
+        var responding = raft.Followers.Where(
+            each => raft.Configuration.IsVoter(each.Id) && !each.IsBlank && each.Round >= raft.Rounds.Confirmed);
+        return responding.Any(each => each.Match > chosen.Match || !responding.Contains(chosen));
     }
 
     private static bool IsAppended(Effects effects) => effects.Proposals[^1].Status == ProposalStatus.Appended;

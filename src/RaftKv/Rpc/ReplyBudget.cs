@@ -15,6 +15,9 @@ internal sealed class ReplyBudget(NodeLoop loop, Sizes sizes)
     private int _waiting;
     private bool _isPosted;
 
+    /// <summary>The number of requests that wait for a later turn.</summary>
+    public int Waiting => _waiting;
+
     /// <summary>Records a reply.</summary>
     public void Spend(int bytes)
     {
