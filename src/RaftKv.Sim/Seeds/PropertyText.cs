@@ -96,6 +96,12 @@ internal static class PropertyText
             + "fifths of the time have passed since it sent the last renewal that was answered.",
         "shards go where they are sent" =>
             "A command replaces the map with one that follows from it, and returns when the shards have arrived.",
+        "damage is noticed" =>
+            "A server that starts with less than it has confirmed could lose a committed write. So it checks the "
+            + "checksums and the sequence of its files, and cuts off only a last batch that a crash can have torn.",
+        "nothing waits in vain" =>
+            "In a calm cluster, a request takes only the time of its messages and flushes. So a server sends what is "
+            + "due at once, and does not leave it to the next heartbeat or retry.",
         _ => Checks.Promise.Explain(property),
     };
 }

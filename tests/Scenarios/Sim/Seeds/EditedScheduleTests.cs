@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim;
+using RaftKv.Sim.Play;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;
@@ -57,7 +58,7 @@ public sealed class EditedScheduleTests : IDisposable
     [Fact]
     public void All_settings_that_the_simulator_writes_are_in_range()
     {
-        Assert.Null(SettingRanges.ProblemOf(Sim.Play.Playground.Settings));
+        Assert.Null(SettingRanges.ProblemOf(Playground.Settings));
         for (var seed = 1UL; seed <= 3000; seed++)
         {
             var settings = Schedule.Of(seed).Configuration;
