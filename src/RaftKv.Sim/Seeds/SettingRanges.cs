@@ -46,9 +46,12 @@ internal static class SettingRanges
         return null;
     }
 
-    private static bool MustBePositive(object record, string name) => record is Sizes
-        ? name != nameof(Sizes.ChunksOfSmallState)
-        : _positive.Contains(name) || name.EndsWith("PerTurn", StringComparison.Ordinal);
+    private static bool MustBePositive(object record, string name) => record switch
+    {
+        Sizes => name != nameof(Sizes.ChunksOfSmallState),
+        WorkloadSettings { Clerks: 0 } => name == nameof(WorkloadSettings.AttemptTimeout),
+        _ => _positive.Contains(name) || name.EndsWith("PerTurn", StringComparison.Ordinal),
+    };
 
     private static bool IsOfProject(Type type) => type.Namespace?.Split('.')[0] == nameof(RaftKv);
 
