@@ -15,6 +15,9 @@ internal sealed class FlowLimits(KvServer server)
     /// <summary>The time since the start at which the rate will have allowed all pieces of snapshots so far.</summary>
     private TimeSpan _paidAt;
 
+    /// <summary>A snapshot keeps the pieces of its writer, who may have had other options.</summary>
+    private int _largestPiece = server.Node.Options.Storage.SnapshotChunkBytes;
+
     /// <summary>The snapshot for which a full log waits, since when, and its last entry once that is certain.</summary>
     private (SnapshotId Snapshot, long Since, LogIndex? Last) _full;
 
@@ -72,8 +75,9 @@ internal sealed class FlowLimits(KvServer server)
             return;
         var now = server.Node.Time.GetElapsedTime(_startedAt);
         _paidAt = (_paidAt > now ? _paidAt : now) + TimeSpan.FromSeconds((double)bytes / rate);
+        _largestPiece = Math.Max(_largestPiece, bytes);
         // All followers get a piece at once, and one more may have been on its way from the disk.
-        var burst = 2.0 * _raft.Configuration.Members.Count * server.Node.Options.Storage.SnapshotChunkBytes;
+        var burst = 2.0 * _raft.Configuration.Members.Count * _largestPiece;
         var excess = (_paidAt - now).TotalSeconds * rate;
         if (excess > burst)
             throw Broken($"has sent {excess:0} bytes of snapshots more than {rate} a second allow");
