@@ -61,7 +61,7 @@ public sealed class EtcdStartTests : IDisposable
         await voter.PrintsAsync(Serves);
         using var client = new GrpcClient($"127.0.0.1:{_port}");
         var addition = new MemberAddRequest { PeerURLs = { Url(3, "https") }, IsLearner = true };
-        var added = await client.CallAsync("/etcdserverpb.Cluster/MemberAdd", addition, MemberAddResponse.Parser);
+        var added = await AddLearnerAsync();
         string[] flags =
         [
             .. AutomaticPeer(3), "--initial-cluster-state=existing",
@@ -77,12 +77,30 @@ public sealed class EtcdStartTests : IDisposable
         var read = new RangeRequest { Key = Bytes("k"), Serializable = true };
         Assert.Empty((await ofLearner.CallAsync("/etcdserverpb.KV/Range", read, RangeResponse.Parser)).Kvs);
 
-        var removal = new MemberRemoveRequest { ID = added.Member.ID };
+        var removal = new MemberRemoveRequest { ID = added };
         await client.CallAsync("/etcdserverpb.Cluster/MemberRemove", removal, MemberRemoveResponse.Parser);
         Assert.Equal(ExitCode.Good, await learner.ExitCodeAsync());
         using var again = Start("b", 2, flags);
         await again.PrintsAsync("has removed this member");
         Assert.Equal(ExitCode.Good, await again.ExitCodeAsync());
+
+        // On a busy machine, the first call of a new process may time out. Then its outcome is unknown.
+        async Task<ulong> AddLearnerAsync()
+        {
+            const string Add = "/etcdserverpb.Cluster/MemberAdd";
+            try
+            {
+                return (await client.CallAsync(Add, addition, MemberAddResponse.Parser)).Member.ID;
+            }
+            catch (GrpcFailure failure) when (failure.Message == "14 etcdserver: request timed out")
+            {
+                var current = new MemberListRequest { Linearizable = true };
+                var list = await client.CallAsync(
+                    "/etcdserverpb.Cluster/MemberList", current, MemberListResponse.Parser);
+                return list.Members.SingleOrDefault(member => member.IsLearner)?.ID
+                    ?? (await client.CallAsync(Add, addition, MemberAddResponse.Parser)).Member.ID;
+            }
+        }
 
         string[] AutomaticPeer(int port) =>
         [
