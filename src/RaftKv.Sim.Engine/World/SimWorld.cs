@@ -35,7 +35,7 @@ public sealed class SimWorld
 
     internal Scheduler Scheduler { get; }
 
-    /// <summary>What all nodes log into the trace; null if the options name another log.</summary>
+    /// <summary>The log that all nodes write into the trace; null if the options name another log.</summary>
     internal TraceLogging? Log => _logging as TraceLogging;
 
     internal NetworkFabric Network { get; }

@@ -7,7 +7,7 @@ using RaftKv.Storage;
 
 namespace RaftKv.Sim;
 
-/// <summary>What a server would find in some files at its next start.</summary>
+/// <summary>The state that a server would read from some files at its next start.</summary>
 /// <param name="Log">Its term, its vote and its entries.</param>
 /// <param name="SnapshotHash">The hash of its snapshot's content; 0 if that was not read.</param>
 internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
