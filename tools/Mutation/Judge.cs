@@ -6,7 +6,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Mutation;
 
 /// <summary>
-/// Runs seeds with one mutant after another. Each mutant gets only seeds that reach its place in the code. This runs in
+/// Runs seeds with one mutant after another. Each mutant gets only seeds in which it acts differently. This runs in
 /// a process of its own, because a mutant may hang.
 /// </summary>
 internal static class Judge
@@ -43,13 +43,16 @@ internal static class Judge
     {
         using var escapes = new EscapeDetector();
         using var writer = new StreamWriter(file);
+        var differences = (int[])_switch.GetField("Differences")!.GetValue(null)!;
+        _switch.GetField("Compares")!.SetValue(null, true);
         for (var seed = 1UL; seed <= seeds; seed++)
         {
             Array.Clear(Visits);
+            Array.Clear(differences);
             var (violation, hash) = RunSeed(seed, escapes);
             if (violation is not null)
                 throw new InvalidOperationException($"Seed {seed} fails without any mutant: {violation}");
-            writer.WriteLine(new SeedReach(seed, hash, ReachedIds.ToDictionary(id => id, id => Visits[id])));
+            writer.WriteLine(new SeedReach(seed, hash, ReachedIds.ToDictionary(id => id, id => differences[id])));
         }
 
         return 0;
@@ -69,7 +72,7 @@ internal static class Judge
         var isFresh = true;
         foreach (var mutant in mutants)
         {
-            var seeds = all.Where(seed => seed.Visits.ContainsKey(mutant)).Take(runs).ToArray();
+            var seeds = SeedReach.Choose(all, mutant, runs);
             // Code that fills a static cache runs only once, so it needs a process of its own.
             var mayBeCached = seeds.Length == 1;
             if (mayBeCached && !isFresh)

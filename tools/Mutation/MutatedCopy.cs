@@ -12,6 +12,9 @@ internal sealed partial class MutatedCopy(string directory)
 {
     private readonly HashSet<int> _planted = [];
 
+    /// <summary>The mutants whose <see cref="Difference"/> compiles. A lambda cannot capture every variable.</summary>
+    private readonly HashSet<int> _compared = [];
+
     /// <summary>The project in whose folder this program runs, and the name of its assembly.</summary>
     private (string Project, string Name) _host = ("tools/Mutation", "Mutation");
 
@@ -69,26 +72,54 @@ internal sealed partial class MutatedCopy(string directory)
 
     private void Plant(int count, long draw)
     {
+        // First, so that the switch itself has no mutants.
+        var sources = new Sources(directory);
         File.WriteAllText(Path.Combine(directory, "src/RaftKv/MutantSwitch.cs"), """
             namespace RaftKv;
 
             public static class MutantSwitch
             {
                 public static readonly int[] Visits = new int[200_000];
+                public static readonly int[] Differences = new int[200_000];
                 public static int Active;
+                public static bool Compares;
+                private static bool _isComparing;
 
-                public static bool Is(int mutant)
+                public static bool Is(int mutant, Func<bool>? differs = null)
                 {
+                    if (_isComparing)
+                        return false;
                     Visits[mutant]++;
+                    if (Compares && Differences[mutant] < 10 && (differs is null || Holds(differs)))
+                        Differences[mutant]++;
                     return Active == mutant;
+                }
+
+                public static bool Differ<T>(T right, T mutated) => !EqualityComparer<T>.Default.Equals(right, mutated);
+
+                private static bool Holds(Func<bool> differs)
+                {
+                    _isComparing = true;
+                    try
+                    {
+                        return differs();
+                    }
+                    catch (Exception)
+                    {
+                        return true;
+                    }
+                    finally
+                    {
+                        _isComparing = false;
+                    }
                 }
             }
 
             """);
-        var sources = new Sources(directory);
         var all = Mutate(sources);
         var drawn = Mutant.Draw(all, count, draw);
         _planted.UnionWith(drawn.Select(mutant => mutant.Id));
+        _compared.UnionWith(_planted);
         Mutate(sources);
         foreach (var project in Sources.Projects)
         {
@@ -109,7 +140,10 @@ internal sealed partial class MutatedCopy(string directory)
         {
             var file = model.SyntaxTree.FilePath;
             var name = Path.GetRelativePath(directory, file);
-            var mutator = new Mutator(name, model, mutants.Count + 1, _planted.Contains);
+            var mutator = new Mutator(name, model, mutants.Count + 1, _planted.Contains)
+            {
+                IsCompared = _compared.Contains,
+            };
             var code = mutator.Visit(model.SyntaxTree.GetRoot())!.ToFullString();
             // A project whose files are untouched is not compiled again.
             if (code != File.ReadAllText(file))
@@ -127,6 +161,7 @@ internal sealed partial class MutatedCopy(string directory)
         var errors = CompilerError().Matches(output).DistinctBy(error => error.Value).ToArray();
         if (errors.Length == 0 && output.Contains(": error", StringComparison.Ordinal))
             throw new InvalidOperationException(output);
+        var suspects = new HashSet<int>();
         foreach (var error in errors)
         {
             var tree = CSharpSyntaxTree.ParseText(File.ReadAllText(error.Groups[1].Value));
@@ -137,9 +172,15 @@ internal sealed partial class MutatedCopy(string directory)
                 ? [own]
                 : [.. place.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes()
                     .Select(IdOf).OfType<int>()];
-            var added = mutants.Count(_planted.Remove);
-            if (added == 0 && errors.Length == 1)
-                throw new InvalidOperationException($"No mutant causes this error: {error.Value}");
+            suspects.UnionWith(mutants);
+        }
+
+        if (suspects.Count == 0 && errors.Length > 0)
+            throw new InvalidOperationException($"No mutant causes this error: {errors[0].Value}");
+        foreach (var suspect in suspects)
+        {
+            if (!_compared.Remove(suspect))
+                _planted.Remove(suspect);
         }
 
         return errors.Length > 0;
@@ -168,6 +209,6 @@ internal sealed partial class MutatedCopy(string directory)
     [GeneratedRegex(@"^\s*(\S+\.cs)\((\d+),(\d+)\): error .*$", RegexOptions.Multiline)]
     private static partial Regex CompilerError();
 
-    [GeneratedRegex(@"^!?global::RaftKv\.MutantSwitch\.Is\((\d+)\)$")]
+    [GeneratedRegex(@"^!?global::RaftKv\.MutantSwitch\.Is\((\d+)[,)]")]
     private static partial Regex SwitchCall();
 }

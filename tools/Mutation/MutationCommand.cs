@@ -62,7 +62,7 @@ internal static class MutationCommand
             var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory, 2 * count, draw);
             var bySeeds = Path.Combine(directory, "seeds.txt");
             RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
-            var reached = SeedReach.Read(bySeeds).SelectMany(seed => seed.Visits.Keys).ToHashSet();
+            var reached = SeedReach.Read(bySeeds).SelectMany(seed => seed.Differences.Keys).ToHashSet();
             var runnable = copy.Mutants.Where(mutant => reached.Contains(mutant.Id)).ToArray();
             var judged = runnable.Take(count).ToArray();
             Console.WriteLine(

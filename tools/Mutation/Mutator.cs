@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -26,6 +25,9 @@ internal sealed class Mutator(string file, SemanticModel model, int nextId, Pred
     private readonly WrongVariable _wrongVariable = new(model);
 
     public IReadOnlyList<Mutant> Mutants => _mutants;
+
+    /// <summary>Whether the switch of the mutant with an id also gets its <see cref="Difference"/>.</summary>
+    public Predicate<int> IsCompared { get; init; } = _ => false;
 
     public override SyntaxNode? VisitBinaryExpression(BinaryExpressionSyntax node)
     {
@@ -114,7 +116,8 @@ internal sealed class Mutator(string file, SemanticModel model, int nextId, Pred
         // A variable that the expression declares would be declared twice.
         if (mutated is null || SetsVariable(node) || Add(node, $"{node}", mutated) is not { } id)
             return visited;
-        return SyntaxFactory.ParseExpression($"({Switch}({id}) ? {mutated} : {visited.WithoutTrivia()})")
+        var isOn = SwitchOf(id, Difference.Of(node, mutated));
+        return SyntaxFactory.ParseExpression($"({isOn} ? {mutated} : {visited.WithoutTrivia()})")
             .WithTriviaFrom(node);
     }
 
@@ -122,10 +125,14 @@ internal sealed class Mutator(string file, SemanticModel model, int nextId, Pred
     {
         if (Add(node, $"{node}", "(removed)") is not { } id)
             return visited;
+        var isOn = SwitchOf(id, Difference.OfRemoved(node));
         // The outer braces keep a following "else" with its own "if".
-        return SyntaxFactory.ParseStatement($"{{ if (!{Switch}({id})) {{ {visited.WithoutTrivia()} }} }}")
+        return SyntaxFactory.ParseStatement($"{{ if (!{isOn}) {{ {visited.WithoutTrivia()} }} }}")
             .WithTriviaFrom(node);
     }
+
+    private string SwitchOf(int id, string? difference) =>
+        difference is not null && IsCompared(id) ? $"{Switch}({id}, () => {difference})" : $"{Switch}({id})";
 
     private bool IsLogging(ExpressionStatementSyntax node) =>
         node.Expression is InvocationExpressionSyntax call
@@ -146,12 +153,12 @@ internal sealed class Mutator(string file, SemanticModel model, int nextId, Pred
         node.DescendantNodes().Any(inner =>
             inner is VariableDesignationSyntax or ArgumentSyntax { RefKindKeyword.Text: "out" });
 
-    private string? Add(SyntaxNode node, string before, string after)
+    private int? Add(SyntaxNode node, string before, string after)
     {
         var id = nextId++;
         var line = node.GetLocation().GetLineSpan().StartLinePosition.Line + 1;
         _mutants.Add(new Mutant(id, $"{file}:{line}", OneLine(before), OneLine(after)));
-        return isPlanted(id) ? id.ToString(CultureInfo.InvariantCulture) : null;
+        return isPlanted(id) ? id : null;
     }
 
     private static string OneLine(string code) =>

@@ -1,0 +1,42 @@
+using System.Text.RegularExpressions;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace RaftKv.Mutation;
+
+/// <summary>
+/// Writes the condition under which a mutant acts differently from the right code. Most seeds pass a guard without
+/// needing it, and those cannot notice that it is missing.
+/// </summary>
+internal static partial class Difference
+{
+    /// <summary>The condition for a changed expression; null if its evaluation could have an effect.</summary>
+    public static string? Of(ExpressionSyntax right, string mutated) =>
+        IsPure(right) && IsPure(SyntaxFactory.ParseExpression(mutated))
+            ? $"global::RaftKv.MutantSwitch.Differ({right}, {mutated})"
+            : null;
+
+    /// <summary>The condition for a removed statement; null if it always counts as a difference.</summary>
+    public static string? OfRemoved(StatementSyntax statement) => statement switch
+    {
+        IfStatementSyntax guard when IsPure(guard.Condition) => $"{guard.Condition}",
+        ExpressionStatementSyntax { Expression: AssignmentExpressionSyntax { OperatorToken.Text: "=" } assignment } =>
+            Of(assignment.Left, $"{assignment.Right}"),
+        _ => null,
+    };
+
+    private static bool IsPure(ExpressionSyntax expression) => expression.DescendantNodesAndSelf().All(HasNoEffect);
+
+    private static bool HasNoEffect(SyntaxNode node) => node switch
+    {
+        InvocationExpressionSyntax call => Question().IsMatch(call.Expression.GetLastToken().Text),
+        PrefixUnaryExpressionSyntax unary => unary.OperatorToken.Text is not ("++" or "--"),
+        PostfixUnaryExpressionSyntax unary => unary.OperatorToken.Text is not ("++" or "--"),
+        _ => node is not (AssignmentExpressionSyntax or AwaitExpressionSyntax or BaseObjectCreationExpressionSyntax),
+    };
+
+    /// <summary>The names of methods that only answer a question.</summary>
+    [GeneratedRegex("^((Is|Has)[A-Z].*|Contains.*|Min|Max|Any|All|Exists|Equals|SequenceEqual|StartsWith|.*CompareTo)$")]
+    private static partial Regex Question();
+}
