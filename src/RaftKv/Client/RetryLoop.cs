@@ -84,8 +84,7 @@ internal sealed class RetryLoop : IDisposable
             var left = budget.TimeLeft;
             var address = budget.Servers?.Current ?? _leader.Current;
             var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
-            // A server that has not welcomed us yet may hang. Move on soon, while this connection continues to open.
-            var patience = (channel.IsOpen ? _options.AttemptTimeout : _options.AttemptTimeout / 4) + budget.WaitLeft;
+            var patience = AttemptTimeoutAt(channel) + budget.WaitLeft;
             var timeout = left < patience ? left : patience;
             var call = attempt(channel, timeout);
             var waits = isProbed && !call.IsCompleted;
@@ -122,6 +121,19 @@ internal sealed class RetryLoop : IDisposable
         }
 
         return (null, inDoubt);
+    }
+
+    /// <summary>
+    /// A server that has not welcomed us yet may hang, so move on soon, while the connection continues to open. But
+    /// wait for a server that is known to be far: if it is full, it closes the unused connection before we return.
+    /// </summary>
+    private TimeSpan AttemptTimeoutAt(IKvChannel channel)
+    {
+        var whole = _options.AttemptTimeout;
+        if (channel.IsOpen)
+            return whole;
+        var toOpenAndAnswer = 2 * channel.TimeToOpen;
+        return TimeSpan.FromTicks(Math.Clamp(toOpenAndAnswer.Ticks, (whole / 4).Ticks, whole.Ticks));
     }
 
     /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>

@@ -33,6 +33,8 @@ internal sealed class ShardConnections(Func<string, RpcChannel> open)
     {
         public bool IsOpen => connection.IsOpen;
 
+        public TimeSpan TimeToOpen => connection.TimeToOpen;
+
         public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
             connection.CallAsync(shard, command, timeout, cancellationToken);
 

@@ -9,6 +9,9 @@ internal interface IKvChannel : IDisposable
     /// <summary>Whether the server has welcomed the Clerk and the connection is still open.</summary>
     bool IsOpen { get; }
 
+    /// <summary>How long the last connection took from the dial to the welcome; zero if there was none.</summary>
+    TimeSpan TimeToOpen => TimeSpan.Zero;
+
     /// <summary>
     /// Sends a command once. Waits for the response, the end of the connection, the cancellation or
     /// <paramref name="timeout"/>. A failure is a result, not an exception.

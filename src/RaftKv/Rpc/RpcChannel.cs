@@ -44,6 +44,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     /// <summary>Whether the server has welcomed this client and the connection is still open.</summary>
     public bool IsOpen => _dialer.IsReady;
 
+    /// <inheritdoc/>
+    public TimeSpan TimeToOpen => _dialer.TimeToOpen;
+
     /// <summary>
     /// Sends a command and waits for the response, the end of the connection, the cancellation or
     /// <paramref name="timeout"/>.

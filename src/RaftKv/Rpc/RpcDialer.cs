@@ -27,6 +27,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private FrameReader _reader = new(Hello.MaxBodyBytes);
     private byte[] _waiting = [];
     private int _waitingBytes;
+    private long _dialledAt;
     private long _retryAt;
     private long _failedAt;
     private RpcResult _lastFailure;
@@ -54,6 +55,9 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>Whether the peer has welcomed this connection.</summary>
     public bool IsReady { get; private set; }
 
+    /// <summary>How long the last connection took from the dial to the welcome; zero if there was none.</summary>
+    public TimeSpan TimeToOpen { get; private set; }
+
     /// <summary>The protocol version of the last connection; 0 if there was none.</summary>
     public int Version { get; private set; }
 
@@ -74,8 +78,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>Ends the pause after a failure, and dials.</summary>
     public void DialNow()
     {
-        if (!_disposed && !_attempts.IsConnecting && _connection is null)
-            _attempts.Begin();
+        if (_disposed || _attempts.IsConnecting || _connection is not null)
+            return;
+        _dialledAt = _platform.Time.GetTimestamp();
+        _attempts.Begin();
     }
 
     /// <summary>Sends a frame, or queues it until the connection is open.</summary>
@@ -179,6 +185,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     {
         _self.Trust?.Learn(_address, welcome);
         IsReady = true;
+        TimeToOpen = _platform.Time.GetElapsedTime(_dialledAt);
         Version = welcome.Version;
         _backoff.Reset();
         _reader.MaxBodyBytes = _owner.MaxBodyBytes;

@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -99,6 +100,27 @@ public sealed class SlowConnectTests : IDisposable
         Assert.Equal(2, _network.Running);
         _link.Dispose();
         Assert.Equal(0, _network.Running);
+    }
+
+    [Fact]
+    public void A_Clerk_reaches_a_far_server_that_has_no_room_for_idle_connections()
+    {
+        SynchronizationContext.SetSynchronizationContext(_world.Platform.Loop);
+        _network.Delay = TimeSpan.FromMilliseconds(400);
+        var options = new ClerkOptions { Endpoints = ["one", "nowhere"], ClusterId = "c" };
+        var clerk = new Clerk(_world.Platform with { Network = _network }, options);
+
+        _ = clerk.GetAsync("k").AsTask();
+        for (var steps = 0; steps < 500 && _world.Commands.Count == 0; steps++)
+        {
+            foreach (var idle in _world.Network.Dialled)
+                idle.Other.Dispose();
+            _world.Time.Advance(TimeSpan.FromMilliseconds(10));
+            _world.Network.Deliver();
+        }
+
+        Assert.Single(_world.Commands);
+        Assert.Equal(2, _world.Network.Dialled.Count);
     }
 
     private void Send()
