@@ -139,8 +139,10 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     internal void TryServers(IReadOnlyList<string> servers) => _store.Attempts.Servers.Replace(servers);
 
     /// <summary>Creates a Clerk for another group of the same cluster. Its reads are linearizable.</summary>
-    internal Clerk For(GroupId group, IReadOnlyList<string>? servers = null) =>
-        new(_platform, OptionsFor(servers) with { Group = group, Reads = ReadOptions.Default }, Open);
+    internal Clerk For(GroupId group, IReadOnlyList<string>? servers = null, Action? roundFailed = null) => new(
+        _platform,
+        OptionsFor(servers) with { Group = group, Reads = ReadOptions.Default, RoundFailed = roundFailed },
+        Open);
 
     /// <summary>Creates a Clerk that other clusters of the same name refuse; 0: the name alone counts.</summary>
     internal Clerk Within(ulong founding, IReadOnlyList<string>? servers = null) => new(
@@ -149,7 +151,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         Open);
 
     private ClerkOptions OptionsFor(IReadOnlyList<string>? servers) =>
-        _options with { Endpoints = servers ?? _store.Attempts.Servers.Addresses, Observer = null };
+        _options with { Endpoints = servers ?? _store.Attempts.Servers.Addresses, Observer = null, RoundFailed = null };
 
     private static RpcChannel Open(NodePlatform platform, string address, ClerkOptions options) => new(
         platform, options.CreateIdentity(), address, NodeId.None, options.Rpc, options.Group);

@@ -38,10 +38,14 @@ public sealed record ClerkOptions
     /// <summary>The group that has the store. Default: the first one.</summary>
     public GroupId Group { get; init; }
 
+    /// <summary>Called on the loop when a request has tried all known servers in vain.</summary>
+    internal Action? RoundFailed { get; init; }
+
     /// <summary>
     /// The time-out of one attempt at one server. It is a quarter of this until the server has welcomed the Clerk, so
-    /// that a hanging server costs little time. If the leader answers nothing for a tenth of this, the Clerk asks the
-    /// other servers whether it has a successor. Default 1 s.
+    /// that a hanging server costs little time; a server whose last connection opened slowly gets up to all of it. If
+    /// the leader answers nothing for a tenth of this, the Clerk asks the other servers whether it has a successor.
+    /// Default 1 s.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 

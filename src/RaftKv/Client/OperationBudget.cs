@@ -12,6 +12,7 @@ internal sealed class OperationBudget
     private readonly ClerkOperation? _operation;
     private readonly KnownServers _known;
     private readonly Backoff _backoff;
+    private readonly Action? _roundFailed;
     private readonly long _began;
     private int _triesUntilPause;
 
@@ -29,6 +30,7 @@ internal sealed class OperationBudget
     {
         (_time, _observer, _known, _operation, _timeout, Stop) =
             (platform.Time, options.Observer, servers, operation, timeout, stop);
+        _roundFailed = options.RoundFailed;
         _backoff = new Backoff(options.MinBackoff, options.MaxBackoff, platform.Entropy);
         _triesUntilPause = TriesPerRound;
         _began = platform.Time.GetTimestamp();
@@ -83,6 +85,8 @@ internal sealed class OperationBudget
         var longest = _backoff.Next();
         if (IsOver)
             return;
+        if (!pause)
+            _roundFailed?.Invoke();
         var left = TimeLeft;
         try
         {

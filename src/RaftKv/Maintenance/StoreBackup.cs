@@ -52,10 +52,9 @@ internal static class StoreBackup
             {
                 file.SetLength(0);
                 file.Write(0, BackupFile.EncodeHeader(map));
-                string[] nodes = [.. map.Addresses];
                 for (var shard = 1; shard <= map.Shards.Count; shard++)
                 {
-                    await using var ofShard = ours.For(ShardMap.GroupOf(clerk.Group, shard), nodes);
+                    await using var ofShard = ShardFinder.ClerkOf(ours, map, shard);
                     var part = await SaveGroupAsync(ofShard, partName);
                     parts.Add(part with { Shard = shard });
                     await AppendAsync(disk, partName, file);

@@ -111,10 +111,9 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
 
     private ValueTask<Configuration> GetMembersAsync(ShardMap map, int shard, CancellationToken cancellationToken)
     {
-        string[] servers = [.. map.Addresses];
         if (!_shards.TryGetValue(shard, out var members))
-            _shards.Add(shard, members = clerk.For(ShardMap.GroupOf(clerk.Group, shard), servers));
-        members.TryServers(servers);
+            _shards.Add(shard, members = ShardFinder.ClerkOf(clerk, map, shard));
+        members.TryServers([.. map.Addresses]);
         return members.GetSettledMembersAsync(cancellationToken);
     }
 

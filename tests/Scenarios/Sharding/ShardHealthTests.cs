@@ -45,6 +45,31 @@ public sealed class ShardHealthTests
         Assert.Contains("[-]shards failed: node 4 has lost data", HealthAfterAWhile(Joined));
     }
 
+    [Fact]
+    public void An_administrator_finds_a_shard_that_has_left_all_nodes_of_its_map()
+    {
+        foreach (var host in _hosts)
+            host.Start();
+        _world.RunFor(TimeSpan.FromSeconds(5));
+        string? problem = null;
+
+        _hosts[0].Post(async void () =>
+        {
+            await using var clerk = new Clerk(
+                _running[1].Node.Platform, new ClerkOptions { ClusterId = "shards", Endpoints = _founders });
+            await using var first = new ShardAdministrator(clerk);
+            await using var second = new ShardAdministrator(clerk);
+            var old = await first.ReadAsync();
+            await second.JoinAsync([new ShardNode(Joined, "n4")]);
+            await second.MoveAsync(1, [Joined]);
+            await Task.Delay(TimeSpan.FromSeconds(5), clerk.Time);
+            problem = await first.ProblemAsync(old, 1);
+        });
+
+        Assert.True(_world.RunUntil(() => problem is not null, TimeSpan.FromMinutes(2)), $"{_world.Failure}");
+        Assert.Equal("shard 1 is still moving; it is on nodes 4", problem);
+    }
+
     private string HealthAfterAWhile(int id)
     {
         _world.RunFor(TimeSpan.FromSeconds(10));
