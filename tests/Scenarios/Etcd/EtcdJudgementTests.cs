@@ -88,6 +88,21 @@ public sealed class EtcdJudgementTests
     }
 
     [Fact]
+    public void A_slow_renewal_may_belong_to_the_next_lease_with_its_id()
+    {
+        var grant = new LeaseGrantRequest { ID = 7, TTL = 2 };
+        var granted = new LeaseGrantResponse { Header = At(1), ID = 7, TTL = 2 };
+        Call(0, grant, granted);
+        var renewal = Call(1900, new LeaseKeepAliveRequest { ID = 7 }, null);
+        var second = Call(2100, grant, granted);
+        renewal.EndedTicks = second.EndedTicks + 1;
+        renewal.Responses.Add(new(renewal.EndedTicks, new LeaseKeepAliveResponse { Header = At(1), ID = 7, TTL = 2 }));
+        renewal.Error = _timedOut;
+
+        Assert.Null(Judge());
+    }
+
+    [Fact]
     public void The_second_in_line_does_not_get_the_lock()
     {
         foreach (var lease in (int[])[1, 2])

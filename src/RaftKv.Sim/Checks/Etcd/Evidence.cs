@@ -20,6 +20,9 @@ internal sealed class Evidence
     /// <summary>When each answered renewal of a lease was sent and answered.</summary>
     private readonly ILookup<long, (long From, long Until)> _renewals;
 
+    /// <summary>The grants that name an id, and may have succeeded.</summary>
+    private readonly ILookup<long, Exchange> _namedGrants;
+
     /// <summary>When each run of a server has answered ranges.</summary>
     private readonly ILookup<object?, long> _ranges;
 
@@ -43,6 +46,9 @@ internal sealed class Evidence
         _renewals = calls.Where(call => call.Request is LeaseKeepAliveRequest)
             .SelectMany(call => call.Requests.Zip(call.Responses)).ToLookup(
                 pair => ((LeaseKeepAliveRequest)pair.First.Message).ID, pair => (pair.First.Ticks, pair.Second.Ticks));
+        _namedGrants = calls.Where(call => call.Request is LeaseGrantRequest { ID: not 0 })
+            .Where(call => call.IsUnknown || call.Error is null)
+            .ToLookup(call => ((LeaseGrantRequest)call.Request).ID);
         _triedPasswords = [.. calls.Where(call => !call.IsUnknown).Select(call => call.Request)
             .OfType<AuthenticateRequest>().Select(login => login.Password)];
         foreach (var call in calls.Where(call => !call.WasRefused))
@@ -73,6 +79,10 @@ internal sealed class Evidence
     /// <summary>The time by which a revision existed.</summary>
     public long SeenTicks(long revision) =>
         revision <= LastRevision ? _seenTicks[(int)(revision - _firstRevision)] : long.MaxValue;
+
+    /// <summary>Whether a renewal overlaps a grant of its id. Then the present lease may end without it.</summary>
+    public bool MayRenewNextLease(Fact fact) => fact.Renews != 0 && _namedGrants[fact.Renews].Any(
+        grant => grant.CalledTicks <= fact.UntilTicks && (grant.IsUnknown || grant.EndedTicks >= fact.FromTicks));
 
     /// <summary>A request that needs the same permissions; null if the model cannot tell.</summary>
     private IMessage? ForPermissions(Exchange call) => call.Request switch

@@ -91,7 +91,7 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
         {
             var fact = _facts[index];
             var after = fact.Revision == 0 || fact.Revision - instant.Revision is 0 or 1 ? fact.Apply(instant) : null;
-            if (ReferenceEquals(after, instant.State))
+            if (ReferenceEquals(after, instant.State) && !evidence.MayRenewNextLease(fact))
             {
                 (instant, key) = (Renewed(instant, fact.Renews, fact.FromTicks), key ^ KeyOf(index));
                 return;
