@@ -12,6 +12,9 @@ namespace RaftKv.Sim.Search;
 /// </summary>
 internal sealed class CoreServer
 {
+    /// <summary>A prime, so that forgeries do not keep step with the heartbeats.</summary>
+    private const int MsBetweenForgeries = 97;
+
     private static readonly byte[] _piece = [0];
 
     private readonly CoreCluster _cluster;
@@ -21,6 +24,7 @@ internal sealed class CoreServer
     private readonly Queue<OutboundMessage> _heldMessages = [];
     private readonly Queue<Func<Input>> _snapshotWork = [];
     private (SnapshotId Snapshot, long Pieces) _received;
+    private OpenCalls _calls = new();
     private LogIndex _applied;
     private long _durableToken;
     private int _writesInFlush;
@@ -78,6 +82,7 @@ internal sealed class CoreServer
         _inbox.Clear();
         _heldMessages.Clear();
         _snapshotWork.Clear();
+        _calls = new OpenCalls();
         _received = default;
         _durableToken = 0;
         _writesInFlush = 0;
@@ -120,9 +125,15 @@ internal sealed class CoreServer
             _inbox.Insert(_cluster.Now % 2 == 0 ? 0 : _inbox.Count, Input.TimePassed);
         var round = Raft.Rounds.Last;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
-            Duties.Step(Raft, now, input, effects);
+        {
+            Duties.Step(Raft, now, input, effects, _calls);
+            if (input.Kind == InputKind.Message && _cluster.Now % MsBetweenForgeries == 0)
+                Forgeries.Follow(Raft, input.Message);
+        }
+
         _inbox.Clear();
-        Duties.Step(Raft, now, Input.BatchEnd, effects);
+        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls);
+        _calls.TurnEnded(Raft, effects);
         if (Raft.Role == Role.Leader && Raft.Rounds.Last != round)
             Duties.RoundBegun(Raft, effects);
         _cluster.Trace?.Show(Raft);

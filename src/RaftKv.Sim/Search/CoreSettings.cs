@@ -10,6 +10,7 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
 {
     public const int HeartbeatMs = 40;
     public const int ElectionTimeoutMs = 120;
+    public const long ElectionTimeoutTicks = ElectionTimeoutMs * TimeSpan.TicksPerMillisecond;
     public const int DriftPercent = 20;
     public const int AllServers = -1;
     private const int MostVoters = 7;

@@ -11,10 +11,13 @@ namespace RaftKv.Sim.Search;
 /// </summary>
 internal static class Duties
 {
-    private const long Timeout = CoreSettings.ElectionTimeoutMs * TimeSpan.TicksPerMillisecond;
+    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
 
-    public static void Step(Raft raft, long now, in Input input, Effects effects)
+    public static void Step(Raft raft, long now, in Input input, Effects effects, OpenCalls calls)
     {
+        var before = Standing.Of(raft);
+        var round = raft.Rounds.Last;
+        var messages = effects.Messages.Count;
         var deadline = raft.ElectionDeadline;
         var wasLate = now > raft.Now && now - raft.NextDeadline >= Timeout / 2;
         var mayWrite = input.Kind == InputKind.Propose && MayWrite(raft);
@@ -22,6 +25,15 @@ internal static class Duties
             && raft.Successor == NodeId.None;
         var notices = effects.Notices.Count;
         raft.Step(now, input, effects);
+        var hasBeaten = input.Kind == InputKind.TimePassed && raft.Role == Role.Leader && raft.Rounds.Last > round;
+        calls.Stepped(raft, before, input, hasBeaten);
+        Explanations.Check(raft, before, input, CollectionsMarshal.AsSpan(effects.Notices)[notices..]);
+        if (hasBeaten)
+            Explanations.CheckFollowers(raft);
+        if (input.Kind == InputKind.Message && effects.Messages.Count == messages)
+            Require(raft, !MustReply(raft, input.Message), "answer a member's request");
+        if (input.Kind == InputKind.BatchEnd && raft.Role == Role.Leader)
+            CheckWindows(raft);
         var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
         Require(raft, reportsPause == wasLate, "restart its time-outs exactly after a pause");
         if (input.Kind == InputKind.Propose)
@@ -43,6 +55,40 @@ internal static class Duties
         {
             var follower = raft.Followers[at];
             Require(raft, follower.IsBlank || HasAppendFor(follower.Id, effects), "send a heartbeat to each follower");
+        }
+    }
+
+    public static InvariantViolationException Neglected(Raft raft, string duty) =>
+        new("a server does its duties", $"{raft.Id} does not {duty}");
+
+    private static bool MustReply(Raft raft, in Message request)
+    {
+        var isDue = request.Kind switch
+        {
+            MessageKind.AppendEntries => true,
+            MessageKind.InstallSnapshot => request.Term < raft.Term,
+            MessageKind.RequestVote => !raft.Options.CheckQuorum || request.RequestVote.IsTransfer,
+            MessageKind.PreVote => !raft.Options.CheckQuorum,
+            MessageKind.ReadIndex => request.Term == raft.Term && raft.Role != Role.Leader,
+            _ => false,
+        };
+        return isDue && raft.Configuration.Find(request.From) is not null;
+    }
+
+    private static void CheckWindows(Raft raft)
+    {
+        for (var at = 0; at < raft.Followers.Count; at++)
+        {
+            var follower = raft.Followers[at];
+            if (follower is not { State: ReplicationState.Replicate, IsBlank: false })
+                continue;
+            var unacknowledged = follower.Next - follower.Match.Next;
+            var isCounted = unacknowledged == 0
+                ? follower is { InflightAppends: 0, InflightBytes: 0 }
+                : follower.InflightAppends > 0 && follower.InflightAppends <= unacknowledged;
+            Require(raft, isCounted, "count the messages that a follower has not acknowledged");
+            var isFull = follower.InflightAppends == raft.Options.MaxInflightAppends;
+            Require(raft, isFull || follower.Next > raft.LastIndex, "send the entries for which a follower has room");
         }
     }
 
@@ -101,6 +147,9 @@ internal static class Duties
             return;
         var responding = raft.Followers.Where(each => each is { Round: > 0, IsBlank: false, HasLostEntries: false }
             && raft.Now - each.AnsweredAt < Timeout).Select(each => each.Id);
+        var promoted = raft.Configuration.Members.Where(member => member.Role == MemberRole.IncomingVoter);
+        var silent = raft.Followers.Where(each => raft.Now - each.AnsweredAt >= Timeout).Select(each => each.Id);
+        Require(raft, !promoted.Any(member => silent.Contains(member.Id)), "wait until a learner has caught up");
         var hasQuorum = new Electorate(raft.Configuration).IsQuorum(responding.Append(raft.Id).Contains);
         Require(raft, isAccepted == hasQuorum, "change its members exactly if a quorum responds");
     }
@@ -108,6 +157,6 @@ internal static class Duties
     private static void Require(Raft raft, bool isDone, string duty)
     {
         if (!isDone)
-            throw new InvariantViolationException("a server does its duties", $"{raft.Id} does not {duty}");
+            throw Neglected(raft, duty);
     }
 }
