@@ -21,6 +21,9 @@ public sealed record NetworkOptions
     /// <summary>The size of the send buffer in each direction of a connection. Send refuses more bytes.</summary>
     public int SendBufferBytes { get; init; } = 4 * 1024 * 1024;
 
+    /// <summary>Whether the beginning of the first message that a stream of bytes loses may still arrive.</summary>
+    internal bool TearsMessages { get; init; }
+
     /// <summary>Whether each end of a connection has a <see cref="TcpEnd"/>, in place of the silences above.</summary>
     internal bool IsLikeLinux { get; init; }
 }

@@ -6,6 +6,7 @@ internal sealed partial class SimConnection
     private static readonly TimeSpan _restDelayMean = TimeSpan.FromMicroseconds(200);
 
     private ByteCutter? _cutter;
+    private long _nextSequence;
     private bool _isRestScheduled;
 
     private bool HasUnread =>
@@ -16,6 +17,7 @@ internal sealed partial class SimConnection
     {
         if (packet.IsDropped || packet.Sequence >= _peer._holeAt)
         {
+            Tear(packet);
             _peer.Lose(packet);
             return;
         }
@@ -26,6 +28,7 @@ internal sealed partial class SimConnection
         switch (passage)
         {
             case Passage.Lost:
+                Tear(packet);
                 _peer.Lose(packet);
                 break;
             case Passage.Free when _state != State.Open:
@@ -65,6 +68,16 @@ internal sealed partial class SimConnection
         // The reset may be lost.
         if (packet.Kind != PacketKind.Data || !_peer.IsOpen || _peer.Tcp?.Retransmits(packet) != true)
             _fabric.Return(packet);
+    }
+
+    /// <summary>Hands over the beginning of a lost packet, if all earlier ones have arrived.</summary>
+    private void Tear(Packet packet)
+    {
+        var isNext = packet.Kind == PacketKind.Data && packet.Sequence == _nextSequence;
+        if (!_fabric.Options.TearsMessages || !isNext || !IsOpen || _cutter is null)
+            return;
+        _cutter.Append(packet.Bytes[.._peer._outgoing.Choose.Choose("torn", packet.Bytes.Length)]);
+        HandOverPiece();
     }
 
     private void HandOverEarly()
@@ -130,6 +143,7 @@ internal sealed partial class SimConnection
     {
         _cutter ??= new ByteCutter(_peer._outgoing.Choose);
         _cutter.Append(packet.Bytes);
+        _nextSequence = packet.Sequence + 1;
         HandOverPiece();
     }
 

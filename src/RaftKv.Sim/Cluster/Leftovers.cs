@@ -1,5 +1,7 @@
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
@@ -34,6 +36,7 @@ internal static class Leftovers
         var found = servers.Select(InServer).FirstOrDefault(each => each is not null)
             ?? InAccount(servers)
             ?? OnDisk(machine, servers, cluster.Machines.Count)
+            ?? InLogFiles(machine, servers, cluster.Situations)
             ?? InProcess(machine.Host, servers[0].Node, cluster.Machines.Count);
         return found is null ? null : $"{machine.Address} has {found}";
     }
@@ -43,6 +46,16 @@ internal static class Leftovers
         host.Connections is [var open, ..] ? $"{host} has a connection to {open.RemoteAddress}"
         : host.Time.ArmedTimers > 0 ? $"{host} has {host.Time.ArmedTimers} timers"
         : null;
+
+    /// <summary>Like <see cref="OnNode"/>, for a process that goes on after its node has stopped.</summary>
+    public static string? AfterStop(Machine machine, RaftNode node)
+    {
+        // Some seeds fill the share of the events themselves.
+        var uses = Enum.GetValues<MemoryUse>().Where(use => use != MemoryUse.Events);
+        var memory = uses.Select(use => (node.Memory.BytesOf(use), $"bytes for {use} in its account"));
+        var found = FirstOf([(machine.Disk.OpenFiles, "open files"), .. memory]);
+        return found is null ? OnClient(machine.Host) : $"{machine.Address} has {found}";
+    }
 
     private static string? InServer(KvServer server)
     {
@@ -57,6 +70,7 @@ internal static class Leftovers
             (store.Awaited.Count, "views that wait for a write"),
             (watches, "watches"),
             (server.Replica.Proposals.Count, "proposals that wait"),
+            (server.Replica.Raft.LastIndex - server.Replica.Raft.DurableIndex, "entries that wait for its disk"),
             (server.Replica.WaitingReads, "reads that wait"),
             (server.Memory.PendingBytes, "bytes set aside for writes in progress"));
         found ??= store.History.CanDrop ? "compacted history that nobody needs" : null;
@@ -99,20 +113,28 @@ internal static class Leftovers
         if (machine.Disk.OpenFiles > mostHandles)
             return $"{machine.Disk.OpenFiles} open files, but needs at most {mostHandles}";
 
-        var data = files.DataNames;
-        if (Array.Find(data, name => !files.IsDurable(name)) is { } unflushed)
-            return $"changes of {unflushed} that are not flushed";
+        return Array.Find(files.DataNames, name => !files.IsDurable(name)) is { } unflushed
+            ? $"changes of {unflushed} that are not flushed"
+            : null;
 
+        static bool IsOf(string name, string owner) => name.StartsWith(owner, StringComparison.Ordinal);
+    }
+
+    private static string? InLogFiles(Machine machine, KvServer[] servers, Situations situations)
+    {
         // If groups share the log, an idle one may keep old files until the log has grown again.
         if (machine.Shards is not null || servers is not [{ Node.GroupCount: 1 } server])
             return null;
-        int[] segments = [.. data.Where(name => SegmentHeader.TryParseName(name, out _)).Select(files.LengthOf)];
+        // Entries that a later leader has replaced keep their files until the entries before them are compacted.
+        var log = server.Replica.Raft.Log;
+        if (log.TermAt(log.BaseIndex) != log.LastTerm && situations.Reached.Contains(Situation.EntriesReplaced))
+            return null;
+        var names = machine.Files.DataNames.Where(name => SegmentHeader.TryParseName(name, out _));
+        int[] segments = [.. names.Select(machine.Files.LengthOf)];
         var logBytes = server.Replica.Snapshots.LogBytes;
         return segments.Sum() > (FileBytesPerLogByte * logBytes) + (SpareSegments * segments.Max())
             ? $"{segments.Length} log files of {segments.Sum()} bytes for a log of {logBytes}"
             : null;
-
-        static bool IsOf(string name, string owner) => name.StartsWith(owner, StringComparison.Ordinal);
     }
 
     private static string? InProcess(SimNode host, RaftNode node, int machines)
@@ -121,7 +143,9 @@ internal static class Leftovers
             return $"{node.Rpc.Accepted.Count} accepted connections, but only {host.Connections.Count} are open";
         if (node.Rpc.Replies.Waiting != 0)
             return $"{node.Rpc.Replies.Waiting} replies that wait for a turn";
-        foreach (var connections in host.Connections.GroupBy(connection => connection.RemoteHost))
+        // A stranger owns the connections that it keeps open.
+        var ofCluster = host.Connections.Where(connection => connection.RemoteAddress != StrangerFaults.HostName);
+        foreach (var connections in ofCluster.GroupBy(connection => connection.RemoteHost))
         {
             if (connections.Count() > ConnectionsPerPeer)
                 return $"{connections.Count()} connections with {connections.First().RemoteAddress}";

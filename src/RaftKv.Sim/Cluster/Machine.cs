@@ -20,6 +20,7 @@ internal sealed class Machine
     private readonly Func<Machine, KvServerOptions> _options;
     private Action<NodePlatform>? _service;
     private (StoreNode Node, NodeLoop Loop)? _serving;
+    private int? _exitingGeneration;
 
     public Machine(SimWorld world, string address, int id, Func<Machine, KvServerOptions> options)
     {
@@ -76,6 +77,12 @@ internal sealed class Machine
 
     /// <summary>The server of the first group.</summary>
     public KvServer? Server => Node?.Server;
+
+    /// <summary>The etcd API of the node, which stops before it; null: it has none.</summary>
+    public IDisposable? Services { get; set; }
+
+    /// <summary>Whether the process has met an error, and ends in this instant.</summary>
+    public bool IsExiting => _exitingGeneration == Host.Generation;
 
     public ShardHost? Shards => Node?.Shards;
 
@@ -180,16 +187,17 @@ internal sealed class Machine
     }
 
     /// <summary>Ends the process with an error. It starts again after a pause, with a repaired disk.</summary>
-    public void Exit(string reason)
+    public void Exit(string reason, TimeSpan? pause = null)
     {
         var generation = Host.Generation;
+        _exitingGeneration = generation;
         _world.Scheduler.Record((SimLoop)Host.Platform!.Loop, TraceKind.Exit, 1, 0, $"ends: {reason}");
         _world.After(TimeSpan.Zero, () =>
         {
             if (Host.Generation == generation)
                 Host.Crash(isPowerLoss: false);
         });
-        _world.After(RestartPause, () =>
+        _world.After(pause ?? RestartPause, () =>
         {
             if (Host.Generation != generation)
                 return;
@@ -232,6 +240,7 @@ internal sealed class Machine
                 return;
             if (FirstStart.Configuration is not null)
                 FirstStart = FirstStart.Refused;
+            Services = null;
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);
         }

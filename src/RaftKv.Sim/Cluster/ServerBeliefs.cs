@@ -88,7 +88,8 @@ internal sealed class ServerBeliefs
             CheckNewSnapshot();
         CheckLogLength(applying);
         _crashPoints?.Check();
-        if (_machine.Node?.Options.KeyValue.ValueMemory is { } values)
+        // A value stays in memory if another group of the node has just failed to move it.
+        if (_machine is { IsExiting: false, Node.Options.KeyValue.ValueMemory: { } values })
             CheckValues(values);
         if (_server.StateMachine.History.CanDrop)
             RequireCleanUp(looks: 2);

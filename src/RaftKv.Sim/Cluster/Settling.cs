@@ -59,6 +59,18 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         Require(ServerReports.Property, limit, "the last client has ended", () => cluster.Groups
             .SelectMany(cluster.ServersOf).Select(server => ServerReports.ProblemAtRest(server, cluster))
             .FirstOrDefault(found => found is not null));
+        Require(ServerBeliefs.Truth, limit, "the last client has ended", DisagreementOnLife);
+    }
+
+    /// <summary>A cluster that an older release has begun may have no life yet.</summary>
+    private string? DisagreementOnLife()
+    {
+        var first = cluster.Current.Groups[0];
+        var members = cluster.ServersOf(first).Where(server => first.Members?.Find(server.Replica.Raft.Id) is not null);
+        var lives = members.Select(server => server.Node.Life).ToHashSet();
+        if (configuration.Operator is not null || configuration.Raft.OlderServers != 0)
+            lives.Remove(0);
+        return lives.Count > 1 || lives.Contains(0) ? $"the members have the lives {string.Join(", ", lives)}" : null;
     }
 
     private void RequireQuiet()
@@ -113,6 +125,8 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
             if (servers.Where(raft => raft.Role == Role.Leader).MaxBy(raft => raft.Term) is not { } leader)
                 return $"{group.Id} has no leader";
             var members = Array.FindAll(servers, raft => leader.Configuration.Find(raft.Id) is not null);
+            // A leader sends nothing to a voter that has lost its disk.
+            members = Array.FindAll(members, raft => !(raft.IsBlank && leader.Configuration.IsVoter(raft.Id)));
             var following = members.Count(raft => raft.Term == leader.Term && raft.Leader == leader.Id);
             if (following < (needsAll ? members.Length : (leader.Configuration.Voters.Count / 2) + 1))
                 return $"only {following} of {members.Length} running members of {group.Id} follow {leader.Id}";

@@ -77,11 +77,11 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
             // The refusal is correct. Now start the server as if it were new, as a careless operator would.
             victim.Refused = null;
             victim.FirstStart = FirstStart.Joins;
-            victim.Exit(refusal.Message);
+            victim.Exit(refusal.Message, configuration.ClusterFaults.LosesLeaderWithDisk ? TimeSpan.Zero : null);
         };
-        victim.Host.Start();
         if (configuration.ClusterFaults.LosesLeaderWithDisk)
-            Later(configuration.ElectionTimeout * 4, RestartLeader);
+            victim.Serving += (_, _) => Later(TimeSpan.Zero, RestartLeader);
+        victim.Host.Start();
         if (cluster.AddServer() is { } successor)
             Replace(victim.Member.Id, successor);
     }

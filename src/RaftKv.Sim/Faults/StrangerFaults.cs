@@ -11,9 +11,11 @@ namespace RaftKv.Sim.Faults;
 internal sealed class StrangerFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.StrangerEvery, Concern.Workload, lane: -3)
 {
+    public const string HostName = "scanner";
+
     private readonly SimCluster _cluster = cluster;
     private readonly SimNode? _host =
-        configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode("scanner", _ => { }) : null;
+        configuration.ClusterFaults.StrangerEvery > TimeSpan.Zero ? world.AddNode(HostName, _ => { }) : null;
 
     public override void Start()
     {

@@ -49,14 +49,14 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
 
-    internal override NetworkOptions NetworkOf(ScenarioSettings settings) =>
-        ((SeedConfiguration)settings).GivesUpSoon
-            ? base.NetworkOf(settings) with
-            {
-                SilenceLeast = settings.Faults.TimeScale / 4,
-                SilenceMost = settings.Faults.TimeScale,
-            }
-            : base.NetworkOf(settings);
+    internal override NetworkOptions NetworkOf(ScenarioSettings settings)
+    {
+        var seed = (SeedConfiguration)settings;
+        var network = base.NetworkOf(settings) with { TearsMessages = seed.TearsMessages };
+        return seed.GivesUpSoon
+            ? network with { SilenceLeast = seed.ElectionTimeout / 4, SilenceMost = seed.ElectionTimeout }
+            : network;
+    }
 
     protected override SeedConfiguration Draw(IDecisions choose)
     {

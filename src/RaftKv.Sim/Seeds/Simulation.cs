@@ -16,6 +16,8 @@ namespace RaftKv.Sim;
 /// </summary>
 internal sealed class Simulation
 {
+    private const int DamagedMessages = 30;
+
     private readonly ScenarioRun _run;
     private readonly SeedConfiguration _configuration;
     private readonly SimWorld _world;
@@ -61,14 +63,23 @@ internal sealed class Simulation
     public void RunDrills()
     {
         OptionRanges.Check(_world);
+        var encodings = new DamagedEncodings(_world.Choose);
+        for (var tries = 0; tries < DamagedMessages; tries++)
+        {
+            encodings.CheckNumbers();
+            encodings.Check(_cluster.Current.Groups[0].Members!);
+        }
+
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
             new DamageDrill(_world, machine, machine.Server).Run();
-        if (_configuration is not { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
-            || _configuration.ClusterFaults.ConnectsSlowly)
-            return;
-        new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
+        var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
+            && !_configuration.ClusterFaults.ConnectsSlowly;
+        if (isPlain)
+            new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
         if (_world.Failure is null)
+            new OrderlyStop(_world, _cluster, _configuration).Run();
+        if (isPlain && _world.Failure is null)
             new ConnectionDrill(_world).Run();
     }
 

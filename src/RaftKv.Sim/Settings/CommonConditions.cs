@@ -17,6 +17,7 @@ internal static class CommonConditions
         drawn = drawn with
         {
             ChecksState = true,
+            TearsMessages = true,
             MisplacesWrites = choose.Choose("misplaced writes", 3) > 0,
             Workload = drawn.Workload with { IdleEvery = isIdleAtTimes ? drawn.ElectionTimeout * 8 : default },
             ClusterFaults = MayHaveMoreFaults(drawn) ? DrawDelays(drawn, choose) : drawn.ClusterFaults,
@@ -38,6 +39,7 @@ internal static class CommonConditions
 
     private static EtcdSettings DrawMore(EtcdSettings etcd, SeedConfiguration drawn, IDecisions choose) => etcd with
     {
+        SendsBursts = true,
         // A quota has room for short keys only.
         HasLongKeys = etcd.Space is null && drawn.Workload.Keys <= EtcdSettings.FewKeys && Often(choose, "long keys"),
         HashTime = drawn.ElectionTimeout / Pick(choose, "hash time", 4, 20),

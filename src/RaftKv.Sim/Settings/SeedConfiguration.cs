@@ -27,6 +27,9 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// </summary>
     public bool GivesUpSoon { get; init; }
 
+    /// <summary>Whether a connection may end in the middle of a message.</summary>
+    public bool TearsMessages { get; init; }
+
     /// <summary>Whether damage to a file may be a <see cref="Sim.Faults.MisplacedWrite"/>.</summary>
     public bool MisplacesWrites { get; init; }
 

@@ -90,6 +90,9 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
 
     public override void ReadDecided(in ReadResult read)
     {
+        if (read.ByLease && _raft is { Options.LeaseReads: false })
+            throw new InvariantViolationException(
+                ServerBeliefs.Truth, $"{_raft.Id} reads by a lease, but has told its followers that it takes none");
         if (read.ByLease)
             checks.Situations.Reach(Situation.ReadByLease);
         if (read.Status == ReadStatus.Ready)

@@ -13,6 +13,7 @@ namespace RaftKv.Sim.Workload;
 internal sealed class StoreDrill
 {
     private readonly RequestDraws _draw;
+    private readonly DamagedEncodings _damage;
     private readonly StoreOracle _oracle;
     private readonly KvLimits _limits;
     private readonly KvStateMachine _store;
@@ -27,6 +28,7 @@ internal sealed class StoreDrill
         var settings = OperationSettings.DrawDrill(seed, choose);
         var model = new CheckedStore(world, settings);
         _draw = new RequestDraws(choose, settings, model, "d");
+        _damage = new DamagedEncodings(choose);
         _oracle = model.Oracle;
         _limits = settings.Storage.Limits;
         _store = new KvStateMachine(new() { Limits = _limits, Sizes = settings.Sizes, Store = settings.Storage.Store });
@@ -120,6 +122,8 @@ internal sealed class StoreDrill
         // Only a leader makes the commands without a client, and those that hide the internal keys.
         if (client != default && !_draw.DrawsAllKeys && _draw.OneIn(4))
             Encodings.Check(command, result);
+        if (_draw.OneIn(4))
+            _damage.Check(_log[^1]);
         Require("the version of a command", bytes[0], StoredFormats.VersionOf(request));
         Require("the hash of the copy", _copy.StateHash, _store.StateHash);
         return result;

@@ -28,6 +28,9 @@ internal sealed class Watcher(Operation operation)
                 _watches.Add(new Watch(Draw()));
             var stream = operation.Open(Create(_watches[0]), login);
             _watches.Skip(1).ToList().ForEach(watch => stream.Send(Create(watch)));
+            // A request right behind them finds the watches with all their changes still to read.
+            if (_notes.Settings.SendsBursts && !_notes.HaveFaultsEnded)
+                Act(stream);
             Steer(stream);
             while (await stream.ReadAsync() is WatchResponse response)
             {

@@ -1,9 +1,12 @@
+using Google.Protobuf;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.World;
+using Role = RaftKv.Consensus.Role;
 
 namespace RaftKv.Sim.Etcd;
 
@@ -62,9 +65,11 @@ internal sealed class EtcdMembers
         exchange.Cluster = ClusterOf(raft);
         exchange.Process = port.Services;
         var before = port.Snapshots;
+        var revision = _cluster.Current.Groups[0].Revision;
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {
             Sending = () => exchange.Snapshots = (before, port.Snapshots),
+            Writing = response => RequireCurrent(exchange, response, port.Server, revision),
         };
         call.Receive(request);
         _calls.Add(new Served(call, raft));
@@ -95,6 +100,21 @@ internal sealed class EtcdMembers
         });
     }
 
+    /// <summary>
+    /// A linearizable read must have the revision that any member had when it arrived, even if no client knew that yet.
+    /// </summary>
+    private void RequireCurrent(Exchange call, IMessage response, KvServer server, long revision)
+    {
+        var shown = (call.Request, response) switch
+        {
+            (RangeRequest { Serializable: false }, RangeResponse range) => range.Header.Revision,
+            (_, SnapshotResponse) when call.HadLeader => server.StateMachine.Revision,
+            _ => revision,
+        };
+        if (shown < revision)
+            _run.Fail("a read sees what was committed before it", $"{call} reads at revision {shown} of {revision}");
+    }
+
     private static void RequireNoPort(string address)
     {
         if (address.Contains(':', StringComparison.Ordinal))
@@ -122,6 +142,7 @@ internal sealed class EtcdMembers
         var services = new EtcdServices(
             server, options, platform, _settings.Limits, hasher,
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
+        _cluster.Machines[host].Services = services;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)

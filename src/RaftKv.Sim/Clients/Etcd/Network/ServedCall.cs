@@ -28,6 +28,9 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     /// <summary>Called before responses leave the server.</summary>
     public required Action Sending { private get; init; }
 
+    /// <summary>Called with each response when the server has made it.</summary>
+    public required Action<IMessage> Writing { private get; init; }
+
     public override string? Token => client.Exchange.Login?.Token;
 
     public override string? CertificateName => client.Exchange.Login is { Token: null } login ? login.User : null;
@@ -69,6 +72,7 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     /// <summary>Keeps a copy, because the server may use the memory of a response again.</summary>
     public override void Write(IMessage response)
     {
+        Writing(response);
         if (response is not RangeStreamResponse { RangeResponse: var part })
         {
             _responses.Add(response.Descriptor.Parser.ParseFrom(response.ToByteArray()));
