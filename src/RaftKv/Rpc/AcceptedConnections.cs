@@ -146,10 +146,13 @@ internal sealed class AcceptedConnections : IDisposable
     /// </summary>
     private bool CloseLongestIdle(IEnumerable<RpcServerConnection> closable, bool forMember = false)
     {
+        // Near clients that come and go would always replace a far one before its first request. But a flood of
+        // greetings must not replace the clients that work.
+        var sparesNew = _all.Values.Count(connection => connection.IsNewClient) <= _options.MaxConnections / 2;
         // Servers send no requests here, so a request does not protect a connection that says it is a server.
         var idle = closable
             .Where(connection => connection.Kind == DiallerKind.Server || !connection.IsBusy)
-            .MinBy(connection => (connection.IsMember, connection.LastActivity));
+            .MinBy(connection => (connection.IsMember, sparesNew && connection.IsNewClient, connection.LastActivity));
         if (idle is { IsMember: true } && !forMember)
             return false;
         idle?.Close($"{_all.Count} connections are open, and this one was idle for longest");

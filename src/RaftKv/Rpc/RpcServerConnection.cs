@@ -19,6 +19,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private MemoryShare? _share;
     private StallWatch _stalls;
     private Hello? _peer;
+    private long? _welcomedAt;
     private ulong _lastRequest;
     private int _unanswered;
     private long _queuedBytes;
@@ -49,6 +50,10 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     /// <summary>The time of the last activity, see <see cref="AcceptedConnections.NextActivity"/>.</summary>
     public long LastActivity { get; private set; }
+
+    /// <summary>Whether a client was welcomed so recently that its first request may still be on its way.</summary>
+    public bool IsNewClient => Kind == DiallerKind.Client && _lastRequest == 0 && _welcomedAt is { } since
+        && _server.Platform.Time.GetElapsedTime(since) < _server.Options.ConnectTimeout;
 
     /// <summary>Whether the dialler is waiting for a response.</summary>
     public bool IsAwaitingReply => _unanswered > 0;
@@ -223,6 +228,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         // Close without a refusal: a refused dialler would never come back.
         if (_server.Accepted.Admit(this) is { } full)
             return full;
+        _welcomedAt = _server.Platform.Time.GetTimestamp();
         Welcome(_server.Frames, hello);
         _server.Welcomed(hello.From, hello.Address);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;

@@ -59,6 +59,20 @@ public sealed class ConnectionLimitTests : IDisposable
         Assert.Equal([false, true, false], _world.Network.Dialled.Select(client => client.Other.IsClosed));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(2, true)]
+    public void Near_clients_replace_a_far_one_only_when_its_first_request_is_overdue(int seconds, bool isReplaced)
+    {
+        var far = Greeted();
+        _world.Time.Advance(seconds * RpcWorld.Second);
+
+        for (var near = 0; near < 3; near++)
+            Assert.Equal(RpcOutcome.Replied, Call(_world.Channel()).Outcome);
+
+        Assert.Equal(isReplaced, far.Other.IsClosed);
+    }
+
     [Fact]
     public void Long_polls_do_not_keep_new_clients_out()
     {
@@ -118,6 +132,7 @@ public sealed class ConnectionLimitTests : IDisposable
     public void A_client_that_only_repeats_its_greeting_is_idle()
     {
         var (greeting, calling) = (Greeted(), Greeted());
+        _world.Time.Advance(_world.Options.ConnectTimeout);
         calling.Send(Frame(0));
         greeting.Send(Hello(0));
         greeting.Send(Hello(0).AsSpan()[..^1]);
