@@ -90,12 +90,14 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         var heartbeats = (int)(Timeout * Idle / configuration.Raft.HeartbeatInterval) + 1;
         var perReplica = IdleMessagesPerReplica + (entries * MessagesPerEntry);
         var most = (heartbeats * perHeartbeat) + (replicas.Length * perReplica);
+        // An entry may be that of a new leader, or the reason for a snapshot.
+        var mostLines = replicas.Length * (IdleLinesPerReplica + entries);
         var during = $"in {Idle} election time-outs without clients, {replicas.Length} replicas";
         if (entries > IdleEntriesPerReplica * replicas.Length)
             world.Fail(Quiet, $"{during} commit {entries} entries");
         else if (messages > most)
             world.Fail(Quiet, $"{during} send {messages} messages, but need at most {most}");
-        else if (replicas.All(raft => raft.Leader != NodeId.None) && lines > IdleLinesPerReplica * replicas.Length)
+        else if (replicas.All(raft => raft.Leader != NodeId.None) && lines > mostLines)
             world.Fail(Quiet, $"{during} log {lines} lines");
     }
 

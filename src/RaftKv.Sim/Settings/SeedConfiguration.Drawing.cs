@@ -218,6 +218,7 @@ internal sealed partial record SeedConfiguration
         Workload = Workload with
         {
             ThinkTime = TimeSpan.FromMinutes(10),
+            AttemptTimeout = Workload.AttemptTimeout * 10,
             ReadProbeEvery = Workload.ReadProbeEvery * 800,
         },
         Raft = Raft with { HeartbeatInterval = Raft.HeartbeatInterval * 60 },
