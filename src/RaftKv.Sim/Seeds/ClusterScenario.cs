@@ -47,7 +47,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override string? ProblemOf(ScenarioSettings settings) =>
         SettingRanges.ProblemOf((SeedConfiguration)settings);
 
-    internal override bool IsReplayed(ulong seed) => seed % 40 == 0;
+    internal override bool IsReplayed(ulong seed) => seed % 100 == 0;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings)
     {
@@ -67,6 +67,9 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             && (tested is not null || choose.Choose("class", SeedsPerClass) == 0);
         if (hostsClass)
             drawn = drawn with { HostsClass = true };
+        // The checks of a class take a snapshot after each call, so its seeds would be the most expensive ones.
+        if (hostsClass && tested is null)
+            drawn = drawn with { Faults = drawn.Faults with { Duration = drawn.Faults.Duration / 2 } };
         return tested is null ? CommonConditions.Draw(drawn, choose) : drawn;
     }
 

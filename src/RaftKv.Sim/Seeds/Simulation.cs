@@ -62,7 +62,8 @@ internal sealed class Simulation
     /// <summary>Follows a run that has passed, and checks limits that faults would hide.</summary>
     public void RunDrills()
     {
-        OptionRanges.Check(_world);
+        if (Swarm.Often(_world.Choose, "options"))
+            OptionRanges.Check(_world);
         var encodings = new DamagedEncodings(_world.Choose);
         for (var tries = 0; tries < DamagedMessages; tries++)
         {

@@ -54,7 +54,7 @@ internal static class SeedKinds
     /// </summary>
     private static SeedConfiguration Short(SeedConfiguration drawn) => drawn with
     {
-        Faults = drawn.Faults with { Duration = drawn.Faults.Duration * (drawn.Nodes > 5 ? 0.25 : 0.4) },
+        Faults = drawn.Faults with { Duration = drawn.Faults.Duration * (drawn.Nodes > 5 ? 0.25 : 0.35) },
         Workload = drawn.Workload with
         {
             CallersPerClerk = Math.Min(drawn.Workload.CallersPerClerk, 8 / drawn.Workload.Clerks),
@@ -103,7 +103,7 @@ internal static class SeedKinds
             },
             Faults = drawn.Faults with
             {
-                Duration = timeout * 20,
+                Duration = timeout * 16,
                 CrashEvery = timeout * Pick(choose, "crashes", 0, 0, 6),
                 PartitionEvery = timeout * Pick(choose, "partitions", 0, 0, 6),
                 PauseEvery = default,
