@@ -45,7 +45,7 @@ internal sealed record EtcdSettings
     /// <summary>Whether every other key is too long for a length of one byte.</summary>
     public bool HasLongKeys { get; init; }
 
-    /// <summary>Whether a watcher sends its next request without waiting for its new watches.</summary>
+    /// <summary>Whether a stream's requests may follow each other at once, and arrive in the same turn.</summary>
     public bool SendsBursts { get; init; }
 
     /// <summary>How long a password takes to hash; zero: a moment.</summary>

@@ -33,15 +33,15 @@ internal sealed record SpaceSettings
     {
         if (choose.Choose("etcd's history", 3) < 2)
             return drawn;
-        var mode = choose.Choose("automatic compaction", 4);
+        var mode = choose.Choose("automatic compaction", 3);
         var space = new SpaceSettings
         {
             Weight = Pick(choose, "alarms", 0, 5, 12),
             QuotaBytes = drawn.Storage.Limits.MaxValueBytes < BallastBytes
                 ? 0
                 : Pick(choose, "quota", 0, 26_000, 26_000, 40_000),
-            KeepRevisions = mode == 2 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
-            KeepHistoryFor = mode == 3 ? drawn.ElectionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
+            KeepRevisions = mode == 1 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
+            KeepHistoryFor = mode == 2 ? drawn.ElectionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
             UnlikeServers = Pick(choose, "other history", 0, 0, 0b10, 0b1100),
             CompareStatesEvery = drawn.ElectionTimeout * Pick(choose, "comparison", 0, 0, 3),
         };

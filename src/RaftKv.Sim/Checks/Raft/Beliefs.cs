@@ -57,7 +57,6 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
             CheckLeases(raft);
             CheckHandover(node, raft);
             CheckRound(node, raft);
-            CheckQuorumOfRound(node, raft);
             CheckCommitIndex(raft);
             CheckFollowers(node, raft);
             return;
@@ -115,22 +114,6 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                 $"{node.Id}, leader of term {leader.Term}, believes that a quorum heard it later than it sent round "
                 + $"{rounds.Confirmed}");
     }
-
-    private void CheckQuorumOfRound(NodeView node, Raft leader)
-    {
-        var earlier = node.Confirmed;
-        node.Confirmed = (leader.Term, leader.Rounds.Confirmed);
-        // A new leader counts its election as a round. Outside a change of members, the commits test the quorum.
-        if (earlier.Term == leader.Term && earlier != node.Confirmed && leader.Configuration.IsJoint
-            && !HasQuorumAnswered(node))
-            throw new InvariantViolationException("a leader's view of its followers is true",
-                $"{node.Id}, leader of term {leader.Term}, believes that a quorum has answered round "
-                + $"{leader.Rounds.Confirmed}");
-    }
-
-    private bool HasQuorumAnswered(NodeView leader) => ConfigurationSafety.IsAgreed(leader, voter =>
-        voter == leader.Id || nodes[voter].BeforeDiskLoss is not null
-        || nodes[voter].Answered.CompareTo(leader.Confirmed) >= 0);
 
     private void ForgetPreVotesFor(NodeId candidate) => _preVotes.RemoveWhere(vote => vote.Candidate == candidate);
 

@@ -33,6 +33,8 @@ internal static class ConfigurationSafety
             throw new InvariantViolationException("the last configuration in the log is in force",
                 $"{node.Id} uses {raft.Configuration}, but its log ends with {last?.Description ?? "none"}");
         node.Compared = (raft.Configuration, last);
+        if (last is not null && raft.Role == Role.Leader)
+            CheckQuorums(raft, last);
     }
 
     /// <summary>Checks that a leader appends a configuration only after the one before is committed.</summary>
@@ -66,6 +68,25 @@ internal static class ConfigurationSafety
             yield return node.Electorates[i].Electorate;
             if (node.Electorates[i].Index <= node.FormerElectorate)
                 yield break;
+        }
+    }
+
+    /// <summary>Tries the first and the last few members, because a run meets few quorums of a configuration.</summary>
+    private static void CheckQuorums(Raft raft, Electorate electorate)
+    {
+        foreach (var member in raft.Configuration.Members)
+        {
+            Check(id => id <= member.Id);
+            Check(id => id >= member.Id);
+        }
+
+        void Check(Func<NodeId, bool> agrees)
+        {
+            var isQuorum = raft.Configuration.Reached(id => agrees(id) ? 1 : 0) == 1;
+            if (isQuorum != electorate.IsQuorum(agrees))
+                throw new InvariantViolationException("quorums of neighbouring configurations intersect",
+                    $"{raft.Id} takes {string.Join(' ', raft.Configuration.Voters.Where(agrees))} for "
+                    + $"{(isQuorum ? "a" : "no")} quorum of {electorate.Description}");
         }
     }
 }

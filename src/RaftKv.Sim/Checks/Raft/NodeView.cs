@@ -45,9 +45,6 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The newest heartbeat round that the node has answered.</summary>
     public (Term Term, long Round) Answered { get; set; }
 
-    /// <summary>The last round that the node, as a leader, believes a quorum to have answered.</summary>
-    public (Term Term, long Round) Confirmed { get; set; }
-
     /// <summary>The last round that the node has sent as a leader, and when it first did, by its own clock.</summary>
     public (Term Term, long Round, long At) Sent { get; set; }
 

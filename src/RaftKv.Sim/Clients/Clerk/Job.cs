@@ -23,6 +23,9 @@ internal sealed record Job(
     /// <summary>Whether the operation may end with a <see cref="KvRejectedException"/>.</summary>
     public bool MayBeRejected { get; set; }
 
+    /// <summary>Whether no other server may answer in the place of the chosen one.</summary>
+    public bool AsksOneServer { get; set; }
+
     public Clerk Clerk => Connection.Clerk;
 
     public CancellationToken Token => Cancellation.Token;

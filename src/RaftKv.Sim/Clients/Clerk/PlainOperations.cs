@@ -89,6 +89,7 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
 
     private async Task ReadStaleAsync(Job job)
     {
+        job.AsksOneServer = true;
         var address = job.Draw.Any([.. job.Client.Servers]);
         var (position, host) = cluster.Hosts.Index().First(each => each.Item.Name == address);
         // A side group also restarts while its process goes on.

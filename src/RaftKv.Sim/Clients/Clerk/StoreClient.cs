@@ -190,8 +190,9 @@ internal sealed class StoreClient : RepeatingFaults
         {
             KvRejectedException => job.MayBeRejected || job.Store.Oracle.IsRetired,
             OperationCanceledException => cancellation.IsCancellationRequested,
-            // The operator may start the only node with a wrong name.
-            ClerkRefusedException => _configuration.Operator is not null && _cluster.Current.Nodes.Count == 1,
+            // The operator may start a node with a wrong name.
+            ClerkRefusedException =>
+                _configuration.Operator is not null && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1),
             ObjectDisposedException => job.Connection.IsDisposed,
             _ => failure is ClerkUnavailableException or ClerkOutcomeUnknownException,
         })

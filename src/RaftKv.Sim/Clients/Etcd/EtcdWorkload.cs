@@ -190,6 +190,15 @@ internal sealed class EtcdWorkload : IWorkload
         ? new SnapshotOperations(operation).RunAsync()
         : RangeOperations.RunAsync(operation, new KeyRequests(operation).Range());
 
+    /// <summary>A change of the users takes a revision without a key, which only a snapshot can read back.</summary>
+    private async Task ChangeUsersAsync(Operation operation)
+    {
+        var revision = _notes.Revision;
+        await new UserOperations(operation).RunAsync();
+        if (_notes.Revision > revision && _notes.Settings.Mix.ReadBackPercent > 0)
+            await new SnapshotOperations(operation).RunAsync();
+    }
+
     private IEnumerable<PlannedIncident> Draw(int lane)
     {
         var (think, configuration) = (_world.Decisions.Stream(Concern.Workload, lane), _notes.Configuration);
@@ -220,7 +229,7 @@ internal sealed class EtcdWorkload : IWorkload
             (mix.Leases, () => new LeaseOperations(operation).RunAsync()),
             (mix.Watches, () => operation.InBackground(Activity.Watch, new Watcher(operation).RunAsync)),
             (mix.Locks, () => new LockOperations(operation).RunAsync()),
-            (mix.Users, () => new UserOperations(operation).RunAsync()),
+            (mix.Users, () => ChangeUsersAsync(operation)),
             (_notes.Settings.Space?.Weight ?? 0, () => SpaceOperations.RunAsync(operation)),
             (mix.Snapshots, () => new SnapshotOperations(operation).RunAsync()),
             (mix.Members, () => new MemberOperations(operation, _cluster).RunAsync()))();

@@ -26,7 +26,7 @@ internal sealed class ClientCall
         (_world, _loop, Exchange) = (world, (SimLoop)client.Platform!.Loop, exchange);
         _isStream = MethodPaths.IsStream(exchange.Path);
         var server = members.Hosts[exchange.Member].Index;
-        _out = new Pipe(world, world.Network.Link(client.Index, server), Break);
+        _out = new Pipe(world, world.Network.Link(client.Index, server), Break) { Coalesces = members.GetsBursts };
         _back = new Pipe(world, world.Network.Link(server, client.Index), Break);
         exchange.Requests.Add(new(world.Scheduler.NowTicks, request));
         world.Scheduler.Record(_loop, TraceKind.Client, exchange.Member, 0, $"calls {exchange}");

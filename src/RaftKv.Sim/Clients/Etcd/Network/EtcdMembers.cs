@@ -40,6 +40,9 @@ internal sealed class EtcdMembers
 
     public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
 
+    /// <inheritdoc cref="EtcdSettings.SendsBursts"/>
+    public bool GetsBursts => _settings.SendsBursts;
+
     /// <summary>No server takes a call from up to this time: its connection led to a cluster that is gone.</summary>
     public long ReplacedTicks { get; set; } = -1;
 
