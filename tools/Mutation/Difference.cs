@@ -37,6 +37,7 @@ internal static partial class Difference
     };
 
     /// <summary>The names of methods that only answer a question.</summary>
-    [GeneratedRegex("^((Is|Has)[A-Z].*|Contains.*|Min|Max|Any|All|Exists|Equals|SequenceEqual|StartsWith|.*CompareTo)$")]
+    [GeneratedRegex(
+        "^((Is|Has)[A-Z].*|Contains.*|Min|Max|Any|All|Exists|Equals|SequenceEqual|StartsWith|.*CompareTo)$")]
     private static partial Regex Question();
 }

@@ -69,6 +69,21 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
         return decisions.Incidents.TryBegin(incident, scheduler.NowTicks) ? incident : null;
     }
 
+    /// <summary>Like <see cref="DrawTrouble"/>, and tells the effect in the trace.</summary>
+    public bool HasTrouble(string what, Ratio probability, string sender, string receiver, string effect)
+    {
+        if (DrawTrouble(what, probability) is not { } incident)
+            return false;
+        if (scheduler.Trace.IsRecording)
+            scheduler.Trace.Add(new TraceLine(
+                scheduler.NowTicks, null, TraceKind.Fault, $"a message from {sender} to {receiver} {effect}")
+            {
+                Event = scheduler.EventCount - 1,
+                Incident = incident,
+            });
+        return true;
+    }
+
     /// <summary>Lets a message use the bandwidth after those before it.</summary>
     /// <returns>The time at which its last byte has left.</returns>
     public long Transmit(int bytes)

@@ -96,21 +96,8 @@ internal sealed partial class SimConnection
         Scheduler.At(arrivalTicks, _peer._owner.Loop, packet);
     }
 
-    /// <summary>Draws whether a fault hits the message, and tells its effect in the trace.</summary>
-    private bool HasTrouble(string trouble, Ratio probability, string effect)
-    {
-        if (_outgoing.DrawTrouble(trouble, probability) is not { } incident)
-            return false;
-        if (Scheduler.Trace.IsRecording)
-            Scheduler.Trace.Add(new TraceLine(
-                Scheduler.NowTicks, null, TraceKind.Fault,
-                $"a message from {_owner.Loop.Name} to {RemoteAddress} {effect}")
-            {
-                Event = Scheduler.EventCount - 1,
-                Incident = incident,
-            });
-        return true;
-    }
+    private bool HasTrouble(string trouble, Ratio probability, string effect) =>
+        _outgoing.HasTrouble(trouble, probability, _owner.Loop.Name, RemoteAddress, effect);
 
     private void SendControl(PacketKind kind, long sequence) => Carry(_fabric.Rent(kind, _peer, sequence, [], 0), null);
 

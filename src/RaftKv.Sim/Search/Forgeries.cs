@@ -58,7 +58,8 @@ internal static class Forgeries
             yield return Snapshot(leader, raft.LastIndex, raft.Log.LastTerm);
         if (raft.Log.TermAt(raft.CommitIndex) < term)
         {
-            yield return new(leader, raft.Id, term, 1, heartbeat with { PrevIndex = raft.CommitIndex, PrevTerm = term });
+            var contradiction = heartbeat with { PrevIndex = raft.CommitIndex, PrevTerm = term };
+            yield return new(leader, raft.Id, term, 1, contradiction);
             yield return Snapshot(leader, raft.CommitIndex, term);
             if (raft.CommitIndex > raft.Log.BaseIndex)
                 yield return Append(raft.CommitIndex.Previous, term);

@@ -73,6 +73,25 @@ public sealed class MutatorTests
         Assert.NotEqual(drawn.Order(), drawn);
     }
 
+    [Theory]
+    [InlineData("if (count > _limit) return;", "count > _limit")]
+    [InlineData("if (_known.Contains(id)) return;", "_known.Contains(id)")]
+    [InlineData("if (!_known.Add(id)) return;", null)]
+    [InlineData("if (--_left > 0) return;", null)]
+    [InlineData("_count += more;", null)]
+    public void Only_code_without_an_effect_runs_to_find_a_difference(string removed, string? condition) =>
+        Assert.Equal(condition, Difference.OfRemoved(SyntaxFactory.ParseStatement(removed)));
+
+    [Fact]
+    public void A_mutant_gets_the_seeds_in_which_it_differs_most()
+    {
+        int[] differences = [0, 1, 10, 1, 1];
+        var seeds = differences.Select(
+            (count, seed) => new SeedReach((ulong)seed, 0, new Dictionary<int, int> { [7] = count }));
+
+        Assert.Equal([2UL, 1UL, 3UL], SeedReach.Choose(seeds, mutant: 7, count: 3).Select(seed => seed.Seed));
+    }
+
     [Fact]
     public void An_else_stays_with_its_own_if()
     {
