@@ -1,15 +1,14 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Commands;
 using RaftKv.Sim.Search;
 
 namespace RaftKv.Mutation;
 
-/// <summary>Runs a short search of the core with one mutant after another.</summary>
+/// <summary>Runs the default search of the core with one mutant after another.</summary>
 internal static class SearchJudge
 {
-    private const long Steps = 3_000_000;
-
     /// <summary>A search that uses this much CPU time counts as hanging.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(300);
 
     /// <summary>Prints a line for each mutant: the violated property, or that it survives.</summary>
     public static int Run(IEnumerable<int> mutants)
@@ -18,7 +17,7 @@ internal static class SearchJudge
         {
             Judge.Active = mutant;
             using var watch = new Judge.Watch(_patience, () => Console.WriteLine("search: does not end"));
-            var explorer = new Explorer(seed: 1, Steps);
+            var explorer = new Explorer(seed: 1, ExploreCommand.DefaultSteps);
             explorer.Search();
             Console.WriteLine(explorer.Finding is { } finding ? $"search: {PropertyOf(finding)}" : Judge.Survives);
         }

@@ -64,7 +64,9 @@ internal static class Leftovers
             .Count(session => store.TimeMs - session.LastUsedMs > session.TimeoutMs);
         // The etcd API's own Clerk has no connection whose end cancels its request, which waits for its deadline.
         var watches = server.Watches.All.Count(watch => !(server.HasEtcdApi && watch.NeedsLeader));
+        var uncompacted = Math.Max(0, server.Replica.Snapshots.LastCut.Index - server.Replica.Raft.Snapshot.Index);
         var found = FirstOf(
+            (uncompacted, "entries that its last snapshot has not replaced"),
             (overdue, "sessions that have expired"),
             (store.State.Pins, "pins of its history"),
             (store.Awaited.Count, "views that wait for a write"),

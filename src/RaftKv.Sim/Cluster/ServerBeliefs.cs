@@ -121,6 +121,7 @@ internal sealed class ServerBeliefs
 
     private void CheckNewSnapshot()
     {
+        CheckTrailingEntries(_server.Replica.Raft);
         _snapshot = _server.Replica.Raft.Snapshot;
         var files = _machine.Files;
         var stored = _server.Node.Options.StoredAs(_server.Group, _server.Replica.Raft.Id);
@@ -133,6 +134,15 @@ internal sealed class ServerBeliefs
         var whole = files.WholeSnapshotsOf(stored);
         if (whole > most)
             throw Broken(Leftovers.Bounds, $"has {whole} whole snapshots, but at most {most} can be in use");
+    }
+
+    /// <summary>Only a leader keeps more, for a follower that gets an older snapshot.</summary>
+    private void CheckTrailingEntries(Raft raft)
+    {
+        var kept = raft.Snapshot.Index - raft.Log.BaseIndex;
+        var mayHaveLed = raft.ElectionsWon > 0 || _snapshot == SnapshotId.None;
+        if (!mayHaveLed && kept > _machine.Node?.Options.Replica.TrailingEntries)
+            throw Broken(Leftovers.Bounds, $"keeps {kept} entries before snapshot {raft.Snapshot}");
     }
 
     private void CheckLogLength(LogIndex applying)

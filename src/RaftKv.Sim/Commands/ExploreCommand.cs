@@ -9,7 +9,8 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>explore</c>: searches the consensus core alone for a schedule that violates a property.</summary>
 internal static class ExploreCommand
 {
-    private const long DefaultSteps = 12_000_000;
+    public const long DefaultSteps = 12_000_000;
+
     private const long MostSteps = 1_000_000_000_000;
     private const int MostDepth = 3;
 

@@ -78,6 +78,7 @@ internal static class CommonConditions
         [
             drawn.ElectionTimeout / 5,
             drawn.Workload.AttemptTimeout / 5,
+            new NetworkOptions().ConnectTimeout / 4,
             drawn.Storage.Limits.SessionTimeout / waitingEntries,
         ];
         return limits.Min();

@@ -68,6 +68,7 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
         }
 
         await new GuestDrill(client, cluster).RunAsync();
+        await RequireStreamsAsync();
         await EndTokensAsync();
         await RaceLoginAsync();
         // The first loss may leave a wrong state, and only a second loss shows it.
@@ -100,6 +101,42 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
         foreach (var step in steps)
             await client.InsistAsync(step);
         await client.UntilAsync(cluster.IsSettled);
+    }
+
+    /// <summary>Under faults, a stream may stay silent. Now it must report renewals and proclamations.</summary>
+    private async Task RequireStreamsAsync()
+    {
+        var renewal = new LeaseKeepAliveRequest { ID = 1 };
+        await RequireResponsesAsync(renewal, path: null, stream =>
+        {
+            stream.Send(renewal);
+            return Task.CompletedTask;
+        });
+
+        var proclamation = KeyRequests.Put("observed/1", "1");
+        await client.InsistAsync(proclamation);
+        var election = new LeaderRequest { Name = ByteString.CopyFromUtf8("observed") };
+        await RequireResponsesAsync(election, MethodPaths.Observe, _ => client.InsistAsync(proclamation));
+    }
+
+    /// <summary>Requires a first response and a provoked second one, at one member after the other.</summary>
+    private async Task RequireResponsesAsync(IMessage request, string? path, Func<ClientCall, Task> provoke)
+    {
+        for (var tries = 2 * cluster.Hosts.Count; tries >= 0; tries--)
+        {
+            var stream = client.Open(request, client.Member, Login.Root, requiresLeader: true, path);
+            client.Notes.World.After(Patience, stream.Cancel);
+            await stream.ReadAsync();
+            await provoke(stream);
+            var second = await stream.ReadAsync();
+            stream.Cancel();
+            if (second is not null)
+                return;
+            client.ChangeMember();
+        }
+
+        throw new InvariantViolationException(
+            "progress after the faults", $"no member sends two responses to {CallText.Of(request)}");
     }
 
     private async Task EndTokensAsync()
