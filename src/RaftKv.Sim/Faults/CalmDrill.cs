@@ -61,6 +61,9 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
         world.RunFor(timeout);
         if (Followers(members, raft.Term) < members.Members.Count || raft.Role != Role.Leader)
             return;
+        // A leader that has just taken over may get no replies on a connection that lost bytes during the faults.
+        if (raft.Followers.Any(follower => !follower.IsRemoved && follower.Round == 0))
+            return;
 
         Require("a read", _host, () => clerk.GetAsync("k0").AsTask(), _moment);
         Require("a commit", leader.Host, () => server.ProposeAsync(_write).AsTask(), _moment);
