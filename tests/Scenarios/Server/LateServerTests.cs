@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -31,5 +32,28 @@ public sealed class LateServerTests
 
         Assert.True(swap.IsCompletedSuccessfully);
         Assert.Equal("a", $"{Assert.Single(result.Page!.Items).Key}");
+    }
+
+    [Fact]
+    public void A_follower_uses_a_snapshot_that_it_has_received_just_before_taking_the_same()
+    {
+        var cluster = new QuietCluster(nodes: 3);
+        var world = cluster.World;
+        var leader = cluster.Servers[cluster.Leader].Replica;
+        var follower = cluster.Servers[cluster.Follower].Replica;
+        var second = TimeSpan.FromSeconds(1);
+        world.Nodes[cluster.Leader].Post(() => leader.Snapshots.TakeNow());
+        world.RunFor(second);
+        var piece = cluster.Run(
+            world.Nodes[cluster.Leader], () => leader.Snapshots.ReadForClientAsync(new(leader.Raft.Snapshot, 0)));
+        var message = new Message(leader.Raft.Id, follower.Raft.Id, leader.Raft.Term, 1, piece!.Value);
+        world.Nodes[cluster.Follower].Post(() => follower.Snapshots.Start(new() { SnapshotChunks = { message } }));
+        world.RunFor(second);
+
+        world.Nodes[cluster.Follower].Post(() => follower.Snapshots.TakeNow());
+        world.RunFor(second);
+
+        Assert.Null(world.Failure);
+        Assert.Equal(leader.Raft.Snapshot, follower.Raft.Snapshot);
     }
 }

@@ -146,9 +146,11 @@ internal sealed class ReplicaSnapshots<TResult>(
             _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes));
             var bytes = await persister.SaveSnapshotAsync(
                 snapshot, cut, static async () => await Task.Yield(), isChanges);
-            if (bytes is null || replica.IsStopped)
+            if (replica.IsStopped)
                 return;
-            notices.SnapshotSaved(snapshot, bytes.Value);
+            // Nothing is written if the leader has sent this snapshot, or a later one is in force.
+            if (bytes is not null)
+                notices.SnapshotSaved(snapshot, bytes.Value);
             Moments.Reach(Moment.SnapshotSaved);
             if (snapshot.Index > raft.Snapshot.Index)
             {
