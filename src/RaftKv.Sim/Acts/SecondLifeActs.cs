@@ -29,6 +29,9 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         Begin(nodes, backup);
         if (crashesEarly)
             CrashNearProposal(absent);
+        // A node that has nothing but the backup elects no node with a life, so the others need the third vote.
+        if (crashesEarly && backup is not null && HasOnlyOneSeenLeader(others))
+            absent.Serve();
         Write(others, "first", count: 1);
         if (!crashesEarly)
             AwaitCatchUp(absent, others);
@@ -90,6 +93,9 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         site.World.Sleep(site.Choose.Between("delay", TimeSpan.Zero, site.Configuration.Faults.FlushLatency * 8));
         node.Stop();
     }
+
+    private static bool HasOnlyOneSeenLeader(Machine[] nodes) =>
+        nodes.Select(node => node.Server!.Replica.Raft).Count(raft => raft.LastIndex > raft.Snapshot.Index) == 1;
 
     private void Write(Machine[] nodes, string value, int count)
     {

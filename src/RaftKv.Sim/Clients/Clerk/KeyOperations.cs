@@ -28,6 +28,7 @@ internal static class KeyOperations
         if (consistency != ReadConsistency.Log && job.Draw.OneIn(2))
         {
             options = options with { Servers = [job.Draw.Any([.. job.Client.Servers])] };
+            job.AsksOneServer = true;
             job.Cancellation.CancelAfter(job.Draw.Time(2, 3));
         }
 
