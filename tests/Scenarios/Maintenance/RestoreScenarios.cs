@@ -57,6 +57,41 @@ public sealed class RestoreScenarios
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public void A_session_that_survives_does_not_get_the_ids_of_its_lost_leases_again(bool recovers) => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        var ids = new List<long>();
+        var wanted = 1;
+        var finish = lab.Begin(nodes, async clerk =>
+        {
+            while (ids.Count < 40)
+            {
+                if (ids.Count < wanted)
+                    ids.Add((await clerk.GrantLeaseAsync(TimeSpan.FromHours(1))).Id);
+                await Task.Delay(TimeSpan.FromMilliseconds(10), clerk.Time);
+            }
+        });
+        lab.Sleep(2);
+        lab.Save(nodes);
+        nodes[0].Stop();
+        wanted = 20;
+        lab.Sleep(3);
+        Assert.Equal(wanted, ids.Count);
+
+        Stop(nodes);
+        if (recovers)
+            lab.Recover(nodes[0], Bump);
+        else
+            lab.Restore(nodes);
+        wanted = 40;
+        finish();
+
+        Assert.Distinct(ids);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public void A_bump_of_0_keeps_the_revision_and_the_history(bool recovers) => Run(lab =>
     {
         var nodes = lab.Found(1);

@@ -217,7 +217,7 @@ internal sealed class StoreOracle
 
     private StoreState Write(StoreState state, KvCommand command, in KvResult result, SessionModel.Session session)
     {
-        var request = CallText.Of(command.Request);
+        var request = CallText.Of(StoredFormats.AsCalled(command));
         var chosen = result.Leases is [var lease] ? lease.Id : 0;
         RequestModel? model = null;
         var isRight = false;

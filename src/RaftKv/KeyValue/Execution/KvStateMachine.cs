@@ -232,7 +232,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var result = refusal is not null
             ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }
             : command.Operation == KvOperation.Alarm ? SetAlarm(command.Request)
-            : _execution.Run(command.Request, command.Limits, LeaseId(index, command.ClientId), ViewsOf(command));
+            : _execution.Run(command.Request, command.Limits, LeaseIds.AtIndex(index, command.ClientId), ViewsOf(command));
         _session = session;
         return End(command, result);
     }
@@ -318,10 +318,6 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     private KvViews? ViewsOf(KvCommand command) =>
         Awaited.Count > 0 ? Awaited.GetValueOrDefault((command.ClientId, command.RequestId)) : null;
-
-    /// <summary>Chooses the id of a lease: positive, odd, and the same on all replicas.</summary>
-    private static long LeaseId(LogIndex index, ClientId client) =>
-        (long)(HashMixer.Mix(client.Value, (ulong)index.Value) >> 1) | 1;
 
     /// <summary>
     /// Moves the revision ahead and ends the history there, for a store that begins again from an earlier state. So no
