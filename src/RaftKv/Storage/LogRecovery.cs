@@ -49,7 +49,6 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         using var file = await disk.OpenAsync(SegmentHeader.FileName(sequence));
         var bytes = new byte[Math.Clamp(file.Length, SegmentHeader.SectorBytes, 64 << 10)];
         var read = await file.ReadAsync(0, bytes.AsMemory(0, SegmentHeader.SectorBytes));
-        // The header is not verified yet. If it is damaged, the segment counts as used, and reading it fails.
         var headerBytes = SegmentHeader.LengthOf(bytes.AsSpan(0, read));
         for (long offset = headerBytes; (read = await file.ReadAsync(offset, bytes)) > 0; offset += read)
         {
@@ -57,7 +56,12 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
                 return false;
         }
 
-        return file.Length > headerBytes;
+        if (file.Length <= headerBytes)
+            return false;
+        // A damaged length may have skipped all batches. Then the segment counts as used, and reading it fails.
+        var header = new byte[headerBytes];
+        await file.ReadAsync(0, header);
+        return SegmentHeader.IsWhole(header);
     }
 
     private async Task<SegmentWriter> ReplayAsync(IReadOnlyList<long> sequences)

@@ -44,6 +44,14 @@ internal sealed record SegmentHeader(
             ? SectorBytes
             : Math.Max(SectorBytes, BinaryPrimitives.ReadInt32LittleEndian(sector[LengthOffset..]));
 
+    /// <summary>Whether the beginning of a segment has a header with the right checksum.</summary>
+    public static bool IsWhole(ReadOnlySpan<byte> segment)
+    {
+        var headerBytes = LengthOf(segment);
+        return headerBytes <= segment.Length
+            && BinaryPrimitives.ReadUInt32LittleEndian(segment[8..]) == Crc32C.Append(0, segment[12..headerBytes]);
+    }
+
     /// <summary>The length of a header with this number of groups.</summary>
     public static int BytesOf(int groups) =>
         (GroupsOffset + (GroupBytes * groups) + SectorBytes - 1) / SectorBytes * SectorBytes;
@@ -127,8 +135,7 @@ internal sealed record SegmentHeader(
             throw new CorruptStorageException(name, 0, "the file is not a log segment");
         checksum = BinaryPrimitives.ReadUInt32LittleEndian(segment[8..]);
         var headerBytes = LengthOf(segment);
-        var isWhole = headerBytes <= segment.Length
-            && checksum == Crc32C.Append(0, segment[12..headerBytes]);
+        var isWhole = IsWhole(segment);
         // Another version may have the length at another place.
         if (isWhole || checksum == Crc32C.Append(0, segment[12..SectorBytes]))
             ForeignStorageException.ThrowIfUnknown(

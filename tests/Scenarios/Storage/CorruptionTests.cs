@@ -26,6 +26,20 @@ public sealed class CorruptionTests
     }
 
     [Fact]
+    public void A_wrong_length_of_a_header_does_not_hide_the_batches_after_it()
+    {
+        const int lengthOffset = 120;
+        var bench = ThreeSegmentsAndASnapshot();
+        var (name, newest) = bench.Volume.Files.Last();
+        for (var length = SegmentHeader.SectorBytes + 8; length <= newest.Length; length += 8)
+        {
+            var bytes = BitConverter.GetBytes(length);
+            var refusal = Open(bench, (damaged, _) => damaged[name].Write(lengthOffset, bytes), out var lost);
+            Assert.True(refusal?.FileName == name, $"with a header of {length} bytes: {lost}");
+        }
+    }
+
+    [Fact]
     public void A_sector_of_zeros_before_the_last_batch_is_refused()
     {
         var bench = ThreeSegmentsAndASnapshot();
