@@ -121,6 +121,11 @@ public sealed record ClerkOptions
     internal ClerkOptions ForOneCall(TimeSpan timeout) =>
         this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
 
+    /// <summary>Stretches the time-outs for the slow network that a long election time-out stands for.</summary>
+    internal ClerkOptions AllowingFor(TimeSpan electionTimeout) => electionTimeout <= AttemptTimeout
+        ? this
+        : ForOneCall(electionTimeout) with { OperationTimeout = OperationTimeout * (electionTimeout / AttemptTimeout) };
+
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() => new(ClusterId, NodeId.None)
     {

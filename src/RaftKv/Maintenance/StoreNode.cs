@@ -107,7 +107,8 @@ internal sealed partial class StoreNode(
                 (addresses, founding) =>
                 {
                     var life = founding == 0 ? stored.Life : stored.LifeOf(founding);
-                    var clerk = new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses };
+                    var clerk = new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses }
+                        .AllowingFor(server.Replica.Raft.ElectionTimeout);
                     return RepairSnapshot.ReadAsync(platform, clerk with { Life = () => life }, self, founding);
                 });
         }

@@ -1,6 +1,8 @@
 using RaftKv.Maintenance;
 using RaftKv.Server;
+using RaftKv.Sim;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -47,6 +49,32 @@ public sealed class SlowNetworkTests
             Follower, () => _cluster.Etcd[_cluster.Follower].RunAsync("/etcdserverpb.KV/Put", call));
 
         Assert.Null(failure);
+    }
+
+    [Fact]
+    public void A_damaged_member_repairs_itself()
+    {
+        var world = new SimWorld(seed: 1);
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(id => new Machine(world, $"n{id}", id, OptionsOf))];
+        foreach (var node in nodes)
+        {
+            node.Install(shards: 0, FirstStart.Founds(new(nodes.Select(each => each.Member))), nodes);
+            node.Host.Start();
+        }
+
+        world.Sleep(TimeSpan.FromSeconds(30));
+        world.Network.SetConditions(new LinkConditions { LatencyLeast = TimeSpan.FromMilliseconds(600) });
+        var victim = nodes.First(node => node.Server!.Replica.Raft.Role != RaftKv.Consensus.Role.Leader);
+        victim.Stop();
+        victim.Disk.Volume.Files[SegmentHeader.FileName(1)].FlipBit(20, 0);
+
+        Assert.Null(victim.TryServe(others: nodes));
+
+        KvServerOptions OptionsOf(Machine node) => _options with
+        {
+            Address = node.Address,
+            Replica = _options.Replica with { Raft = _options.Replica.Raft with { Id = node.Member.Id } },
+        };
     }
 
     private KvServerOptions Patient(KvServerOptions options)

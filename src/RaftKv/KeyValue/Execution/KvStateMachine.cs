@@ -232,7 +232,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var result = refusal is not null
             ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }
             : command.Operation == KvOperation.Alarm ? SetAlarm(command.Request)
-            : _execution.Run(command.Request, command.Limits, LeaseIds.AtIndex(index, command.ClientId), ViewsOf(command));
+            : _execution.Run(
+                command.Request, command.Limits, LeaseIds.AtIndex(index, command.ClientId), ViewsOf(command));
         _session = session;
         return End(command, result);
     }
