@@ -136,7 +136,10 @@ internal sealed class ServerBeliefs
             throw Broken(Leftovers.Bounds, $"has {whole} whole snapshots, but at most {most} can be in use");
     }
 
-    /// <summary>Only a leader keeps more, for a follower that gets an older snapshot.</summary>
+    /// <summary>
+    /// A leader may exceed TrailingEntries while it sends an older snapshot. The first snapshot after a start may stem
+    /// from such a time.
+    /// </summary>
     private void CheckTrailingEntries(Raft raft)
     {
         var kept = raft.Snapshot.Index - raft.Log.BaseIndex;

@@ -39,7 +39,8 @@ internal static class Forgeries
 
     private static IEnumerable<Message> ForFollower(Raft raft)
     {
-        var (leader, term) = (raft.Leader, raft.Term);
+        var leader = raft.Leader;
+        var term = raft.Term;
         var heartbeat = new AppendEntries(raft.LastIndex, raft.Log.LastTerm, raft.LastIndex, default);
         yield return new(leader, _stranger, term, 1, heartbeat);
         yield return new(raft.Id, raft.Id, term.Next, 1, heartbeat);

@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Sim.Search;
 
-/// <summary>What a core knows about elections and about the ends of its log, before or after a step.</summary>
+/// <summary>A core's role, term, vote and log indexes, before or after a step.</summary>
 internal readonly record struct Standing(
     Role Role, Term Term, NodeId Leader, NodeId VotedFor, NodeId Successor, LogIndex Last, LogIndex Commit)
 {

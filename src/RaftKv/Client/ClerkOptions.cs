@@ -121,10 +121,14 @@ public sealed record ClerkOptions
     internal ClerkOptions ForOneCall(TimeSpan timeout) =>
         this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
 
-    /// <summary>Stretches the time-outs for the slow network that a long election time-out stands for.</summary>
-    internal ClerkOptions AllowingFor(TimeSpan electionTimeout) => electionTimeout <= AttemptTimeout
-        ? this
-        : ForOneCall(electionTimeout) with { OperationTimeout = OperationTimeout * (electionTimeout / AttemptTimeout) };
+    /// <summary>Raises the time-outs if a long election time-out shows that the network is slow.</summary>
+    internal ClerkOptions AllowingFor(TimeSpan electionTimeout)
+    {
+        var factor = electionTimeout / AttemptTimeout;
+        if (factor <= 1)
+            return this;
+        return ForOneCall(electionTimeout) with { OperationTimeout = OperationTimeout * factor };
+    }
 
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() => new(ClusterId, NodeId.None)

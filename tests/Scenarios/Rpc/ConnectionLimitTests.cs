@@ -74,6 +74,24 @@ public sealed class ConnectionLimitTests : IDisposable
     }
 
     [Fact]
+    public void A_flood_of_greetings_does_not_replace_a_client_that_works()
+    {
+        using var world = new RpcWorld(new RpcOptions { MaxConnections = 4 });
+        using var working = world.Channel();
+
+        for (var greetings = 0; greetings < 10; greetings++)
+        {
+            _ = working.CallAsync(RpcWorld.Put(1), RpcWorld.Second, default);
+            world.Network.Deliver();
+            world.Commands[^1].Reply.Send(RpcWorld.Ok("done"));
+            world.Stranger().Send(Hello(0));
+            world.Network.Deliver();
+
+            Assert.True(working.IsOpen);
+        }
+    }
+
+    [Fact]
     public void Long_polls_do_not_keep_new_clients_out()
     {
         var (writer, watcher) = (_world.Channel(), _world.Channel());

@@ -299,7 +299,8 @@ public sealed class KvServer : IDisposable
     /// <summary>Proposes a command as the leader.</summary>
     internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
-        command = LeaseIds.Assign(command) with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
+        command = LeaseIds.Assign(command);
+        command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
         var memoryCost = Memory.CostOf(command.Request);
         if (_space.Admit(command, memoryCost) is not { } admitted)
             return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
