@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Rpc;
@@ -29,6 +30,22 @@ public sealed class PeerLinksTests : IDisposable
 
         Assert.Equal(2, _world.Network.Dials);
         Assert.Single(_world.Messages);
+    }
+
+    [Theory]
+    [InlineData("nowhere one")]
+    [InlineData("one nowhere one")]
+    public void A_member_that_has_moved_is_judged_by_its_present_address(string addresses)
+    {
+        using var links = Links();
+        foreach (var address in addresses.Split(' '))
+        {
+            links.Send(GroupId.First, RpcWorld.Vote(), new Configuration([new(new(1), address, MemberRole.Voter)]));
+            _world.Network.Deliver();
+        }
+
+        Assert.Null(links.WhyUnreachable(new(1)));
+        Assert.Equal(ProtocolVersions.Supported.Newest, links.VersionOf(new(1)));
     }
 
     [Fact]

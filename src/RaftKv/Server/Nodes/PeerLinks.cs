@@ -20,7 +20,8 @@ internal sealed class PeerLinks(
 {
     private const int MaxLinks = 2 * Configuration.MaxMembers;
 
-    // In order of the id. Until all groups know a node's new address, there are two links to it.
+    // In order of the id. Until all groups know a node's new address, there are two links to it, and the one that
+    // was used last comes first. The other one may be long dead.
     private readonly List<Entry> _links = [];
     private readonly Dictionary<NodeId, string> _reportedAddresses = [];
     private RpcOptions _options = options;
@@ -81,7 +82,7 @@ internal sealed class PeerLinks(
 
     /// <summary>The protocol version that the node of a replica and this one support; 0 if it is unknown.</summary>
     public int VersionOf(NodeId replica) =>
-        _links.FindLast(link => link.Server == nodeOf(replica)).Link?.Version ?? 0;
+        _links.Find(link => link.Server == nodeOf(replica) && link.Link.Version > 0).Link?.Version ?? 0;
 
     /// <summary>Sends a message of a group if the receiver is reachable.</summary>
     public void Send(GroupId group, in Message message, Configuration configuration, LifeStamp stamp = default)
@@ -140,7 +141,12 @@ internal sealed class PeerLinks(
         else if (_links[position].Founding != founding())
         {
             Close(position);
-            position = Open(server, address, configuration, position);
+            position = Open(server, address, configuration, first);
+        }
+        else if (position > first)
+        {
+            _links.Reverse(first, 2);
+            position = first;
         }
 
         return _links[position].Link;
