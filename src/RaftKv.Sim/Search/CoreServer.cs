@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
@@ -25,6 +26,7 @@ internal sealed class CoreServer
     private readonly Queue<Func<Input>> _snapshotWork = [];
     private (SnapshotId Snapshot, long Pieces) _received;
     private OpenCalls _calls = new();
+    private Conduct _conduct;
     private LogIndex _applied;
     private long _durableToken;
     private int _writesInFlush;
@@ -126,13 +128,13 @@ internal sealed class CoreServer
         var round = Raft.Rounds.Last;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
         {
-            Duties.Step(Raft, now, input, effects, _calls);
+            Duties.Step(Raft, now, input, effects, _calls, _conduct);
             if (input.Kind == InputKind.Message && _cluster.Now % MsBetweenForgeries == 0)
                 Forgeries.Follow(Raft, input.Message);
         }
 
         _inbox.Clear();
-        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls);
+        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls, _conduct);
         _calls.TurnEnded(Raft, effects);
         if (Raft.Role == Role.Leader && Raft.Rounds.Last != round)
             Duties.RoundBegun(Raft, effects);
@@ -148,11 +150,13 @@ internal sealed class CoreServer
         _wakeAt = Math.Max(_cluster.Now + 1, NextWork());
     }
 
+    [MemberNotNull(nameof(_conduct))]
     private Raft Start()
     {
         var raft = new Raft(_options, Disk.Recover(), _random, Clock.TicksAt(_cluster.Now));
         IsUp = true;
         _applied = raft.AppliedIndex;
+        _conduct = new Conduct(raft);
         _cluster.Trace?.Started(raft);
         Checks.Started(raft, default, () => HoldsLease);
         if (!raft.IsBlank)

@@ -13,11 +13,12 @@ internal static class Duties
 {
     private const long Timeout = CoreSettings.ElectionTimeoutTicks;
 
-    public static void Step(Raft raft, long now, in Input input, Effects effects, OpenCalls calls)
+    public static void Step(Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct)
     {
         var before = Standing.Of(raft);
         var round = raft.Rounds.Last;
         var messages = effects.Messages.Count;
+        var reads = effects.Reads.Count;
         var deadline = raft.ElectionDeadline;
         var wasLate = now > raft.Now && now - raft.NextDeadline >= Timeout / 2;
         var mayWrite = input.Kind == InputKind.Propose && MayWrite(raft);
@@ -27,6 +28,7 @@ internal static class Duties
         raft.Step(now, input, effects);
         var hasBeaten = input.Kind == InputKind.TimePassed && raft.Role == Role.Leader && raft.Rounds.Last > round;
         calls.Stepped(raft, before, input, hasBeaten);
+        conduct.Stepped(before, input, effects, messages, reads);
         Explanations.Check(raft, before, input, CollectionsMarshal.AsSpan(effects.Notices)[notices..]);
         if (hasBeaten)
             Explanations.CheckFollowers(raft);

@@ -1,0 +1,194 @@
+using System.Runtime.InteropServices;
+using RaftKv.Consensus;
+
+namespace RaftKv.Sim.Search;
+
+/// <summary>
+/// Checks that each message of one core says the truth, and that the core keeps its time-outs. A wrong refusal or hint
+/// is safe, and the next election or probe hides it.
+/// </summary>
+internal sealed class Conduct
+{
+    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
+
+    private readonly Raft _raft;
+    private readonly HashSet<(MessageKind Request, Term Term, long Number, NodeId Voter)> _answered = [];
+
+    /// <summary>For each open read, whether a lease may serve it. A repeated question may use none.</summary>
+    private readonly List<bool> _reads = [];
+    private long _heardAt;
+    private NodeId _heardFrom;
+
+    /// <summary>Call this when the core has started. It may have heard a leader just before.</summary>
+    public Conduct(Raft raft)
+    {
+        _raft = raft;
+        _heardAt = raft.Now;
+        if (raft.Configuration.Voters.Count > 1)
+            RequireWholeTimeout();
+    }
+
+    /// <summary>
+    /// Call this after a step, with the positions of its first message and its first result of a read.
+    /// </summary>
+    public void Stepped(in Standing before, in Input input, Effects effects, int firstMessage, int firstRead)
+    {
+        if (input.Kind == InputKind.Read)
+            _reads.Add(input.ByLease);
+        // Reads end in their order, unless the newest one is refused.
+        foreach (var result in CollectionsMarshal.AsSpan(effects.Reads)[firstRead..])
+            _reads.RemoveAt(result.Status == ReadStatus.Busy ? _reads.Count - 1 : 0);
+        var sent = CollectionsMarshal.AsSpan(effects.Messages)[firstMessage..];
+        for (var at = 0; at < sent.Length; at++)
+        {
+            if (!IsTrue(sent[at], input.Message, before))
+                throw Duties.Neglected(_raft, $"tell the truth in {sent[at].Message}");
+            var isHeartbeat = sent[at].Message is
+            {
+                Kind: MessageKind.AppendEntries,
+                AppendEntries.Entries.IsEmpty: true,
+            };
+            var followsAppend = at > 0 && sent[at - 1].Message.Kind == MessageKind.AppendEntries
+                && sent[at - 1].Message.To == sent[at].Message.To;
+            Require(!(isHeartbeat && followsAppend), "let its entries stand for a heartbeat");
+        }
+
+        if (input.Kind == InputKind.Message)
+            Received(input.Message, before, hasReplied: !sent.IsEmpty);
+        if (input.Kind == InputKind.SnapshotRead)
+            CheckOldestSnapshot();
+        if (before.Role == Role.Leader && _raft.Role == Role.Follower)
+            RequireWholeTimeout();
+    }
+
+    private bool IsTrue(in OutboundMessage outbound, in Message request, in Standing before)
+    {
+        var message = outbound.Message;
+        var last = (_raft.Log.LastTerm, _raft.LastIndex);
+        var mayVote = !_raft.IsBlank && request.Term >= _raft.Term;
+        var isFree = before.Term < _raft.Term || before.VotedFor == NodeId.None || before.VotedFor == request.From;
+        return message.Kind switch
+        {
+            MessageKind.PreVote or MessageKind.RequestVote => LastEntryIn(message) == last
+                && _raft.Configuration.IsVoter(message.To)
+                && !_answered.Contains((message.Kind, _raft.Term, message.Number, message.To)),
+            MessageKind.PreVoteReply => message.PreVoteReply.Granted == (mayVote && IsUpToDate(request)),
+            MessageKind.VoteReply => message.VoteReply.Granted == (mayVote && isFree && IsUpToDate(request)),
+            MessageKind.AppendEntries => message.AppendEntries.Commit == _raft.CommitIndex
+                && message.AppendEntries.TakesNoLease != _raft.Options.LeaseReads,
+            MessageKind.AppendReply when request.Term < _raft.Term => !message.AppendReply.Accepted,
+            MessageKind.AppendReply => IsRightReply(outbound, request.AppendEntries),
+            MessageKind.InstallSnapshot => IsReported(message),
+            MessageKind.ReadIndex => IsRightQuestion(message.ReadIndex),
+            _ => true,
+        };
+    }
+
+    private static (Term Term, LogIndex Index) LastEntryIn(in Message request) => request.Kind == MessageKind.PreVote
+        ? (request.PreVote.LastLogTerm, request.PreVote.LastLogIndex)
+        : (request.RequestVote.LastLogTerm, request.RequestVote.LastLogIndex);
+
+    private bool IsUpToDate(in Message request)
+    {
+        var (term, index) = LastEntryIn(request);
+        return term == _raft.Log.LastTerm ? index >= _raft.LastIndex : term > _raft.Log.LastTerm;
+    }
+
+    /// <summary>
+    /// A heartbeat must not wait for the disk. A rejection names the last entry on which the logs may agree.
+    /// </summary>
+    private bool IsRightReply(in OutboundMessage outbound, in AppendEntries append)
+    {
+        var reply = outbound.Message.AppendReply;
+        var log = _raft.Log;
+        if (append.PrevIndex < log.BaseIndex || log.Contains(append.PrevIndex, append.PrevTerm))
+        {
+            var isImmediate = append.Entries.IsEmpty && _raft.DurableHardState.Term == _raft.Term;
+            var end = append.PrevIndex + append.Entries.Length;
+            var index = isImmediate ? LogIndex.Min(end, _raft.DurableIndex) : end;
+            return reply == new AppendReply(true, index, Term.Zero, append.Round)
+                && !(isImmediate && outbound.After > 0);
+        }
+
+        var hint = LogIndex.Min(append.PrevIndex, log.LastIndex);
+        while (hint > _raft.CommitIndex && log.TermAt(hint) > append.PrevTerm)
+            hint = hint.Previous;
+        return reply == new AppendReply(false, hint, log.TermAt(hint), append.Round, _raft.IsBlank);
+    }
+
+    private bool IsReported(Message piece) => _raft.DescribeFollowers().All(follower => follower.Id != piece.To
+        || (follower.SnapshotBytesReceived == piece.InstallSnapshot.Offset
+            && follower.SnapshotBytes == piece.InstallSnapshot.TotalBytes));
+
+    private bool IsRightQuestion(ReadIndex question)
+    {
+        var isRight = question.ByLease != _reads.Contains(false);
+        CollectionsMarshal.AsSpan(_reads).Clear();
+        return isRight;
+    }
+
+    private void Received(in Message message, in Standing before, bool hasReplied)
+    {
+        var isCurrent = message.Term == _raft.Term;
+        var isOfMember = _raft.Configuration.Find(message.From) is not null;
+        switch (message.Kind)
+        {
+            case MessageKind.AppendEntries or MessageKind.InstallSnapshot when isCurrent
+                && message.From == _raft.Leader:
+                _heardAt = _raft.Now;
+                _heardFrom = message.From;
+                RequireWholeTimeout();
+                break;
+            case MessageKind.AppendEntries when !hasReplied:
+                Require(HearsLeader(before) && !_raft.IsBlank, "follow an unknown leader while it hears no other");
+                break;
+            case MessageKind.PreVote or MessageKind.RequestVote when isOfMember:
+                CheckCandidate(message, before, hasReplied);
+                break;
+            case MessageKind.PreVoteReply when isOfMember:
+                _answered.Add((MessageKind.PreVote, _raft.Term, message.Number, message.From));
+                break;
+            case MessageKind.VoteReply when isOfMember && isCurrent:
+                _answered.Add((MessageKind.RequestVote, _raft.Term, message.Number, message.From));
+                break;
+            case MessageKind.SnapshotReply when isCurrent && _raft.Role == Role.Leader && message.Number > 0:
+                var sender = message.From;
+                Require(
+                    _raft.Followers.All(each => each.Id != sender || each.AnsweredAt == _raft.Now), "note an answer");
+                break;
+        }
+    }
+
+    private bool HearsLeader(in Standing before) =>
+        _raft.Options.CheckQuorum && (before.Role == Role.Leader || _raft.Now - _heardAt < Timeout);
+
+    private void CheckCandidate(in Message request, in Standing before, bool hasReplied)
+    {
+        var isChosen = request.Kind == MessageKind.RequestVote && request.RequestVote.IsTransfer;
+        var isLeaderGone = before.Role != Role.Leader && (request.From == _heardFrom || _raft.IsReplacingLeader);
+        var mustReply = isChosen || isLeaderGone || !HearsLeader(before);
+        Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader");
+        if (_raft.VotedFor == request.From && before.VotedFor != request.From)
+            RequireWholeTimeout();
+    }
+
+    private void CheckOldestSnapshot()
+    {
+        var sent = _raft.Followers
+            .Where(
+                each => _raft.Role == Role.Leader && each.State == ReplicationState.Snapshot
+                    && _raft.Now - each.AnsweredAt < Timeout)
+            .Select(each => (long?)each.SnapshotProgress.Snapshot.Index.Value);
+        Require(
+            _raft.OldestSnapshotInTransfer?.Value == sent.Min(), "keep the entries after the snapshots that it sends");
+    }
+
+    private void RequireWholeTimeout() =>
+        Require(_raft.ElectionDeadline - _raft.Now is >= Timeout and < 2 * Timeout, "wait a whole election time-out");
+
+    private void Require(bool isDone, string duty)
+    {
+        if (!isDone)
+            throw Duties.Neglected(_raft, duty);
+    }
+}
