@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftKv.Sim;
 
 namespace RaftKv.Mutation;
 
@@ -10,20 +11,32 @@ namespace RaftKv.Mutation;
 /// </param>
 internal sealed record SeedReach(ulong Seed, UInt128 TraceHash, IReadOnlyDictionary<int, int> Differences)
 {
+    private (string Focus, bool Inspects) Kind { get; } = KindOf((SeedConfiguration)Schedule.Of(Seed).Settings);
+
     /// <summary>Reads a file with one line for each seed.</summary>
     public static SeedReach[] Read(string file) => [.. File.ReadLines(file).Select(Parse)];
 
-    /// <summary>The seeds in which a mutant acts differently most often. Equal ones keep their order.</summary>
+    /// <summary>
+    /// The seeds in which a mutant acts differently most often. The kinds of seeds have different checks, so they take
+    /// turns.
+    /// </summary>
     public static SeedReach[] Choose(IEnumerable<SeedReach> seeds, int mutant, int count) =>
     [
         .. seeds.Where(seed => seed.Differences.GetValueOrDefault(mutant) > 0)
             .OrderByDescending(seed => seed.Differences[mutant])
+            .GroupBy(seed => seed.Kind)
+            .SelectMany(kind => kind.Index())
+            .OrderBy(ranked => ranked.Index)
+            .Select(ranked => ranked.Item)
             .Take(count),
     ];
 
     /// <summary>The seed's line in such a file.</summary>
     public override string ToString() =>
         string.Join(' ', [$"{Seed}", $"{TraceHash}", .. Differences.Select(each => $"{each.Key}:{each.Value}")]);
+
+    private static (string, bool) KindOf(SeedConfiguration settings) =>
+        (ClusterScenario.Instance.FocusOf(settings), settings.Inspects);
 
     private static SeedReach Parse(string line)
     {

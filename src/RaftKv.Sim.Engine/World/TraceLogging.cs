@@ -8,8 +8,8 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
     /// <summary>The number of messages that an operator sees by default.</summary>
     public long Lines { get; private set; }
 
-    /// <summary>Occurs with the text of each such message.</summary>
-    public event Action<string>? Logged;
+    /// <summary>Occurs for each such message.</summary>
+    public event Action<LoggedLine>? Logged;
 
     public ILogger CreateLogger(string categoryName) => this;
 
@@ -27,7 +27,7 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
         if (logLevel >= LogLevel.Information)
         {
             Lines++;
-            Logged?.Invoke(formatter(state, exception));
+            Logged?.Invoke(new LoggedLine(logLevel, eventId.Name, state));
         }
 
         scheduler.Record(

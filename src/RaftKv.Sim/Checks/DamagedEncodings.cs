@@ -12,13 +12,15 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class DamagedEncodings(IDecisions choose)
 {
-    private const string Property = "a wrong message is refused";
+    public const string Property = "a wrong message is refused";
 
     public void Check(KvCommand command) => Check("a command", KvCommandCodec.Encode(command), bytes =>
     {
         try
         {
-            return KvCommandCodec.Encode(KvCommandCodec.Decode(bytes));
+            var read = KvCommandCodec.Decode(bytes);
+            read.Limits.Validate();
+            return KvCommandCodec.Encode(read);
         }
         catch (InvalidDataException)
         {
@@ -69,7 +71,8 @@ internal sealed class DamagedEncodings(IDecisions choose)
     /// <param name="what">Names the value.</param>
     /// <param name="intact">Its encoding.</param>
     /// <param name="encodeAgain">Decodes and encodes; null if the decoder refuses.</param>
-    private void Check(string what, byte[] intact, Func<byte[], byte[]?> encodeAgain)
+    /// <summary>Checks any format. The function returns null if the decoder refuses the bytes.</summary>
+    public void Check(string what, byte[] intact, Func<byte[], byte[]?> encodeAgain)
     {
         var damaged = Damage(intact);
         if (encodeAgain(damaged) is { } again && !again.AsSpan().SequenceEqual(damaged))
@@ -77,7 +80,7 @@ internal sealed class DamagedEncodings(IDecisions choose)
                 Property, $"{Convert.ToHexString(damaged)} is read as {what} {Convert.ToHexString(again)}");
     }
 
-    private byte[] Damage(byte[] bytes)
+    public byte[] Damage(byte[] bytes)
     {
         var place = choose.Choose("place", bytes.Length);
         var old = bytes[place];

@@ -24,6 +24,23 @@ internal static class MemoryCheck
             WatchLimit(server);
     }
 
+    /// <summary>
+    /// A long value leaves only a small object in memory. An Append may double the buffer of another.
+    /// </summary>
+    public static void CheckValues(KvServer server, ValueMemory? memory)
+    {
+        foreach (var entry in server.StateMachine.State.Store.InKeyOrder())
+        {
+            var bytes = entry.ResidentBytes - KvEntry.ObjectsBytes - entry.Key.Length;
+            var isRight = entry.Length >= memory?.SmallestBytes
+                ? bytes == MovableBytes.ObjectBytes
+                : bytes >= entry.Length && bytes <= 2 * (entry.Length + sizeof(long));
+            if (!isRight)
+                throw new InvariantViolationException(
+                    "a server knows its memory", $"a value of {entry.Length} bytes keeps {bytes} in memory");
+        }
+    }
+
     /// <summary>A leader that knows the whole state admits no write that takes the keys beyond their share.</summary>
     private static void WatchLimit(KvServer server)
     {

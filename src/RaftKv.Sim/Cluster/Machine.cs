@@ -32,6 +32,11 @@ internal sealed class Machine
             return true;
         };
         Host.DiskFaults.Reported = RequireExit;
+        world.Log?.Logged += line =>
+        {
+            if (world.Scheduler.Current?.Index == Host.Index && _service is not null)
+                Monitor?.Log.Check(line);
+        };
     }
 
     /// <summary>Raised on the node's loop when it has read its data.</summary>
@@ -74,6 +79,12 @@ internal sealed class Machine
 
     /// <summary>The node; null until it has read its data, and after its process has ended.</summary>
     public StoreNode? Node => _serving is var (node, loop) && !loop.IsStopped ? node : null;
+
+    /// <summary>Whether each process of the node gets a <see cref="Monitor"/>.</summary>
+    public bool IsMonitored { get; init; }
+
+    /// <summary>Follows the latest process of the node; null if nothing does.</summary>
+    public NodeMonitor? Monitor { get; private set; }
 
     /// <summary>The server of the first group.</summary>
     public KvServer? Server => Node?.Server;
@@ -234,7 +245,9 @@ internal sealed class Machine
         try
         {
             options = Configure(options);
-            platform = platform with { Network = Network(platform.Network, options) };
+            Monitor = IsMonitored ? new NodeMonitor(_world, options.Server, platform.Time, () => Server) : null;
+            var network = Network(platform.Network, options);
+            platform = platform with { Network = Monitor?.Tap(network) ?? network };
             var node = await StoreNode.StartAsync(options, platform);
             if (platform.Loop.IsStopped)
                 return;

@@ -3,6 +3,7 @@ using RaftKv.Diagnostics;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
@@ -95,8 +96,11 @@ internal sealed class ServerBeliefs
             RequireCleanUp(looks: 2);
         if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })
             CheckUsers(applying, users);
-        if (applying.Value is FirstReport or SecondReport)
-            _reports?.Check();
+        if (applying.Value is not (FirstReport or SecondReport))
+            return;
+        _reports?.Check();
+        if (_server.Group == GroupId.First && _machine.Node is { } node)
+            MemoryCheck.CheckValues(_server, node.Options.KeyValue.ValueMemory);
     }
 
     /// <summary>The next start tells a torn write from damage only if new batches were written over zeros.</summary>

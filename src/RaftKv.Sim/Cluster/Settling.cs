@@ -60,6 +60,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
             .SelectMany(cluster.ServersOf).Select(server => ServerReports.ProblemAtRest(server, cluster))
             .FirstOrDefault(found => found is not null));
         Require(ServerBeliefs.Truth, limit, "the last client has ended", DisagreementOnLife);
+        Require(ServerBeliefs.Truth, limit, "the last client has ended", () => Enumerable
+            .Range(0, cluster.Machines.Count).Select(host => PeerBeliefs.ProblemAtRest(cluster, host))
+            .FirstOrDefault(found => found is not null));
     }
 
     /// <summary>A cluster that an older release has begun may have no life yet.</summary>

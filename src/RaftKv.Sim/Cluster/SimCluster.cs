@@ -124,6 +124,7 @@ internal sealed class SimCluster
         {
             Protocol = _configuration.Operator?.FirstProtocol
                 ?? (isOlder ? ProtocolVersions.WithTraces : ProtocolVersions.Supported.Newest),
+            IsMonitored = _configuration.Inspects,
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;

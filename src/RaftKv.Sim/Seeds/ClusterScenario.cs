@@ -1,5 +1,7 @@
 using RaftKv.Diagnostics;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Parts;
+using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -28,7 +30,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses =>
-        tested is null ? ["consensus", "etcd", "operations", "operator"] : [];
+        tested is null ? ["consensus", "etcd", "operations", "operator", "parts"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -38,6 +40,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         { Operator: not null } => "operator",
         { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",
+        { DrillsParts: true } => "parts",
         _ => "consensus",
     };
 
@@ -77,11 +80,19 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     {
         try
         {
+            // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.
+            if (settings.DrillsStore)
+                new StoreDrill(run.World, settings).Run();
+            if (run.World.Failure is not null)
+                return;
             var simulation = new Simulation(run, settings, tested);
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
             if (settings.Inspects && run.World.Failure is null)
                 simulation.RunDrills();
+            Moments.Listener = null;
+            if (settings.DrillsParts)
+                PartDrills.Run(run.World, settings);
         }
         finally
         {

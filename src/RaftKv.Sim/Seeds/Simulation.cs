@@ -16,8 +16,6 @@ namespace RaftKv.Sim;
 /// </summary>
 internal sealed class Simulation
 {
-    private const int DamagedMessages = 30;
-
     private readonly ScenarioRun _run;
     private readonly SeedConfiguration _configuration;
     private readonly SimWorld _world;
@@ -62,15 +60,6 @@ internal sealed class Simulation
     /// <summary>Follows a run that has passed, and checks limits that faults would hide.</summary>
     public void RunDrills()
     {
-        if (Swarm.Often(_world.Choose, "options"))
-            OptionRanges.Check(_world);
-        var encodings = new DamagedEncodings(_world.Choose);
-        for (var tries = 0; tries < DamagedMessages; tries++)
-        {
-            encodings.CheckNumbers();
-            encodings.Check(_cluster.Current.Groups[0].Members!);
-        }
-
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
             new DamageDrill(_world, machine, machine.Server).Run();
@@ -80,8 +69,6 @@ internal sealed class Simulation
             new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
         if (_world.Failure is null)
             new OrderlyStop(_world, _cluster, _configuration).Run();
-        if (isPlain && _world.Failure is null)
-            new ConnectionDrill(_world).Run();
     }
 
     public void Run()
@@ -125,8 +112,6 @@ internal sealed class Simulation
             _operator?.RequireHealth();
         _workload.Judge();
         _settling?.RequireRest(_workload.ClerkHosts);
-        if (_configuration.DrillsStore && _world.Failure is null)
-            new StoreDrill(_world, _configuration).Run();
     }
 
     /// <summary>The time in which a repaired cluster must recover.</summary>

@@ -39,8 +39,11 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it also checks their status and metrics while they work, and ends with drills.</summary>
     public bool Inspects { get; init; }
 
-    /// <summary>Whether the run ends with requests to a store without a cluster.</summary>
+    /// <summary>Whether the run begins with requests to a store without a cluster.</summary>
     public bool DrillsStore { get; init; }
+
+    /// <summary>Whether the run ends with single parts of the product, each in surroundings of its own.</summary>
+    public bool DrillsParts { get; init; }
 
     public required ClusterFaultSettings ClusterFaults { get; init; }
     public required WorkloadSettings Workload { get; init; }

@@ -20,7 +20,8 @@ internal static class SeedKinds
         drawn = choose.Choose("kind", 100) switch
         {
             < 20 => EtcdSettings.Draw(drawn, choose),
-            < 48 => OperationSettings.Draw(drawn, choose),
+            < 44 => OperationSettings.Draw(drawn, choose),
+            < 48 => Parts(drawn),
             < 63 => OperatorSettings.Draw(drawn, choose),
             < 71 => WithLongTurns(Snapshots(Short(drawn), choose), choose),
             < 76 => ReadLeases(Short(drawn), choose),
@@ -43,6 +44,14 @@ internal static class SeedKinds
         };
         return drawn.Operator is null ? drawn : OperatorSettings.DrawClients(drawn, choose);
     }
+
+    /// <summary>The drills take the time of a usual seed, so the cluster before them runs briefly.</summary>
+    private static SeedConfiguration Parts(SeedConfiguration drawn) => Alone(drawn, nodes: 3) with
+    {
+        DrillsParts = true,
+        Faults = drawn.Faults with { Duration = drawn.ElectionTimeout * 4 },
+        Workload = drawn.Workload with { Clerks = 1 },
+    };
 
     private static SeedConfiguration WithLongTurns(SeedConfiguration drawn, IDecisions choose) =>
         choose.Choose("long turns", 3) < 2

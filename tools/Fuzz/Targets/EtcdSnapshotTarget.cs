@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
-using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
@@ -20,15 +19,8 @@ internal sealed class EtcdSnapshotTarget() : Target("etcd-snapshot")
     public override int InputsPerSeed => 2_000;
 
     /// <summary>Makes the snapshot of a store.</summary>
-    public static byte[] Export(KvStateMachine store, int pageBytes = PageBytes)
-    {
-        using var export = new SnapshotExport(
-            new KvRevisionReader(store.State), StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!,
-            new EtcdLimits { SnapshotPageBytes = pageBytes });
-        while (!export.IsComplete)
-            export.Step();
-        return [.. export.Output.SelectMany(pages => pages), .. export.Hash];
-    }
+    public static byte[] Export(KvStateMachine store, int pageBytes = PageBytes) =>
+        SnapshotImage.Export(store, pageBytes);
 
     public override long AllocationLimit(int inputBytes) => 65_536 + (64L * inputBytes);
 

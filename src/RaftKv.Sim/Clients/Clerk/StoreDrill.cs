@@ -142,6 +142,8 @@ internal sealed class StoreDrill
             Execute(_draw.OneIn(4) ? KvRequest.Compact(_store.Revision) : _draw.Request());
             page = _draw.OneIn(2) ? view.Read(mostItems: 1, mostBytes: 1_000)! : view.Read(mostItems: 3, mostBytes: 1)!;
             Require("the length of a page of a view", page.Items.Count, Math.Min(page.Items.Count, 1));
+            var visited = Math.Clamp(page.Count, page.Items.Count, _oracle.Sizes.VisitedRecords);
+            Require("the keys that it has looked at", page.Count, visited);
         }
 
         Require($"a view of {range}", CallText.Of(items), expected);

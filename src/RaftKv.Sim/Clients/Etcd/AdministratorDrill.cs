@@ -2,6 +2,7 @@ using Google.Protobuf;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
+using RaftKv.Sim.World;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
 namespace RaftKv.Sim.Etcd;
@@ -14,7 +15,7 @@ internal sealed class AdministratorDrill(EtcdClient client, SimCluster cluster)
 {
     private const string Property = "an administrator's call succeeds and is logged";
 
-    private readonly List<string> _lines = [];
+    private readonly List<LoggedLine> _lines = [];
 
     public async Task RunAsync()
     {
@@ -54,7 +55,7 @@ internal sealed class AdministratorDrill(EtcdClient client, SimCluster cluster)
         if (call.Error is { } error)
             throw new InvariantViolationException(Property, $"{call} fails with \"{error.Text}\"");
         string[] expected = [$"as {Accounts.Root}", .. words, "Ok"];
-        if (!_lines.Exists(line => expected.All(word => line.Contains(word, StringComparison.Ordinal))))
+        if (!_lines.Exists(line => expected.All(line.Says)))
             throw new InvariantViolationException(Property, $"{call} logs only: {string.Join("; ", _lines)}");
         return call.Response;
     }

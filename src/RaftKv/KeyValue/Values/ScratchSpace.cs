@@ -6,16 +6,15 @@ namespace RaftKv.KeyValue;
 /// The scratch file of a store. A place in it has a power of two of units. Two free neighbours become one place again
 /// (the buddy system, Knowlton 1965), so the file does not grow while the same amount of data changes.
 /// </summary>
-internal sealed class ScratchSpace(ValueMemory memory)
+/// <param name="memory">The memory of the node's values.</param>
+/// <param name="largestOrder">The file grows by 128 MiB by default, which take no space until written.</param>
+internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 {
     private const int UnitBits = 10;
 
-    /// <summary>The file grows by 128 MiB, which need no space on the disk before they are written.</summary>
-    private const int LargestOrder = 17;
-
     // The free places by the logarithm of their length. The first ones are used first, which keeps the file short.
     private readonly SortedSet<int>[] _free =
-        [.. Enumerable.Range(0, LargestOrder + 1).Select(_ => new SortedSet<int>())];
+        [.. Enumerable.Range(0, largestOrder + 1).Select(_ => new SortedSet<int>())];
     private IScratchFile? _file;
     private int _end;
 
@@ -45,7 +44,7 @@ internal sealed class ScratchSpace(ValueMemory memory)
     public void Free(int place, int length)
     {
         var order = OrderOf(length);
-        for (; order < LargestOrder && _free[order].Remove(place ^ (1 << order)); order++)
+        for (; order < largestOrder && _free[order].Remove(place ^ (1 << order)); order++)
             place &= ~(1 << order);
         _free[order].Add(place);
     }
@@ -66,7 +65,7 @@ internal sealed class ScratchSpace(ValueMemory memory)
     private int Allocate(int order)
     {
         var larger = order;
-        while (larger < LargestOrder && _free[larger].Count == 0)
+        while (larger < largestOrder && _free[larger].Count == 0)
             larger++;
         if (_free[larger].Count == 0)
         {

@@ -1,9 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 
-namespace RaftKv.Sim.Checks;
+namespace RaftKv.Sim.Parts;
 
 /// <summary>Sets options to an end of their range, which must pass, and just beyond it, which must be named.</summary>
 internal static class OptionRanges
@@ -44,6 +46,22 @@ internal static class OptionRanges
         var server = new KvServerOptions { ClusterId = "c", Address = "n1", Replica = replica };
         Check(world, clerk, clerk.Validate);
         Check(world, server, server.Validate);
+        var founders = new Configuration([new Member(new NodeId(1), "n2", MemberRole.Voter)]);
+        Action[] mistakes =
+        [
+            (clerk with { ClusterId = "" }).Validate, (clerk with { Endpoints = [] }).Validate,
+            (clerk with { Endpoints = [" "] }).Validate, (clerk with { Endpoints = ["n1", "n1"] }).Validate,
+            (clerk with { Reads = new() { Servers = [] } }).Validate,
+            (server with { ClusterId = " " }).Validate, (server with { Address = " " }).Validate,
+            (server with { Replica = replica with { FirstStart = FirstStart.Founds(founders) } }).Validate,
+            (server with { Replica = replica with { Raft = new() { Id = NodeId.None } } }).Validate,
+            (replica.Raft with { ClockDriftBound = 1 }).Validate,
+            (server with { KeyValue = new() { Store = (KvStoreKind)2 } }).Validate,
+            (server with { Rpc = new() { MaxBodyBytes = 1 << 20 } }).Validate,
+            (server.Node with { NodesReturn = true, Id = new NodeId(ReplicaId.Limit) }).Validate,
+        ];
+        if (Array.FindIndex(mistakes, mistake => RefusalOf(mistake) is null) is >= 0 and var accepted)
+            world.Fail("options are checked", $"mistake {accepted} gets no refusal");
     }
 
     /// <summary>Tries a third of the numbers in a record of options, and in the records that it contains.</summary>

@@ -4,11 +4,11 @@ using RaftKv.Rpc;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Faults;
+namespace RaftKv.Sim.Parts;
 
 /// <summary>
 /// Holds a server to the limits in <see cref="RpcOptions"/>: it must close the right connection, neither early nor
-/// late. The drill first stops all other hosts, so that its waits cost no heartbeats.
+/// late.
 /// </summary>
 internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
 {
@@ -22,8 +22,6 @@ internal sealed class ConnectionDrill(SimWorld world) : IConnectionHandler
 
     public void Run()
     {
-        foreach (var host in world.Nodes)
-            host.Crash(isPowerLoss: false);
         // All clients share the room for two of the largest messages.
         var options = new RpcOptions { MaxConnections = 3, MaxBodyBytes = 8000, MaxBufferedBytes = 1 };
         var stall = TimeSpan.FromSeconds(2);

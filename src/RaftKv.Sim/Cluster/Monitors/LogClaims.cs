@@ -1,0 +1,88 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Server;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim;
+
+/// <summary>Requires that each line in a node's log is true and needed, and that no important one is missing.</summary>
+internal sealed class LogClaims(NodeMonitor monitor)
+{
+    private readonly HashSet<SnapshotId> _snapshots = [];
+    private (Role Role, Term Term, NodeId Leader) _role;
+    private long? _fullAt;
+    private bool _hasSaidWhy;
+    private bool _hasSaidRemoved;
+
+    public void Check(LoggedLine line)
+    {
+        if (line.Event == "LogCall")
+            monitor.Administration.Audited(line);
+        var isOfFirstGroup = line["Node"] is string node && !node.Contains(' ', StringComparison.Ordinal);
+        if (!(isOfFirstGroup ? IsRightForReplica(line) : IsRightForNode(line)))
+            monitor.Fail($"has no reason to log: {line}");
+    }
+
+    /// <summary>Says what the log of a node at rest lacks; null if there is nothing.</summary>
+    public string? Omission(KvServer server)
+    {
+        var raft = server.Replica.Raft;
+        if (raft.Leader != NodeId.None && _role != (raft.Role, raft.Term, raft.Leader))
+            return $"has last logged {_role}, but follows {raft.Leader} in term {raft.Term}";
+        if (raft.IsRemoved && !_hasSaidRemoved)
+            return "has not logged its removal";
+        return _snapshots.Count > 0 && raft.Snapshot.Index > _snapshots.Max(snapshot => snapshot.Index)
+            ? $"has not logged snapshot {raft.Snapshot}"
+            : null;
+    }
+
+    private bool IsRightForNode(LoggedLine line) => line.Event switch
+    {
+        "Closed" or "ClosedAgain" => line["Others"] is null or > 0L && !Equals(line["Reason"], line["Address"]),
+        "LogSkipped" => line["Count"] is > 0L,
+        "LogFull" or "LogRefusal" => monitor.Server?.Node.GroupCount != 1 || IsFirstInMinute(),
+        "OtherShards" => line["Wanted"] is > 0 && !Equals(line["Wanted"], line["Stored"]),
+        "Converted" or "TooLarge" => false,
+        _ => true,
+    };
+
+    private bool IsRightForReplica(LoggedLine line)
+    {
+        switch (line.Event)
+        {
+            case nameof(ReplicaLog.RoleChanged):
+                var before = _role;
+                _role = ((Role)line["Role"]!, (Term)line["Term"]!, (NodeId)line["Leader"]!);
+                var isExplained = before.Role != Role.Leader || _hasSaidWhy;
+                _hasSaidWhy = false;
+                return _role != before && isExplained;
+            case nameof(ReplicaLog.Noticed):
+                _hasSaidWhy |= line.Says("steps down");
+                return IsRightNotice(line);
+            case nameof(ReplicaLog.Removed):
+                _hasSaidRemoved = true;
+                return monitor.Server?.Replica.Raft.IsRemoved != false;
+            case nameof(ReplicaLog.SnapshotSaved) or nameof(ReplicaLog.SnapshotRestored):
+                _snapshots.Add((SnapshotId)line["Snapshot"]!);
+                return line["Bytes"] is null or > 0L;
+            default:
+                return true;
+        }
+    }
+
+    private bool IsRightNotice(LoggedLine line)
+    {
+        var rate = monitor.Options.Replica.Raft.SnapshotBytesPerSecond;
+        var isTrouble = line.Says("lost data") || (line.Says(" ms") && !line.Says("looks for a new leader"));
+        return isTrouble == (line.Level == LogLevel.Warning)
+            && !line.Says($" {NodeId.None}:")
+            && (!line.Says("sends a snapshot") || line.Says($"{rate} bytes/s") == rate > 0);
+    }
+
+    private bool IsFirstInMinute()
+    {
+        var isFirst = _fullAt is not { } last || monitor.Time.GetElapsedTime(last) >= TimeSpan.FromMinutes(1);
+        _fullAt = monitor.Time.GetTimestamp();
+        return isFirst;
+    }
+}

@@ -1,0 +1,53 @@
+using Google.Protobuf;
+using RaftKv.Etcd;
+using RaftKv.Etcd.Calls;
+using RaftKv.Sim.Etcd;
+
+namespace RaftKv.Sim.Parts;
+
+/// <summary>A call of the etcd API without a network.</summary>
+internal sealed class LabCall : Call
+{
+    private readonly Handoff<IMessage> _requests = new(int.MaxValue);
+    private readonly Login? _login;
+
+    public LabCall(
+        EtcdServices member, IMessage request, Login? login, bool requiresLeader = false, string? path = null)
+    {
+        _login = login;
+        RequiresLeader = requiresLeader;
+        Send(request);
+        End = member.RunAsync(path ?? MethodPaths.Of(request), this);
+    }
+
+    /// <summary>Completes with the failure, if there is one.</summary>
+    public Task<EtcdException?> End { get; }
+
+    public List<IMessage> Responses { get; } = [];
+
+    /// <summary>Whether the client has stopped reading.</summary>
+    public bool IsStalled { get; set; }
+
+    public override string? Token => _login?.Token;
+
+    public override string? CertificateName => _login?.User;
+
+    public override bool RequiresLeader { get; }
+
+    public void Send(IMessage request) => _ = _requests.AddAsync(request, default).AsTask();
+
+    public override void Write(IMessage response) => Responses.Add(response);
+
+    public override async ValueTask FlushAsync()
+    {
+        if (IsStalled)
+            await new RaftKv.Etcd.Calls.Signal().WaitAsync(Cancellation);
+    }
+
+    protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
+    {
+        while (_requests.Count == 0)
+            await _requests.Added.WaitAsync(Cancellation);
+        return parser.ParseFrom(_requests.Take().ToByteArray());
+    }
+}

@@ -1,0 +1,55 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+
+namespace RaftKv.Sim.Parts;
+
+/// <summary>
+/// Gives a cluster of three any mix of troubles. Each page must fail exactly the checks that they explain.
+/// </summary>
+internal sealed class HealthPages(Rig rig, LabCluster cluster)
+{
+    public async Task CheckAsync()
+    {
+        var server = cluster.Follower;
+        var health = server.Node.Health;
+        var probe = new HealthProbe(rig.Platform.Loop, rig.Platform.Time);
+        Require(await probe.ReadyAsync(), "start");
+        probe.Health = health;
+
+        KvAlarmKind[] alarms = [.. Enum.GetValues<KvAlarmKind>().Where(_ => rig.OneIn(2))];
+        foreach (var alarm in alarms.SelectMany(kind => cluster.Founders.Members, (kind, member) => (kind, member.Id)))
+            await cluster.Leader.RaiseAsync(alarm.kind, alarm.Id);
+        await cluster.SettleAsync();
+        var hasWrongAddress = rig.OneIn(2);
+        var last = cluster.Founders.Members[^1];
+        var address = hasWrongAddress ? "elsewhere" : last.Address.ToUpperInvariant();
+        health.Configured = [last with { Address = address }, last with { Id = new NodeId(9) }];
+        var isAlone = rig.OneIn(2);
+        if (isAlone)
+        {
+            cluster.Servers.FindAll(other => other != server).ForEach(other => other.Dispose());
+            await rig.SleepAsync(LabCluster.ElectionTimeout * 3);
+        }
+
+        string[] faults = isAlone && hasWrongAddress ? ["address"] : [];
+        string[] failures = isAlone ? [.. faults, "linearizable_read"] : [];
+        string[] raised = [.. alarms.Select(kind => $"{kind}".ToUpperInvariant())];
+        string[] corruption = alarms.Contains(KvAlarmKind.Corrupt) ? ["data_corruption"] : [];
+        rig.Equal("the number of faults", health.Faults.Count, faults.Length + alarms.Length);
+        Require(await probe.LiveAsync());
+        Require(await probe.ReadyPageAsync(""), [.. failures, .. corruption]);
+        Require(await probe.HealthPageAsync("?serializable=true"), raised);
+        Require(await probe.HealthPageAsync("?a=b&exclude=NOSPACE"), [.. failures, .. raised.Except(["NOSPACE"])]);
+    }
+
+    private void Require(HealthReport report, params string[] failures)
+    {
+        var failed = report.Results.Where(result => result.Problem is not null).ToList();
+        rig.Equal("the failed checks", string.Join(' ', failed.Select(each => each.Check)), string.Join(' ', failures));
+        rig.Equal("the status of a page", report.HttpStatus, failures.Length == 0 ? 200 : 503);
+        rig.Says("the page", report.ToJson(), $"\"reason\":\"{failed.FirstOrDefault().Failure ?? "\""}");
+        rig.Require(
+            !report.ToText().Contains($"{GroupId.First}", StringComparison.Ordinal), "a page names the only group");
+    }
+}

@@ -1,0 +1,81 @@
+using RaftKv.Diagnostics;
+using RaftKv.Platform;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Parts;
+
+/// <summary>The host on which one drill runs, with its choices, its log and the property that it checks.</summary>
+internal sealed class Rig(SimWorld world, SimNode host, string property)
+{
+    /// <summary>Enough for the messages and flushes of one step, and far less than any time-out.</summary>
+    public static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
+
+    public SimWorld World => world;
+
+    public SimNode Host => host;
+
+    public NodePlatform Platform => host.Platform!;
+
+    public TimeSpan Now => world.Now;
+
+    /// <summary>What was logged since the drill began, or since it has cleared this list.</summary>
+    public List<LoggedLine> Lines { get; } = [];
+
+    public static TimeSpan Ms(long milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
+
+    public static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    public int Below(int count) => world.Choose.Choose("drill", count);
+
+    public bool OneIn(int count) => Below(count) == 0;
+
+    public T Any<T>(params ReadOnlySpan<T> values) => values[Below(values.Length)];
+
+    public Task SleepAsync(TimeSpan time) => Task.Delay(time, Platform.Time);
+
+    /// <summary>Waits for a condition that must become true within a time.</summary>
+    public async Task UntilAsync(string what, Func<bool> condition, TimeSpan limit)
+    {
+        const int Looks = 20;
+        for (var looks = 0; looks < Looks && !condition(); looks++)
+            await SleepAsync(limit / Looks);
+        Require(condition(), $"{what} takes more than {Seconds.Duration(limit)}");
+    }
+
+    public void Require(bool holds, string problem)
+    {
+        if (!holds)
+            throw new InvariantViolationException(property, problem);
+    }
+
+    public void Equal(string what, object? found, object? expected)
+    {
+        if (!Equals(found, expected))
+            Require(false, $"{what} is '{found}', but must be '{expected}'");
+    }
+
+    public void Between<T>(string what, T found, T least, T most)
+        where T : IComparable<T>
+    {
+        if (found.CompareTo(least) < 0 || found.CompareTo(most) > 0)
+            Require(false, $"{what} is {found}, but must be {least} to {most}");
+    }
+
+    public void Says(string what, string? text, string words) =>
+        Require(text?.Contains(words, StringComparison.Ordinal) == true, $"{what} lacks '{words}': {text}");
+
+    /// <summary>Runs an action that may fail.</summary>
+    /// <returns>Its exception; null if it succeeds.</returns>
+    public static async Task<Exception?> FailureOfAsync(Func<Task> action)
+    {
+        try
+        {
+            await action();
+            return null;
+        }
+        catch (Exception failure) when (failure is not InvariantViolationException)
+        {
+            return failure;
+        }
+    }
+}
