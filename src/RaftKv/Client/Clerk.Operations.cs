@@ -151,6 +151,8 @@ public sealed partial class Clerk
         KvScan range, long fromRevision, TimeSpan wait, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(fromRevision, 1);
+        if (wait == Timeout.InfiniteTimeSpan)
+            wait = TimeSpan.MaxValue;
         return AskAsync(
             KvRequest.Watch(range, fromRevision, wait), static result => result.Events!, cancellationToken);
     }

@@ -40,7 +40,12 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     {
         options.Validate();
         _platform = options.Time is { } time ? platform with { Time = time } : platform;
-        _options = options = options with { Trust = options.Trust ?? new EndpointTrust(options.Endpoints) };
+        _options = options = options with
+        {
+            Trust = options.Trust ?? new EndpointTrust(options.Endpoints),
+            AttemptTimeout = Deadline.Bounded(options.AttemptTimeout),
+            OperationTimeout = Deadline.Bounded(options.OperationTimeout),
+        };
         _loop = new ClerkLoop(_platform);
         _store = new GroupClient(_platform, options, address => open(_platform, address, options));
         _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));

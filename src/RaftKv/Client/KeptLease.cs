@@ -18,7 +18,7 @@ internal sealed class KeptLease
 
     private KeptLease(Clerk clerk, KvLease lease, long asked)
     {
-        (_clerk, _time, _ttl, Id) = (clerk, clerk.Time, lease.Ttl, lease.Id);
+        (_clerk, _time, _ttl, Id) = (clerk, clerk.Time, Deadline.Bounded(lease.Ttl), lease.Id);
         _stop = CancellationTokenSource.CreateLinkedTokenSource(clerk.Closing);
         _timer = _time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Extend(asked);

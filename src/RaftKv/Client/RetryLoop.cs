@@ -45,7 +45,7 @@ internal sealed class RetryLoop : IDisposable
     public OperationBudget NewBudget(ClerkOperation operation, CancellationToken stop)
     {
         // A server may keep a watch waiting, which says nothing about the server.
-        var wait = operation.Kind == KvOperation.Watch ? operation.Request.Time : TimeSpan.Zero;
+        var wait = operation.Kind == KvOperation.Watch ? Deadline.Bounded(operation.Request.Time) : TimeSpan.Zero;
         var timeout = operation.Timeout ?? _options.OperationTimeout;
         if (timeout != Timeout.InfiniteTimeSpan)
             timeout += wait;

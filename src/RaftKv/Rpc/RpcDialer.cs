@@ -47,9 +47,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _logger = platform.Logging.CreateLogger<RpcDialer>();
         _backoff = new Backoff(options.MinBackoff, options.MaxBackoff, platform.Entropy);
         _retryAt = platform.Time.GetTimestamp();
-        _attempts = new ConnectAttempts(platform, address, options.ConnectTimeout, OnAttemptEnded);
+        var timeout = Deadline.Bounded(options.ConnectTimeout);
+        _attempts = new ConnectAttempts(platform, address, timeout, OnAttemptEnded);
         _welcomeTimer = platform.Time.CreateIdleTimer(OnNoWelcome);
-        _welcomeTimeout = new GrowingTimeout(options.ConnectTimeout);
+        _welcomeTimeout = new GrowingTimeout(timeout);
     }
 
     /// <summary>Whether the peer has welcomed this connection.</summary>
