@@ -77,8 +77,10 @@ public sealed partial class Raft
     /// </summary>
     private void AskForVotes()
     {
+        // After a whole turn, the repetition would meet the next candidate's first request, and split the vote.
+        var halfTurn = Math.Max(1, CandidateTicks / 2);
         _repeatVoteRequestsAt = _now
-            + (IsReplacingLeader && Role == Role.PreCandidate ? CandidateTicks : _options.HeartbeatInterval.Ticks);
+            + (IsReplacingLeader && Role == Role.PreCandidate ? halfTurn : _options.HeartbeatInterval.Ticks);
         var after = Gate();
         foreach (var voter in _followers)
         {

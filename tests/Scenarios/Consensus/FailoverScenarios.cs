@@ -22,6 +22,21 @@ public sealed class FailoverScenarios
     }
 
     [Fact]
+    public void The_first_follower_asks_again_before_the_turn_of_one_that_has_noticed_later()
+    {
+        var cluster = LedByFirst(3);
+        cluster.Isolate(1);
+        cluster[2].Step(Input.Gone(Id(1)), Input.TimePassed);
+        cluster.Run();
+        cluster[3].Step(Input.Gone(Id(1)));
+
+        // The turn of the third server comes after a sixth of the interval.
+        cluster.Pass(cluster[3].Options.HeartbeatInterval / 7);
+
+        Assert.Equal((Role.Leader, new Term(2)), (cluster[2].Raft.Role, cluster[2].Raft.Term));
+    }
+
+    [Fact]
     public void The_next_follower_takes_over_if_the_first_one_lacks_an_entry()
     {
         var cluster = LedByFirst(3);
