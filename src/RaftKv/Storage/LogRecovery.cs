@@ -185,13 +185,19 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         {
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
                 throw new CorruptStorageException(name, _offset, reason);
+            // If the next flush fails, the cache hides the tail from a later start. The rest of a header tells it.
+            var headerEnd = Math.Min((int)_offset + BatchHeader.Bytes, bytes.Length);
+            if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
+                file.Write(_offset, new byte[] { 1 });
             bytes.Span[(int)_offset..end].Clear();
             // Clear the end of the header first. If the cut fails half way, the rest must still look like a torn write
             // and not like a complete but damaged header.
             var mark = (int)_offset + BatchHeader.Bytes - 1;
-            if (end > mark)
+            var mayBeHidden = end <= mark;
+            var tailEnd = mayBeHidden ? bytes.Length : end;
+            if (tailEnd > mark)
             {
-                file.Write(mark, bytes[mark..end]);
+                file.Write(mark, bytes[mark..tailEnd]);
                 await file.FlushAsync();
             }
         }

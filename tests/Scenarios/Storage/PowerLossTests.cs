@@ -41,6 +41,26 @@ public sealed class PowerLossTests
     }
 
     [Fact]
+    public void Recovery_clears_a_torn_tail_again_after_a_failed_flush()
+    {
+        var bench = NewBench();
+        Assert.True(bench.Live(() => bench.OpenAsync()));
+        var log = bench.Volume.Files[SegmentHeader.FileName(1)];
+        // A power loss has kept only a late sector of the last batch.
+        var rest = log.Length - 1;
+        log.Write(rest, [7]);
+        log.Flush();
+
+        bench.Live(() => bench.OpenAsync(), operations: 0, then: () => bench.Volume.Faults.NextFlushFails = true);
+        Assert.False(bench.Volume.Faults.NextFlushFails);
+        Assert.True(bench.Live(() => bench.OpenAsync()));
+
+        var durable = new byte[1];
+        log.AfterPowerLoss(new EveryChoice()).Read(rest, durable);
+        Assert.Equal(0, durable[0]);
+    }
+
+    [Fact]
     public void A_missing_newest_segment_is_detected_if_data_is_lost()
     {
         var refused = 0;
