@@ -105,7 +105,7 @@ internal sealed class ShardRouter(
         {
             Group = ShardMap.GroupOf(options.Group, shard),
             Endpoints = ServersOf(shard),
-            Observer = new ShardObserver(this, options.Observer),
+            RoundFailed = AskForMap,
         };
         own.Validate();
         return new GroupClient(platform, own, address => _connections.To(address, own.Group));
@@ -136,31 +136,5 @@ internal sealed class ShardRouter(
         }
 
         _isAskingForMap = false;
-    }
-
-    /// <summary>Observes the client of a shard. The Clerk reports beginnings and ends itself.</summary>
-    private sealed class ShardObserver(ShardRouter router, IClerkObserver? observer) : IClerkObserver
-    {
-        public void Retrying(ClerkOperation operation, string problems)
-        {
-            observer?.Retrying(operation, problems);
-            router.AskForMap();
-        }
-
-        public void Invoked(ClerkOperation operation)
-        {
-        }
-
-        public void Completed(ClerkOperation operation, in KvResult result)
-        {
-        }
-
-        public void Failed(ClerkOperation operation, string reason)
-        {
-        }
-
-        public void Unknown(ClerkOperation operation, string reason)
-        {
-        }
     }
 }
