@@ -126,7 +126,20 @@ internal sealed class StoreDrill
             _damage.Check(_log[^1]);
         Require("the version of a command", bytes[0], StoredFormats.VersionOf(request));
         Require("the hash of the copy", _copy.StateHash, _store.StateHash);
+        CheckState();
         return result;
+    }
+
+    /// <summary>A later write would often heal a wrong value or a wrong list of keys before anybody reads it.</summary>
+    private void CheckState()
+    {
+        if (!_store.HasHistory)
+            return;
+        Require("the hash", _store.StateHash, StoredFormats.HashOf(_oracle.Present, _store.SessionsHash));
+        var leases = _store.State.Leases;
+        var leased = _store.State.Store.InKeyOrder().Count(entry => entry.Lease != 0);
+        var listed = leases.All.Sum(lease => leases.Read(lease.Id, _store.TimeMs)[0].Keys.Count);
+        Require("the number of keys that the leases list", listed, leased);
     }
 
     /// <summary>A view must keep its keys through later writes and compactions.</summary>
@@ -152,7 +165,6 @@ internal sealed class StoreDrill
     /// <summary>Takes a snapshot while writes go on, and restores the copy from it.</summary>
     private void Snapshot()
     {
-        Require("the hash", _store.StateHash, StoredFormats.HashOf(_oracle.Present, _store.SessionsHash));
         var commands = _log.Count;
         var historyEnd = _store.History.End;
         var bytes = new ArrayBufferWriter<byte>();
