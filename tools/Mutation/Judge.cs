@@ -73,8 +73,8 @@ internal static class Judge
         foreach (var mutant in mutants)
         {
             var seeds = SeedReach.Choose(all, mutant, runs);
-            // Code that fills a static cache runs only once, so it needs a process of its own.
-            var mayBeCached = seeds.Length == 1;
+            // Code that fills a static cache runs in very few seeds, and it needs a process of its own.
+            var mayBeCached = seeds.Length is > 0 and <= 3;
             if (mayBeCached && !isFresh)
                 return NeedsNewProcess;
             isFresh = false;

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class DamagedEncodings(IDecisions choose)
 {
-    public const string Property = "a wrong message is refused";
+    private const string Property = "a wrong message is refused";
 
     public void Check(KvCommand command) => Check("a command", KvCommandCodec.Encode(command), bytes =>
     {

@@ -1,4 +1,3 @@
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Parts;
@@ -22,25 +21,25 @@ internal static class PartDrills
         foreach (var host in world.Nodes)
             host.Crash(isPowerLoss: false);
 
-        Run(world, "retries", "a Clerk retries as its options say", RetryDrill.RunAsync);
-        Run(world, "sessions", "a Clerk keeps its sessions and leases", rig => new SessionDrill(rig).RunAsync());
-        Run(world, "dialler", "a dialler keeps its limits", rig => new DiallerDrill(rig).RunAsync());
-        Run(world, "reports", ServerReports.Property, rig => new ReportDrill(rig).RunAsync());
-        Run(world, "memory", "a server knows its memory", rig => new MemoryDrill(rig).RunAsync());
-        Run(world, "chores", "a server works when it must, and only then", rig => new ChoreDrill(rig).RunAsync());
-        Run(world, "releases", "members of different releases agree", rig => new ReleaseDrill(rig).RunAsync());
-        Run(world, "leaders", "nothing waits in vain", rig => new LeaderDrill(rig).RunAsync());
-        Run(world, "space", "a server knows its memory", rig => new SpaceDrill(rig).RunAsync());
-        Run(world, "etcd", "a calm member answers as etcd does", rig => new EtcdLab(rig).RunAsync(seed));
-        Run(world, "formats", DamagedEncodings.Property, rig => new FormatDrill(rig).RunAsync());
-        Run(world, "founders", "a member founds or joins when it may", rig => new FoundingDrill(rig).RunAsync());
-        Run(world, "tools", "the operator's tools tell the truth", rig => new ToolDrill(rig).RunAsync());
-        Run(world, "objects", "a stored object comes back the same", rig => new SerializerDrill(rig).RunAsync());
-        Run(world, "groups", "the groups of a node are independent", rig => new GroupDrill(rig).RunAsync());
+        Run(world, nameof(RetryDrill), RetryDrill.RunAsync);
+        Run(world, nameof(SessionDrill), rig => new SessionDrill(rig).RunAsync());
+        Run(world, nameof(DiallerDrill), rig => new DiallerDrill(rig).RunAsync());
+        Run(world, nameof(ReportDrill), rig => new ReportDrill(rig).RunAsync());
+        Run(world, nameof(MemoryDrill), rig => new MemoryDrill(rig).RunAsync());
+        Run(world, nameof(ChoreDrill), rig => new ChoreDrill(rig).RunAsync());
+        Run(world, nameof(ReleaseDrill), rig => new ReleaseDrill(rig).RunAsync());
+        Run(world, nameof(LeaderDrill), rig => new LeaderDrill(rig).RunAsync());
+        Run(world, nameof(SpaceDrill), rig => new SpaceDrill(rig).RunAsync());
+        Run(world, nameof(EtcdLab), rig => new EtcdLab(rig).RunAsync(seed));
+        Run(world, nameof(FormatDrill), rig => new FormatDrill(rig).RunAsync());
+        Run(world, nameof(FoundingDrill), rig => new FoundingDrill(rig).RunAsync());
+        Run(world, nameof(ToolDrill), rig => new ToolDrill(rig).RunAsync());
+        Run(world, nameof(SerializerDrill), rig => new SerializerDrill(rig).RunAsync());
+        Run(world, nameof(GroupDrill), rig => new GroupDrill(rig).RunAsync());
     }
 
-    /// <summary>Runs one drill on a new host.</summary>
-    public static void Run(SimWorld world, string name, string property, Func<Rig, Task> drill)
+    /// <summary>Runs one drill on a new host, whose name tells the reader of a failure where to look.</summary>
+    public static void Run(SimWorld world, string name, Func<Rig, Task> drill)
     {
         if (world.Failure is not null)
             return;
@@ -48,10 +47,11 @@ internal static class PartDrills
         var step = TimeSpan.FromMicroseconds(50);
         host.DiskFaults.MeanLatency = step;
         world.Network.Link(host.Index, host.Index).Conditions = new() { LatencyLeast = step, JitterMean = step };
-        var rig = new Rig(world, host, property);
+        var rig = new Rig(world, host);
         var hasEnded = false;
         world.Log?.Logged += rig.Lines.Add;
         host.Start();
+        rig.Note($"all other hosts have stopped, and {name} begins");
         // It returns no task, so that an exception fails the seed.
         host.Post(async void () =>
         {
@@ -59,7 +59,7 @@ internal static class PartDrills
             hasEnded = true;
         });
         if (!world.RunUntil(() => hasEnded, _patience))
-            world.Fail(property, "the drill waits for ever");
+            world.Fail(Rig.Property, $"{name} waits for ever");
         world.Log?.Logged -= rig.Lines.Add;
         host.Crash(isPowerLoss: false);
     }

@@ -66,6 +66,7 @@ internal sealed class RetryDrill
     private async Task RunAsync()
     {
         var clerk = new Clerk(_rig.Platform, _options, (_, address, _) => Open(address));
+        _rig.Note($"a new Clerk with {_known.Count} endpoints begins a {_kind}");
         var ofAny = new ReadOptions { Servers = _options.Endpoints };
         var removal = new MembershipRequest([new(MemberChangeKind.Remove, new NodeId(2))], WhenSettled: false);
         var failure = await FailureOfAsync(() => _kind switch
@@ -111,6 +112,7 @@ internal sealed class RetryDrill
         var duration = result.Outcome == RpcOutcome.TimedOut ? call.Timeout : Shorter(call.Timeout, Ms(_rig.Any(0, 9)));
         _attempts.Add(new Attempt(call, _rig.Now, _rig.Now + duration, result));
         await _rig.SleepAsync(duration);
+        _rig.Note(_attempts[^1]);
 
         var mustAsk = _kind is Kind.Read or Kind.Write && _known.Count > 1
             && _attempts.Count == 1 && duration > (_options.AttemptTimeout / 10) + Ms(1);
@@ -172,7 +174,7 @@ internal sealed class RetryDrill
             : _kind == Kind.ReadOfAny ? endpoints[(_known.IndexOf(previous.Address) + 1) % endpoints.Count]
             : named is not null && named != previous.Address ? named
             : _known.Find(known => known == address);
-        _rig.Equal($"the server after {previous.Result}", address, expected);
+        _rig.Equal($"the server after {previous}", address, expected);
 
         var lastRound = _attempts.TakeLast(_known.Count + 1).ToList();
         if (_kind != Kind.ReadOfAny && lastRound.Count(attempt => attempt.Status is null) > _known.Count)
@@ -181,7 +183,7 @@ internal sealed class RetryDrill
         _triesLeft--;
         var pauses = stays || _triesLeft == 0;
         var longest = pauses ? _backoff : TimeSpan.Zero;
-        _rig.Between($"the pause after {previous.Result}", _rig.Now - previous.Ended, longest / 2, longest);
+        _rig.Between($"the pause after {previous}", _rig.Now - previous.Ended, longest / 2, longest);
         if (!pauses)
             return;
         _triesLeft = Round;
@@ -207,7 +209,7 @@ internal sealed class RetryDrill
             : last.Status == KvStatus.Rejected ? typeof(KvRejectedException)
             : IsRefused() ? typeof(ClerkRefusedException)
             : typeof(ClerkUnavailableException);
-        _rig.Equal($"the end of a {_kind} after {last.Result}", failure?.GetType(), expected);
+        _rig.Equal($"the end of a {_kind} after {last}", failure?.GetType(), expected);
         var isSettled = last.Status is KvStatus.Ok or KvStatus.Rejected
             || (last.Status == KvStatus.Expired && isInDoubt);
         _rig.Equal("the time of the end", _rig.Now, isSettled || IsRefused() ? last.Ended : Deadline);
@@ -232,5 +234,7 @@ internal sealed class RetryDrill
         public string Address => Call.Channel.Address;
 
         public KvStatus? Status => Result.Reply?.Status;
+
+        public override string ToString() => $"an attempt at {Address} with {(object?)Status ?? Result.Outcome}";
     }
 }

@@ -4,9 +4,11 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Parts;
 
-/// <summary>The host on which one drill runs, with its choices, its log and the property that it checks.</summary>
-internal sealed class Rig(SimWorld world, SimNode host, string property)
+/// <summary>The host on which one drill runs, with its choices and its log.</summary>
+internal sealed class Rig(SimWorld world, SimNode host)
 {
+    public const string Property = "a part keeps its rules";
+
     /// <summary>Enough for the messages and flushes of one step, and far less than any time-out.</summary>
     public static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
 
@@ -33,6 +35,9 @@ internal sealed class Rig(SimWorld world, SimNode host, string property)
 
     public Task SleepAsync(TimeSpan time) => Task.Delay(time, Platform.Time);
 
+    /// <summary>Tells the trace of a step that involves no network and no disk.</summary>
+    public void Note(object step) => world.Scheduler.Record(world.Scheduler.Current, TraceKind.Node, 0, 0, $"{step}");
+
     /// <summary>Waits for a condition that must become true within a time.</summary>
     public async Task UntilAsync(string what, Func<bool> condition, TimeSpan limit)
     {
@@ -45,7 +50,7 @@ internal sealed class Rig(SimWorld world, SimNode host, string property)
     public void Require(bool holds, string problem)
     {
         if (!holds)
-            throw new InvariantViolationException(property, problem);
+            throw new InvariantViolationException(Property, problem);
     }
 
     public void Equal(string what, object? found, object? expected)

@@ -118,6 +118,7 @@ internal sealed class SessionDrill(Rig rig)
     private async Task<RpcResult> AnswerAsync(ScriptedCall call)
     {
         var command = (KvCommand)call.Request;
+        rig.Note(command.Request);
         var result = command.Operation == KvOperation.OpenSession ? Open() : Execute(command);
         await rig.SleepAsync(Ms(command.Operation == KvOperation.Put ? 5 : 1));
         if (result.Status == KvStatus.Expired)

@@ -49,6 +49,7 @@ internal sealed class SpaceDrill(Rig rig)
             revision = (await clerk.DeleteAsync($"a{key}")).Revision;
         Recount(leader);
         await rig.SleepAsync(LabCluster.ElectionTimeout);
+        rig.Equal("the number of a follower's proposals", _cluster.Follower.Replica.Proposals.Failed, 0L);
         var oldest = leader.StateMachine.OldestRevision;
         rig.Between("the oldest revision", oldest, _hasAlarms ? 1 : 2, _hasAlarms ? 1 : revision - 1);
         await clerk.ExecuteAsync(KvRequest.Compact(revision));

@@ -99,6 +99,9 @@ internal static class PropertyText
         "damage is noticed" =>
             "A server that starts with less than it has confirmed could lose a committed write. So it checks the "
             + "checksums and the sequence of its files, and cuts off only a last batch that a crash can have torn.",
+        Parts.Rig.Property =>
+            "After the cluster has stopped, drills run single parts of the product without faults. The failing host "
+            + "has the name of the drill's class in src/RaftKv.Sim/Parts. Only the events on that host matter.",
         "nothing waits in vain" =>
             "In a calm cluster, a request takes only the time of its messages and flushes. So a server sends what is "
             + "due at once, and does not leave it to the next heartbeat or retry.",

@@ -50,6 +50,19 @@ public sealed class LongTimeTests
         Assert.Equal(long.MaxValue, Deadline.After(TimeProvider.System, TimeSpan.MaxValue));
 
     [Fact]
+    public void An_impossible_time_is_named_as_the_cause() => Run(async (_, clerk) =>
+    {
+        foreach (var time in new[] { TimeSpan.MaxValue, Timeout.InfiniteTimeSpan })
+        {
+            var refusal = await Rig.FailureOfAsync(() => clerk.HoldLeaseAsync(time).AsTask());
+            Assert.Contains("is not between 1 ms and", Assert.IsType<KvRejectedException>(refusal).Message);
+        }
+
+        var failure = await Rig.FailureOfAsync(() => clerk.ReadEventsAsync(new(), 1, TimeSpan.MinValue).AsTask());
+        Assert.Equal("wait", Assert.IsType<ArgumentOutOfRangeException>(failure).ParamName);
+    });
+
+    [Fact]
     public void A_lease_of_a_year_is_revoked_with_its_holder() => Run(async (_, clerk) =>
     {
         var lease = await clerk.HoldLeaseAsync(TimeSpan.FromDays(365));
@@ -73,7 +86,7 @@ public sealed class LongTimeTests
     private static void Run(Func<Rig, Clerk, Task> test, Func<ClerkOptions, ClerkOptions>? configure = null)
     {
         var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", "the test", async rig =>
+        PartDrills.Run(world, "host", async rig =>
         {
             var cluster = new LabCluster(rig, 1);
             await cluster.StartAsync();

@@ -12,6 +12,7 @@ namespace RaftKv.Sim.Workload;
 /// </summary>
 internal sealed class StoreDrill
 {
+    private readonly Scheduler _scheduler;
     private readonly RequestDraws _draw;
     private readonly DamagedEncodings _damage;
     private readonly StoreOracle _oracle;
@@ -27,6 +28,7 @@ internal sealed class StoreDrill
         var choose = world.Decisions.Stream(Concern.Workload, lane: int.MaxValue);
         var settings = OperationSettings.DrawDrill(seed, choose);
         var model = new CheckedStore(world, settings);
+        _scheduler = world.Scheduler;
         _draw = new RequestDraws(choose, settings, model, "d");
         _damage = new DamagedEncodings(choose);
         _oracle = model.Oracle;
@@ -41,7 +43,7 @@ internal sealed class StoreDrill
             Execute(_draw.Request());
         Apply(KvRequest.BeginHistory);
         _draw.DrawsAllKeys = _draw.OneIn(2);
-        for (var steps = 40; steps > 0; steps--)
+        for (var steps = 40; steps > 0 && _scheduler.Failure is null; steps--)
         {
             if (_draw.OneIn(16))
                 Snapshot();
@@ -110,6 +112,7 @@ internal sealed class StoreDrill
         var command = new KvCommand(request, client, new((ulong)number), new((ulong)first)) { Limits = _limits };
         _log.Add(command with { TimeMs = Math.Max(0, _store.TimeMs + _draw.Any(-1, 0, 1, 1)) });
         var index = new LogIndex(_log.Count);
+        _scheduler.Record(null, TraceKind.Node, 0, 0, $"a store without a cluster runs {CallText.Of(request)}");
         var bytes = KvCommandCodec.Encode(_log[^1]);
         var original = _store.Apply(index, bytes);
         _oracle.Applied(index, _log[^1], original);
@@ -135,7 +138,10 @@ internal sealed class StoreDrill
     {
         if (!_store.HasHistory)
             return;
-        Require("the hash", _store.StateHash, StoredFormats.HashOf(_oracle.Present, _store.SessionsHash));
+        Require(
+            "the hash of a store without a cluster",
+            _store.StateHash,
+            StoredFormats.HashOf(_oracle.Present, _store.SessionsHash));
         var leases = _store.State.Leases;
         var leased = _store.State.Store.InKeyOrder().Count(entry => entry.Lease != 0);
         var listed = leases.All.Sum(lease => leases.Read(lease.Id, _store.TimeMs)[0].Keys.Count);

@@ -28,6 +28,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         for (var calls = 0; calls < 4; calls++)
             await CallAsync(DrawChange(), Root);
         await EnableAsync();
+        await JoinRangesAsync();
         for (var calls = 0; calls < 10; calls++)
         {
             await CallAsync(rig.OneIn(2) ? DrawGrant("a") : DrawChange(), rig.OneIn(8) ? "a" : Root);
@@ -40,6 +41,19 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         var everything = new Permission { PermType = Right.Readwrite, Key = Bytes("\0"), RangeEnd = Bytes("\0") };
         await CallAsync(new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = everything }, Root);
         await ExpireTokenAsync();
+    }
+
+    /// <summary>Several permissions may cover one range together, if they leave no gap.</summary>
+    private async Task JoinRangesAsync()
+    {
+        var all = new RangeRequest { Key = Bytes("1"), RangeEnd = Bytes("5") };
+        for (var first = 1; first < 5; first++)
+        {
+            var end = first + rig.Any(0, 1, 1, 3);
+            var part = new Permission { Key = Bytes($"{first}"), RangeEnd = Bytes(end == first ? "" : $"{end}") };
+            await CallAsync(new AuthRoleGrantPermissionRequest { Name = "a", Perm = part }, Root);
+            await CallAsync(all, "a");
+        }
     }
 
     private async Task EnableAsync()
@@ -93,6 +107,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         var denial = Permissions.Refusal(_state, new Caller(user), request);
         (_state, var expected) = denial is null ? rules.Step(_state, request) : new Step(_state, denial);
         rig.Lines.Clear();
+        rig.Note($"{user} calls {CallText.Of(request)}");
         var member = lab.AnyMember;
         var answer = await lab.CallAsync(member, request, new Login(user));
         if (!expected.Matches(answer))
