@@ -50,7 +50,7 @@ internal sealed class Rig(SimWorld world, SimNode host)
     public void Require(bool holds, string problem)
     {
         if (!holds)
-            throw new InvariantViolationException(Property, problem);
+            throw new InvariantViolationException(Property, $"in {host}, {problem}");
     }
 
     public void Equal(string what, object? found, object? expected)

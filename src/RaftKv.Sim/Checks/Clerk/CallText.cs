@@ -28,6 +28,7 @@ internal static class CallText
         KvOperation.RevokeLease => "revoke",
         KvOperation.ReadLeases => "read leases",
         KvOperation.Watch => $"watch {Of(request.Range!)} from revision {request.Revision} for {Ms(request.Time)}",
+        _ when request.Transaction is null => $"{request.Operation}",
         _ => $"if ({string.Join(", ", request.Transaction!.Compares.Select(Of))}) "
             + $"then ({string.Join(", ", request.Transaction.Then.Select(Of))}) "
             + $"else ({string.Join(", ", request.Transaction.Else.Select(Of))})",

@@ -42,10 +42,12 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
 
     private void CheckAudit(string client, AdministrationRequest request, KvReply reply)
     {
-        // A client that waits repeats its request, and only the first one is logged.
-        var lines = _audit.Skip(reply.Status == KvStatus.Busy ? 0 : _linesAtLastAnswer);
+        // A client that waits repeats its request, and only the first one is logged, with the reason of that time.
+        var waits = reply.Status == KvStatus.Busy;
+        var lines = _audit.Skip(waits ? 0 : _linesAtLastAnswer);
+        var detail = waits ? "" : reply.Detail;
         _linesAtLastAnswer = _audit.Count;
-        var isLogged = lines.Any(line => line.Says($"{client}: {request}: {reply.Status} {reply.Detail}"));
+        var isLogged = lines.Any(line => line.Says($"{client}: {request}: {reply.Status} {detail}"));
         var isStep = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest
         {
             IsFirst: true,
