@@ -20,7 +20,11 @@ internal static class Succession
         // Each answer that the clients get from now on must come from the next cluster.
         foreach (var link in site.World.Network.Links)
             site.World.Network.BreakConnections(link.From, link.To);
+        var broken = site.World.Nodes.SelectMany(host => host.Connections).Where(each => each.IsHalfOpen).ToList();
         site.World.Sleep(site.ElectionTimeout / 4);
+        // The end of a connection travels like a message, and may be late.
+        if (broken.Exists(connection => connection.IsOpen))
+            site.World.Await("the end of the old connections", () => !broken.Exists(connection => connection.IsOpen));
         return version;
     }
 
