@@ -50,7 +50,10 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override string? ProblemOf(ScenarioSettings settings) =>
         SettingRanges.ProblemOf((SeedConfiguration)settings);
 
-    internal override bool IsReplayed(ulong seed) => seed % 100 == 0;
+    /// <summary>
+    /// A replay tests the simulator and not the product, so the default sweep leaves it to longer ones.
+    /// </summary>
+    internal override bool IsReplayed(ulong seed) => seed > 1000 && seed % 100 == 0;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings)
     {
