@@ -35,6 +35,7 @@ internal sealed class FormatDrill(Rig rig)
         }
 
         CheckShardMap();
+        CheckText();
         return Task.CompletedTask;
     }
 
@@ -203,6 +204,22 @@ internal sealed class FormatDrill(Rig rig)
             RecordCodec.Encode(group, write, buffer);
             return buffer.Written.ToArray();
         }
+    }
+
+    /// <summary>Only a run with a trace describes its frames.</summary>
+    private void CheckText()
+    {
+        var vote = new Message(_one, new NodeId(2), new Term(1), 1, new VoteReply(true));
+        byte[] frames =
+        [
+            .. Hello.WriteWelcome(new FrameWriter(), version: 1),
+            .. AdministrationCodec.Write(new FrameWriter(), 1, new StatusRequest()),
+            .. ReplyCodec.Write(new FrameWriter(), 2, new KvReply(KvStatus.Busy)),
+            .. ReplyCodec.WriteRejection(new FrameWriter(), 3, "why"),
+            .. MessageCodec.Write(new FrameWriter(), vote),
+        ];
+        var expected = $"HelloReply; #1 service 2; #2 Busy; #3 rejected; {vote}";
+        rig.Equal("the text of some frames", FrameText.Describe(frames), expected);
     }
 
     private void CheckShardMap()
