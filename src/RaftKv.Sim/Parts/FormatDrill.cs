@@ -104,7 +104,7 @@ internal sealed class FormatDrill(Rig rig)
 
     private void Check(IMessage message, Func<byte[], byte[]?> encodeAgain)
     {
-        // Whatever a reader accepts, it must accept again after it has passed it on.
+        // A reader that accepts a damaged message must also accept its own encoding of it.
         if (encodeAgain(_damage.Damage(message.ToByteArray())) is { } passed)
             rig.Require(encodeAgain(passed)?.SequenceEqual(passed) == true, $"{Convert.ToHexString(passed)} changes");
 

@@ -20,7 +20,7 @@ internal sealed class Rig(SimWorld world, SimNode host)
 
     public TimeSpan Now => world.Now;
 
-    /// <summary>What was logged since the drill began, or since it has cleared this list.</summary>
+    /// <summary>The lines that the product has logged since the drill began or cleared this list.</summary>
     public List<LoggedLine> Lines { get; } = [];
 
     public static TimeSpan Ms(long milliseconds) => TimeSpan.FromMilliseconds(milliseconds);

@@ -96,7 +96,7 @@ public sealed partial class Clerk
     {
         var request = KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id);
         // No message can carry such a time, so a server could only call the request malformed.
-        if (time < TimeSpan.Zero || time > KvLimits.LongestLease)
+        if (request.Time < TimeSpan.Zero || request.Time > KvLimits.LongestLease)
         {
             var refusal = KvResult.Rejected(KvLimits.Default.Problem(request)!);
             return ValueTask.FromException<KvLease>(ClerkFailures.Rejected(request, refusal));

@@ -185,7 +185,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         {
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
                 throw new CorruptStorageException(name, _offset, reason);
-            // If the next flush fails, the cache hides the tail from a later start. The rest of a header tells it.
+            // If the next flush fails, the cache hides the tail from a later start. A header byte must warn it.
             var headerEnd = Math.Min((int)_offset + BatchHeader.Bytes, bytes.Length);
             if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
                 file.Write(_offset, new byte[] { 1 });
