@@ -95,13 +95,6 @@ public sealed partial class Clerk
         TimeSpan time, long id = 0, CancellationToken cancellationToken = default)
     {
         var request = KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id);
-        // No message can carry such a time, so a server could only call the request malformed.
-        if (request.Time < TimeSpan.Zero || request.Time > KvLimits.LongestLease)
-        {
-            var refusal = KvResult.Rejected(KvLimits.Default.Problem(request)!);
-            return ValueTask.FromException<KvLease>(ClerkFailures.Rejected(request, refusal));
-        }
-
         return AskAsync(request, static result => result.Leases![0], cancellationToken);
     }
 
@@ -160,7 +153,6 @@ public sealed partial class Clerk
         ArgumentOutOfRangeException.ThrowIfLessThan(fromRevision, 1);
         if (wait == Timeout.InfiniteTimeSpan)
             wait = TimeSpan.MaxValue;
-        ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
         return AskAsync(
             KvRequest.Watch(range, fromRevision, wait), static result => result.Events!, cancellationToken);
     }

@@ -40,6 +40,16 @@ internal static class ClerkArguments
         }
     }
 
+    /// <summary>Names a time that no message can carry. A server could only call the request malformed.</summary>
+    public static string? ProblemOfTime(KvRequest request) => request.Operation switch
+    {
+        KvOperation.GrantLease when request.Time < TimeSpan.Zero || request.Time > KvLimits.LongestLease =>
+            KvLimits.Default.Problem(request),
+        // A message has whole milliseconds.
+        KvOperation.Watch when request.Time.TotalMilliseconds <= -1 => $"a wait of {request.Time} is negative",
+        _ => null,
+    };
+
     public static byte[] Bytes(string value)
     {
         ArgumentNullException.ThrowIfNull(value);

@@ -56,9 +56,16 @@ internal sealed class OperationRunner(
         Ending ending;
         try
         {
-            ending = shards.IsSharded ? default : await store.RunAsync(operation, cancellationToken);
-            if (shards.IsSharded || shards.TryLearnMap(ending.Failure))
-                ending = await shards.RunAsync(operation, cancellationToken);
+            if (ClerkArguments.ProblemOfTime(operation.Request) is { } problem)
+            {
+                ending = ClerkFailures.Rejected(operation.Request, KvResult.Rejected(problem));
+            }
+            else
+            {
+                ending = shards.IsSharded ? default : await store.RunAsync(operation, cancellationToken);
+                if (shards.IsSharded || shards.TryLearnMap(ending.Failure))
+                    ending = await shards.RunAsync(operation, cancellationToken);
+            }
         }
         catch (Exception unforeseen)
         {

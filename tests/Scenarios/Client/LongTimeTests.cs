@@ -56,10 +56,17 @@ public sealed class LongTimeTests
         {
             var refusal = await Rig.FailureOfAsync(() => clerk.HoldLeaseAsync(time).AsTask());
             Assert.Contains("is not between 1 ms and", Assert.IsType<KvRejectedException>(refusal).Message);
+            refusal = await Rig.FailureOfAsync(() => clerk.ExecuteAsync(KvRequest.GrantLease(time)).AsTask());
+            Assert.Contains("is not between 1 ms and", Assert.IsType<KvRejectedException>(refusal).Message);
         }
+    });
 
+    [Fact]
+    public void A_negative_wait_is_rejected_unless_it_rounds_to_zero() => Run(async (_, clerk) =>
+    {
+        Assert.Empty((await clerk.ReadEventsAsync(new(), 1, TimeSpan.FromMicroseconds(-900))).Changes);
         var failure = await Rig.FailureOfAsync(() => clerk.ReadEventsAsync(new(), 1, TimeSpan.MinValue).AsTask());
-        Assert.Equal("wait", Assert.IsType<ArgumentOutOfRangeException>(failure).ParamName);
+        Assert.Contains("is negative", Assert.IsType<KvRejectedException>(failure).Message);
     });
 
     [Fact]
