@@ -184,6 +184,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         string? error = null;
         switch (frame.Kind)
         {
+            // Only its call knew the format of a late response.
+            case FrameKind.Response when HasEnded(frame.Correlation):
+                break;
             case FrameKind.Response when _calls.ExpectsBytes(frame.Correlation):
                 _calls.Complete(
                     frame.Correlation, new RpcResult(RpcOutcome.Replied, null, null) { Body = frame.Body.ToArray() });
@@ -222,6 +225,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         _calls.Dispose();
         Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
     }
+
+    private bool HasEnded(ulong correlation) =>
+        correlation > 0 && correlation <= _lastCorrelation && !_calls.Contains(correlation);
 
     private static Task<RpcResult> Failed(RpcOutcome outcome, string reason) =>
         Task.FromResult(RpcResult.Failed(outcome, reason));
