@@ -26,6 +26,7 @@ internal sealed class OtherMembers : IDisposable
         (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
         _timeout = store.AttemptTimeout;
         store.Server.Node.Serve(_service, (_, request) => AnswerAsync(request));
+        store.Server.Replica.Notices.Changed += ForgetFormerAddresses;
     }
 
     /// <summary>Finds the URL of a member's etcd API.</summary>
@@ -57,6 +58,17 @@ internal sealed class OtherMembers : IDisposable
     {
         foreach (var channel in _channels.Values)
             channel.Dispose();
+    }
+
+    private void ForgetFormerAddresses()
+    {
+        var present = _store.Server.Replica.Raft.Configuration.Members.Select(member => member.Address);
+        foreach (var address in _channels.Keys.Except(present).ToArray())
+        {
+            _urls.Remove(address);
+            _channels.Remove(address, out var channel);
+            channel?.Dispose();
+        }
     }
 
     private async Task<string> AskUrlAsync(Member member) =>
