@@ -12,7 +12,20 @@ namespace RaftKv.Mutation;
 internal static partial class Difference
 {
     /// <summary>The condition for a changed expression; null if its evaluation could have an effect.</summary>
-    public static string? Of(ExpressionSyntax right, string mutated) =>
+    /// <remarks>In <c>count &gt; 0</c>, another number always differs, but the comparison rarely does.</remarks>
+    public static string? Of(ExpressionSyntax right, string mutated)
+    {
+        var whole = right;
+        while (whole.Parent is ExpressionSyntax outer && IsOperator(outer) && IsPure(outer))
+            whole = outer;
+        return Between(whole, $"{whole.ReplaceNode(right, SyntaxFactory.ParseExpression($"({mutated})"))}");
+    }
+
+    private static bool IsOperator(ExpressionSyntax expression) =>
+        expression is BinaryExpressionSyntax or ParenthesizedExpressionSyntax or PrefixUnaryExpressionSyntax
+        && !expression.DescendantNodes().OfType<VariableDesignationSyntax>().Any();
+
+    private static string? Between(ExpressionSyntax right, string mutated) =>
         IsPure(right) && IsPure(SyntaxFactory.ParseExpression(mutated))
             ? $"global::RaftKv.MutantSwitch.Differ({right}, {mutated})"
             : null;
@@ -22,7 +35,9 @@ internal static partial class Difference
     {
         IfStatementSyntax guard when IsPure(guard.Condition) => $"{guard.Condition}",
         ExpressionStatementSyntax { Expression: AssignmentExpressionSyntax { OperatorToken.Text: "=" } assignment } =>
-            Of(assignment.Left, $"{assignment.Right}"),
+            Between(assignment.Left, $"{assignment.Right}"),
+        ExpressionStatementSyntax { Expression: ConditionalAccessExpressionSyntax call } when IsPure(call.Expression) =>
+            $"{call.Expression} is not null",
         _ => null,
     };
 
