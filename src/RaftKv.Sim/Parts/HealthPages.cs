@@ -16,6 +16,7 @@ internal sealed class HealthPages(Rig rig, LabCluster cluster)
         var probe = new HealthProbe(rig.Platform.Loop, rig.Platform.Time);
         Require(await probe.ReadyAsync(), "start");
         probe.Health = health;
+        await BreakDiskAsync(probe, server);
 
         KvAlarmKind[] alarms = [.. Enum.GetValues<KvAlarmKind>().Where(_ => rig.OneIn(2))];
         foreach (var alarm in alarms.SelectMany(kind => cluster.Founders.Members, (kind, member) => (kind, member.Id)))
@@ -37,10 +38,35 @@ internal sealed class HealthPages(Rig rig, LabCluster cluster)
         string[] raised = [.. alarms.Select(kind => $"{kind}".ToUpperInvariant())];
         string[] corruption = alarms.Contains(KvAlarmKind.Corrupt) ? ["data_corruption"] : [];
         rig.Equal("the number of faults", health.Faults.Count, faults.Length + alarms.Length);
+        rig.Require(
+            !(await probe.ReadyAsync()).ToText().Contains("no data", StringComparison.Ordinal), "data is missed");
         Require(await probe.LiveAsync());
         Require(await probe.ReadyPageAsync(""), [.. failures, .. corruption]);
         Require(await probe.HealthPageAsync("?serializable=true"), raised);
         Require(await probe.HealthPageAsync("?a=b&exclude=NOSPACE"), [.. failures, .. raised.Except(["NOSPACE"])]);
+    }
+
+    /// <summary>All members share the drill's disk and loop.</summary>
+    private async Task BreakDiskAsync(HealthProbe probe, KvServer server)
+    {
+        var disk = rig.Host.DiskFaults;
+        await rig.SleepAsync(Rig.Moment);
+        disk.NextFlushFails = true;
+        Require(await probe.ReadyAsync(), "disk");
+        await rig.SleepAsync(HealthCheck.Timeout);
+        disk.FlushesHangUntilTicks = (rig.Now + (HealthCheck.Timeout * 2)).Ticks;
+        _ = cluster.Leader.ProposeAsync(LabCluster.Command(KvRequest.Get("k"))).AsTask();
+        await rig.SleepAsync(Rig.Moment);
+        Require(await probe.ReadyAsync(), "disk");
+        rig.Equal("the commit index after a check", server.Replica.Raft.CommitIndex, server.Replica.Raft.LastIndex);
+        await rig.SleepAsync(Rig.Moment);
+        Require(await probe.ReadyAsync());
+
+        var first = probe.LiveAsync();
+        rig.Host.Time.Skip(HealthCheck.Timeout);
+        Require(await probe.LiveAsync(), "loop");
+        await first;
+        await rig.SleepAsync(HealthCheck.Timeout);
     }
 
     private void Require(HealthReport report, params string[] failures)

@@ -90,6 +90,9 @@ internal sealed class LeaderDrill(Rig rig)
         var follower = _cluster.Follower;
         var found = 0;
         follower.Replica.Notices.LeaderFound += () => found++;
+        var held = new List<Task>();
+        follower.Replica.Notices.Changed +=
+            () => held.Add(follower.ExecuteAsync(LabCluster.Command(KvRequest.Get("k"))).AsTask());
         var isOrderly = rig.OneIn(2);
         var write = leader.ProposeAsync(LabCluster.Command(KvRequest.Get("k"))).AsTask();
         if (!isOrderly)
@@ -107,6 +110,7 @@ internal sealed class LeaderDrill(Rig rig)
         rig.Equal("its answer", (await reading).Status, KvStatus.Ok);
         rig.Equal("the number of leaders that were found", found, 1);
         await _cluster.SettleAsync();
+        rig.Require(held.TrueForAll(call => call.IsCompleted), "a call from the time of the failover still waits");
     }
 
     /// <summary>A server that has no leader any more must send its callers elsewhere.</summary>

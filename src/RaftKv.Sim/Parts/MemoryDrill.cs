@@ -15,6 +15,7 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
     {
         MoveValues();
         KeepHotValue();
+        EmptyStore();
         Account();
         return Task.CompletedTask;
     }
@@ -80,6 +81,36 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
         }
 
         rig.Equal("the number of reads from the disk", space.Reads, 1L);
+    }
+
+    /// <summary>A value's memory is free when no key, no history and no snapshot in progress has it.</summary>
+    private void EmptyStore()
+    {
+        var memory = new ValueMemory(1 << 20, () => this);
+        var store = LabStore.WithHistory(new KvOptions { ValueMemory = memory });
+        var all = KvRequest.DeleteRange(new KvScan { From = "a" });
+        for (var rounds = 0; rounds < 4; rounds++)
+        {
+            using var cut = rig.OneIn(2) ? store.Machine.Cut() : null;
+            for (var writes = 0; writes < 5; writes++)
+            {
+                var put = KvRequest.Put(rig.Any("a", "b"), new byte[rig.Any(1, memory.SmallestBytes)]);
+                var write = rig.Any(put, put, KvRequest.Append(put.Key, put.Value), all);
+                var refused = KvRequest.Transact(new([], [write, put with { Lease = 1 }], []));
+                store.Apply(rig.Any(write, write, refused));
+            }
+        }
+
+        store.Apply(all);
+        store.Machine.Cut().Dispose();
+        store.Apply(KvRequest.Compact(store.Apply(KvRequest.Put("z", "")).Revision));
+        store.Machine.DropCompacted();
+        rig.Equal("the memory for the values of an emptied store", memory.Bytes, 0L);
+        store.Apply(KvRequest.Put("z", new byte[memory.SmallestBytes]));
+        rig.Between("that with one value", memory.Bytes, memory.SmallestBytes, 2 * memory.SmallestBytes);
+        using (store.Machine.Cut())
+            store.Machine.Close();
+        rig.Equal("that of a closed store", memory.Bytes, 0L);
     }
 
     /// <summary>The shares are those of the manual, in percent.</summary>

@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sharding;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
@@ -39,6 +40,22 @@ internal static class OptionRanges
         _ => (1, null),
     };
 
+    /// <summary>The defaults on which a program of an earlier release may rely; null: it is free to change.</summary>
+    private static long? DefaultOf(string name) => name switch
+    {
+        "MaxKeyBytes" or "MaxPendingPerSession" or "MaxConnections" or "MaxRequestsInFlight" => 1024,
+        "MaxValueBytes" or "MaxScanBytes" or "MaxTransactionBytes" => Mebibyte,
+        "MaxBodyBytes" or "SegmentBytes" or "TrailingBytes" => 16 * Mebibyte,
+        "MaxHistoryBytes" or "SnapshotEveryBytes" or "MaxUncommittedBytes" => 64 * Mebibyte,
+        "MaxScanItems" or "TrailingEntries" => 1000,
+        "MaxSessions" or "SnapshotEveryEntries" => 10_000,
+        "MaxTransactionOperations" => 128,
+        "SessionTimeout" or "IdleTimeout" => 600_000 * Ms,
+        "AttemptTimeout" or "ConnectTimeout" => 1000 * Ms,
+        "OperationTimeout" => 30_000 * Ms,
+        _ => null,
+    };
+
     public static void Check(SimWorld world)
     {
         var clerk = new ClerkOptions { ClusterId = "c", Endpoints = ["n1"] };
@@ -57,7 +74,13 @@ internal static class OptionRanges
             (server with { Replica = replica with { Raft = new() { Id = NodeId.None } } }).Validate,
             (replica.Raft with { ClockDriftBound = 1 }).Validate,
             (server with { KeyValue = new() { Store = (KvStoreKind)2 } }).Validate,
-            (server with { Rpc = new() { MaxBodyBytes = 1 << 20 } }).Validate,
+            (server with { Rpc = new() { MaxBodyBytes = replica.Raft.MaxAppendBytes + (2 << 20) + (64 << 10) } })
+                .Validate,
+            (server with { KeyValue = new() { Limits = new() { MaxScanBytes = server.Rpc.MaxBodyBytes } } }).Validate,
+            (server.Node with { Rpc = new() { MaxBodyBytes = server.Storage.SnapshotChunkBytes } }).Validate,
+            new StorageIdentity("c", NodeId.None).Validate, new StorageIdentity("", new NodeId(1)).Validate,
+            new ShardHostOptions { Shards = 0, Replica = replica }.Validate,
+            () => _ = new KvStateMachine(new() { KeepRevisions = -1 }),
             (server.Node with { NodesReturn = true, Id = new NodeId(ReplicaId.Limit) }).Validate,
         ];
         if (Array.FindIndex(mistakes, mistake => RefusalOf(mistake) is null) is >= 0 and var accepted)
@@ -75,10 +98,12 @@ internal static class OptionRanges
                 Check(world, usual, validate);
             if (usual is not (int or long or TimeSpan) || world.Choose.Choose("option", 3) > 0)
                 continue;
+            if (DefaultOf(option.Name) is { } known && !usual.Equals(Like(usual, known)))
+                world.Fail("options are checked", $"the default of {option.Name} is {usual}");
             var (least, most) = RangeOf(options, option.Name);
             foreach (var value in new[] { least - 1, least, most, most + 1 }.OfType<long>())
             {
-                option.SetValue(options, usual switch { int => (int)value, long => value, _ => new TimeSpan(value) });
+                option.SetValue(options, Like(usual, value));
                 var refusal = RefusalOf(validate);
                 // A size in its range may still not fit into a message.
                 var isRight = value == least || value == most
@@ -91,6 +116,9 @@ internal static class OptionRanges
             option.SetValue(options, usual);
         }
     }
+
+    private static object Like(object usual, long value) =>
+        usual switch { int => (int)value, long => value, _ => new TimeSpan(value) };
 
     private static string? RefusalOf(Action validate)
     {

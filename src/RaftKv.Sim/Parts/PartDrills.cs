@@ -32,10 +32,26 @@ internal static class PartDrills
         Run(world, nameof(SpaceDrill), rig => new SpaceDrill(rig).RunAsync());
         Run(world, nameof(EtcdLab), rig => new EtcdLab(rig).RunAsync(seed));
         Run(world, nameof(FormatDrill), rig => new FormatDrill(rig).RunAsync());
+        Run(world, nameof(DecoderDrill), rig => new DecoderDrill(rig).RunAsync());
         Run(world, nameof(FoundingDrill), rig => new FoundingDrill(rig).RunAsync());
         Run(world, nameof(ToolDrill), rig => new ToolDrill(rig).RunAsync());
         Run(world, nameof(SerializerDrill), rig => new SerializerDrill(rig).RunAsync());
         Run(world, nameof(GroupDrill), rig => new GroupDrill(rig).RunAsync());
+        Run(world, nameof(LogDrill), rig => new LogDrill(rig).RunAsync());
+        Run(world, nameof(SnapshotDrill), rig => new SnapshotDrill(rig).RunAsync());
+        Run(world, nameof(HeaderDrill), rig => new HeaderDrill(rig).RunAsync());
+        Run(world, nameof(RecoveryDrill), rig => new RecoveryDrill(rig).RunAsync());
+        Run(world, nameof(ReplicaDrill), rig => new ReplicaDrill(rig).RunAsync());
+        Run(world, nameof(ShardDrill), rig => new ShardDrill(rig).RunAsync());
+        Run(world, nameof(PortDrill), rig => new PortDrill(rig).RunAsync());
+        Run(world, nameof(LimitDrill), rig => new LimitDrill(rig).RunAsync());
+        Run(world, nameof(QuotaDrill), rig => new QuotaDrill(rig).RunAsync());
+        Run(world, nameof(ServerDrill), rig => new ServerDrill(rig).RunAsync());
+        Run(world, nameof(LifeDrill), rig => new LifeDrill(rig).RunAsync());
+        Run(world, nameof(BoltDrill), rig => new BoltDrill(rig).RunAsync());
+        Run(world, nameof(ImportDrill), rig => new ImportDrill(rig).RunAsync());
+        Run(world, nameof(MemberDrill), rig => new MemberDrill(rig).RunAsync());
+        Run(world, nameof(ClassDrill), rig => new ClassDrill(rig).RunAsync());
     }
 
     /// <summary>Runs one drill on a new host, whose name tells the reader of a failure where to look.</summary>

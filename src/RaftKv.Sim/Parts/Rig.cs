@@ -69,6 +69,32 @@ internal sealed class Rig(SimWorld world, SimNode host)
     public void Says(string what, string? text, string words) =>
         Require(text?.Contains(words, StringComparison.Ordinal) == true, $"{what} lacks '{words}': {text}");
 
+    public void Same<T>(string what, IEnumerable<T> found, IEnumerable<T> expected) =>
+        Equal(what, string.Join(' ', found), string.Join(' ', expected));
+
+    /// <summary>Requires that an action fails with exactly this type, and that the message names the cause.</summary>
+    public async Task RefusesAsync<T>(string cause, Func<Task> action)
+        where T : Exception
+    {
+        var failure = await FailureOfAsync(action);
+        Require(failure?.GetType() == typeof(T), $"'{cause}' needs a {typeof(T).Name}, not '{failure?.Message}'");
+        Says("the refusal", failure!.Message, cause);
+    }
+
+    /// <inheritdoc cref="FailureOfAsync"/>
+    public static Exception? FailureOf(Action action)
+    {
+        try
+        {
+            action();
+            return null;
+        }
+        catch (Exception failure) when (failure is not InvariantViolationException)
+        {
+            return failure;
+        }
+    }
+
     /// <summary>Runs an action that may fail.</summary>
     /// <returns>Its exception; null if it succeeds.</returns>
     public static async Task<Exception?> FailureOfAsync(Func<Task> action)

@@ -33,6 +33,7 @@ internal sealed class SerializerDrill(Rig rig)
 
         rig.Require(
             _serializer.Serialize(copies, nodes.GetType()).SequenceEqual(bytes), "equal states have other bytes");
+        CheckSharing(depth: rig.Any(0, 70));
         var local = new DateTime(1, DateTimeKind.Local);
         foreach (var value in new object[] { local, new(), new int[1, 1], new Action(() => { }), (nint)1, (nuint)1 })
         {
@@ -40,6 +41,25 @@ internal sealed class SerializerDrill(Rig rig)
                 await Rig.FailureOfAsync(() => Task.FromResult(_serializer.Serialize(value, value.GetType())));
             rig.Equal($"the refusal of a {value.GetType()}", failure?.GetType(), typeof(NotSupportedException));
         }
+    }
+
+    /// <summary>Only what a program could tell from its copy is shared, however deep it lies.</summary>
+    private void CheckSharing(int depth)
+    {
+        var word = new Word("w");
+        int[] numbers = [1];
+        var value = new Layer(null, [word, word], numbers, numbers, [10, 9], null);
+        for (var layers = 0; layers < depth; layers++)
+            value = new Layer(value, [], [], [], [], null);
+        var bytes = _serializer.Serialize(value, typeof(Layer));
+        var copy = (Layer)_serializer.Deserialize(bytes, typeof(Layer))!;
+        while (copy.Inner is { } inner)
+            copy = inner;
+        rig.Require(copy is { Words: [{ Text: "w" }, _], Numbers: [1], Absent: null }, "a nested value changes");
+        rig.Require(
+            copy.Numbers == copy.Same && !ReferenceEquals(copy.Words[0], copy.Words[1]), "other objects are shared");
+        rig.Same("the stored order of a set", copy.Set, [9, 10]);
+        rig.Equal("whether a state has further lines", bytes.Contains((byte)'\n'), depth > 0);
     }
 
     private static string Describe(Node node, List<Node> all) =>
@@ -57,6 +77,9 @@ internal sealed class SerializerDrill(Rig rig)
     };
 
     private Mark DrawMark() => rig.OneIn(2) ? new Word(rig.Any("a", "b")) : new Number(rig.Any<int?>(null, 9, 10));
+
+    private sealed record Layer(
+        Layer? Inner, IReadOnlyList<Word> Words, int[] Numbers, int[] Same, HashSet<int> Set, List<int>? Absent);
 
     private abstract record Mark;
 

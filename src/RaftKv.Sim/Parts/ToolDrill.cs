@@ -84,7 +84,7 @@ internal sealed class ToolDrill(Rig rig)
     /// <summary>Without an intact file for the layout, only the data says whether a store has shards.</summary>
     private async Task DeriveLayoutAsync(NodePlatform platform)
     {
-        const int Shards = 2;
+        var shards = rig.Any(1, 2);
         var options = new LabCluster(rig, 1).OptionsOf(1);
         var hasMap = rig.OneIn(2);
         var hasKeys = rig.OneIn(2);
@@ -94,17 +94,18 @@ internal sealed class ToolDrill(Rig rig)
             await using var clerk =
                 new Clerk(platform, new ClerkOptions { ClusterId = options.ClusterId, Endpoints = [options.Address] });
             if (hasMap)
-                await clerk.PutAsync(ShardMap.Key, new ShardMap(1, [new(1, "n1")], [[1], [1]]).Encode());
+                await clerk.PutAsync(
+                    ShardMap.Key, new ShardMap(1, [new(1, "n1")], [.. Enumerable.Repeat<int[]>([1], shards)]).Encode());
             if (hasKeys)
                 await clerk.PutAsync("k", "v");
             if (hasShard)
-                await KvServer.StartAsync(server.Node, new GroupId(Shards), options.Replica, new KvOptions());
+                await KvServer.StartAsync(server.Node, new GroupId(shards), options.Replica, new KvOptions());
         }
 
         await DamageLayoutAsync(platform.Disk);
-        var wanted = rig.Any(0, Shards);
+        var wanted = rig.Any(0, shards);
         var isAmbiguous = hasMap && hasKeys && !hasShard;
-        var expected = isAmbiguous ? wanted : hasMap || (hasShard && !hasKeys) ? Shards : 0;
+        var expected = isAmbiguous ? wanted : hasMap || (hasShard && !hasKeys) ? shards : 0;
         int? found = null;
         var refusal =
             await Rig.FailureOfAsync(async () => found = await StoreLayout.OpenAsync(options, wanted, platform.Disk));

@@ -33,7 +33,7 @@ internal sealed record OperatorSettings
     /// <summary>Adds an operator to the settings of a cluster.</summary>
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
-        var shards = Pick(choose, "shards", 0, 0, 0, 2, 3);
+        var shards = Pick(choose, "shards", 0, 0, 0, 0, 1, 2, 3);
         var newest = ProtocolVersions.Supported.Newest;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.

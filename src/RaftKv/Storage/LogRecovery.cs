@@ -36,7 +36,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         // If a crash interrupted the change to the newest segment, that one is empty and the previous one is still the
         // last. If that one is missing, the replay of all segments reports it.
         _isNewestUnused = sequences is [.., var previous, var newest] && previous == newest - 1
-            && await IsUnusedAsync(newest);
+            && await ConfirmUnusedAsync(newest);
         if (!_isNewestUnused)
             return await ReplayAsync(sequences);
         var last = await ReplayAsync([.. sequences.SkipLast(1)]);
@@ -44,7 +44,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         return last;
     }
 
-    private async Task<bool> IsUnusedAsync(long sequence)
+    /// <summary>Whether a segment has no batch. If so, this makes that durable.</summary>
+    private async Task<bool> ConfirmUnusedAsync(long sequence)
     {
         using var file = await disk.OpenAsync(SegmentHeader.FileName(sequence));
         var bytes = new byte[Math.Clamp(file.Length, SegmentHeader.SectorBytes, 64 << 10)];
@@ -61,7 +62,13 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         // A damaged length may have skipped all batches. Then the segment counts as used, and reading it fails.
         var header = new byte[headerBytes];
         await file.ReadAsync(0, header);
-        return SegmentHeader.IsWhole(header);
+        if (!SegmentHeader.IsWhole(header))
+            return false;
+
+        // A power loss may undo the deletion, and bring back a torn header that only the cache has lost.
+        file.Write(headerBytes, new byte[Math.Min(BatchHeader.Bytes, file.Length - headerBytes)]);
+        await file.FlushAsync();
+        return true;
     }
 
     private async Task<SegmentWriter> ReplayAsync(IReadOnlyList<long> sequences)
@@ -176,17 +183,17 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         TailRule.ReasonToRefuse(bytes, _offset, _segmentChecksum, LastBatch + 1, LastChecksum);
 
     /// <remarks>
-    /// This rewrites the last batch. After a failed flush, the operating system may have kept the batch only in its
-    /// cache and marked it clean. Then a flush alone would not write it.
+    /// This rewrites the last batch and the place of the next header. After a failed flush, the operating system may
+    /// have kept them only in its cache and marked them clean. Then a flush alone would not write them.
     /// </remarks>
     private async Task CutTailAsync(string name, IDiskFile file, Memory<byte> bytes, int end)
     {
+        var headerEnd = Math.Min((int)_offset + BatchHeader.Bytes, bytes.Length);
         if (end > _offset)
         {
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
                 throw new CorruptStorageException(name, _offset, reason);
             // If the next flush fails, the cache hides the tail from a later start. A header byte must warn it.
-            var headerEnd = Math.Min((int)_offset + BatchHeader.Bytes, bytes.Length);
             if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
                 file.Write(_offset, new byte[] { 1 });
             bytes.Span[(int)_offset..end].Clear();
@@ -202,9 +209,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
             }
         }
 
-        var rewritten = bytes[(int)_lastBatchOffset..(int)Math.Max(end, _offset)];
-        if (!rewritten.IsEmpty)
-            file.Write(_lastBatchOffset, rewritten);
+        file.Write(_lastBatchOffset, bytes[(int)_lastBatchOffset..headerEnd]);
         await file.FlushAsync();
     }
 }

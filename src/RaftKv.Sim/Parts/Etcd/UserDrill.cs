@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Oracle;
 using static RaftKv.Sim.Parts.EtcdLab;
@@ -40,6 +41,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         await AddUserAsync(Keeper);
         var everything = new Permission { PermType = Right.Readwrite, Key = Bytes("\0"), RangeEnd = Bytes("\0") };
         await CallAsync(new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = everything }, Root);
+        await ExpireTokenAsync();
         await ExpireTokenAsync();
     }
 
@@ -120,6 +122,8 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
             $"the audit of a {request.Descriptor.Name}",
             audited.SingleOrDefault(),
             isChange ? answer.Error?.Text ?? "" : null);
+        if (isChange)
+            RequireAudit(request);
         if (!isOfKeys || request is RangeRequest || answer.Response is null)
             return;
 
@@ -127,6 +131,17 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         var own = await lab.AskAsync<RangeResponse>(member, new RangeRequest { Key = Key(), Serializable = true });
         rig.Equal("the revision after a member's own write", own.Header.Revision, _state.Keys.Revision);
         await rig.SleepAsync(Rig.Moment);
+    }
+
+    /// <summary>The line names the method, and each user and role in the request.</summary>
+    private void RequireAudit(IMessage request)
+    {
+        var line = rig.Lines.Single(each => each["Outcome"] is not null);
+        rig.Says("the audited caller", $"{line["Client"]}", "a client");
+        rig.Says("the audited call", $"{line["Request"]}", MethodPaths.Of(request).Split('/')[^1]);
+        var fields = request.Descriptor.Fields.InFieldNumberOrder();
+        foreach (var field in fields.Where(each => each.Name is "name" or "user" or "role"))
+            rig.Says("the audited call", $"{line["Request"]}", $"'{field.Accessor.GetValue(request)}'");
     }
 
     /// <summary>Each use gives a token its whole time again. The time in the token is rounded up to a second.</summary>
@@ -137,6 +152,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
             member, new AuthenticateRequest { Name = Keeper, Password = Keeper });
         var login = new Login(Keeper, Keeper, granted.Token);
         var read = new RangeRequest { Key = Key() };
+        var stream = new LabCall(member, new LeaseKeepAliveRequest(), login);
         var cut = granted.Token[..(1 + rig.Below(granted.Token.Length - 1))];
         rig.Equal(
             "the error for half a token",
@@ -148,5 +164,14 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
             var answer = await lab.CallAsync(member, read, login);
             rig.Equal("the error for an old token", answer.Error, uses > 0 ? null : EtcdError.InvalidToken);
         }
+
+        stream.Send(new LeaseKeepAliveRequest());
+        await rig.SleepAsync(Rig.Moment);
+        rig.Equal("the responses on a stream whose token has expired", stream.Responses.Count, 2);
+        var empty = await lab.CallAsync(member, new TxnRequest(), login with { Token = cut });
+        rig.Equal("the error for a wrong token where none is needed", empty.Error, EtcdError.InvalidToken);
+        await using var clerk = lab.Cluster.NewClerk();
+        await TokenSecret.ReplaceAsync(clerk, rig.Platform.Entropy, default);
+        await rig.UntilAsync("the end of a stream with its token's secret", () => stream.End.IsCompleted, Rig.Moment);
     }
 }

@@ -142,6 +142,8 @@ internal static class KvRequestCodec
         var ranges = new KvScan[Count(ref reader, "number of ranges", MinCompareBytes)];
         for (var i = 0; i < ranges.Length; i++)
             ranges[i] = ReadScan(ref reader, hasOptions: false);
+        if (Array.Exists(ranges, range => range.Limit != 0))
+            throw reader.Malformed("ranges", "have a limit");
         return ranges.Length > 0 ? ranges : null;
     }
 

@@ -1,0 +1,93 @@
+using RaftKv.Consensus;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Parts;
+
+/// <summary>Replica n1 without a node. The drill plays its peers, and this class its state machine.</summary>
+internal sealed class LabReplica(Rig rig) : IStateMachine<int>
+{
+    public const byte Unreadable = 0xFF;
+
+    public static readonly NodeId Self = new(1);
+
+    private long _messages;
+
+    public LabDisk Disk { get; } = new(rig);
+
+    public Replica<int> Replica { get; private set; } = null!;
+
+    public Raft Raft => Replica.Raft;
+
+    /// <summary>What the replica has sent since the drill cleared this list.</summary>
+    public List<Message> Sent { get; } = [];
+
+    /// <summary>No file opens before this task, so it holds up snapshots and not the log.</summary>
+    public Task Opening { get; set; } = Task.CompletedTask;
+
+    public Action? Applying { get; set; }
+
+    public long StateBytes { get; set; }
+
+    public bool CanCutChanges { get; set; }
+
+    public async Task StartAsync(int members, Func<ReplicaOptions, ReplicaOptions>? configure = null)
+    {
+        var options = new LabCluster(rig, members).OptionsOf(Self.Value).Replica;
+        var disk = new Subdirectory(Disk.Disk, Subdirectory.Root, () => Opening);
+        var storage = new StorageOptions { SegmentBytes = 32 * 1024 };
+        var stored = await Persister.OpenAsync(disk, storage, new("c", Self), options.FirstStart);
+        Replica = await ReplicaStart.RunAsync(
+            $"{Self}", configure?.Invoke(options) ?? options, stored, rig.Platform, this, new TurnMemory(),
+            (in Message message) => Sent.Add(message));
+    }
+
+    /// <summary>Lets n2 grant all votes.</summary>
+    public async Task LeadAsync()
+    {
+        await FollowAsync(new NodeId(2), new Term(1));
+        await ReceiveAsync(new Message(new NodeId(2), Self, Raft.Term, ++_messages, default(TimeoutNow)));
+        var request = Sent.Last(message => message.To.Value == 2);
+        await ReceiveAsync(new Message(request.To, Self, Raft.Term, request.Number, new VoteReply(true)));
+        rig.Equal("the role after a transfer", Raft.Role, Role.Leader);
+    }
+
+    /// <summary>Lets a leader append commands, and commit all earlier ones.</summary>
+    public Task FollowAsync(NodeId leader, Term term, params byte[][] commands)
+    {
+        var last = Raft.LastIndex;
+        var entries = commands.Select((data, place) => new LogEntry(last.Next + place, term, EntryKind.Command, data));
+        var append = new AppendEntries(last, Raft.Log.LastTerm, last, entries.ToArray(), ++_messages);
+        return ReceiveAsync(new Message(leader, Self, term, _messages, append));
+    }
+
+    /// <summary>Lets a follower accept the last message that it has got.</summary>
+    public Task AcknowledgeAsync(int follower)
+    {
+        var asked = Sent.Last(message => message.To.Value == follower);
+        var append = asked.AppendEntries;
+        var reply = new AppendReply(true, append.PrevIndex + append.Entries.Length, default, append.Round);
+        return ReceiveAsync(new Message(asked.To, Self, asked.Term, asked.Number, reply));
+    }
+
+    public Task ReceiveAsync(Message message)
+    {
+        rig.Note(message);
+        Replica.Receive(message);
+        return rig.SleepAsync(Rig.Ms(5));
+    }
+
+    public int Apply(LogIndex index, ReadOnlyMemory<byte> command)
+    {
+        Applying?.Invoke();
+        return command.Length;
+    }
+
+    public string? WhyUnreadable(ReadOnlyMemory<byte> command) => command.Span is [Unreadable] ? "unreadable" : null;
+
+    public int Query(ReadOnlyMemory<byte> query) => query.Length;
+
+    public ISnapshotCut Cut() => new PlainSnapshot();
+
+    public ISnapshotRestore BeginRestore() => new PlainSnapshot();
+}
