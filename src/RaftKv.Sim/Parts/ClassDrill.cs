@@ -80,7 +80,7 @@ internal sealed class ClassDrill(Rig rig)
         [
             (typeof(IWaits), "asynchronous"), (typeof(IGeneric), "generic"), (typeof(IByReference), "with ref"),
             (typeof(IOverloaded), "overloads"), (typeof(IStores<List<object>, int>), "argument value:"),
-            (typeof(IStores<int, (int, Random)>), "result.Item2:"), (typeof(object), "cannot store"),
+            (typeof(IStores<int, (int, Exception)>), "result.Item2:"), (typeof(object), "cannot store"),
         ];
         foreach (var (type, cause) in wrong)
             rig.Says("the refusal of a class", Rig.FailureOf(() => ReplicatedClass.ForServer(type))?.Message, cause);
