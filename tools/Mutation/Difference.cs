@@ -21,15 +21,6 @@ internal static partial class Difference
         return Between(whole, $"{whole.ReplaceNode(right, SyntaxFactory.ParseExpression($"({mutated})"))}");
     }
 
-    private static bool IsOperator(ExpressionSyntax expression) =>
-        expression is BinaryExpressionSyntax or ParenthesizedExpressionSyntax or PrefixUnaryExpressionSyntax
-        && !expression.DescendantNodes().OfType<VariableDesignationSyntax>().Any();
-
-    private static string? Between(ExpressionSyntax right, string mutated) =>
-        IsPure(right) && IsPure(SyntaxFactory.ParseExpression(mutated))
-            ? $"global::RaftKv.MutantSwitch.Differ({right}, {mutated})"
-            : null;
-
     /// <summary>The condition for a removed statement; null if it always counts as a difference.</summary>
     public static string? OfRemoved(StatementSyntax statement) => statement switch
     {
@@ -40,6 +31,15 @@ internal static partial class Difference
             $"{call.Expression} is not null",
         _ => null,
     };
+
+    private static bool IsOperator(ExpressionSyntax expression) =>
+        expression is BinaryExpressionSyntax or ParenthesizedExpressionSyntax or PrefixUnaryExpressionSyntax
+        && !expression.DescendantNodes().OfType<VariableDesignationSyntax>().Any();
+
+    private static string? Between(ExpressionSyntax right, string mutated) =>
+        IsPure(right) && IsPure(SyntaxFactory.ParseExpression(mutated))
+            ? $"global::RaftKv.MutantSwitch.Differ({right}, {mutated})"
+            : null;
 
     private static bool IsPure(ExpressionSyntax expression) => expression.DescendantNodesAndSelf().All(HasNoEffect);
 

@@ -3,13 +3,11 @@ using RaftKv.KeyValue;
 namespace RaftKv.Sim.Parts;
 
 /// <summary>Fills and empties the parts that manage memory, with sizes that the store of a seed never has.</summary>
-internal sealed class MemoryDrill(Rig rig) : IScratchFile
+internal sealed class MemoryDrill(Rig rig)
 {
     private const int Steps = 60;
 
-    /// <summary>The content of the scratch file, by the offset of each write.</summary>
-    private readonly Dictionary<long, byte[]> _file = [];
-    private int _writes;
+    private readonly LabScratchFile _file = new();
 
     public Task RunAsync()
     {
@@ -20,22 +18,9 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
         return Task.CompletedTask;
     }
 
-    public void Read(long offset, Span<byte> destination) => _file[offset].CopyTo(destination);
-
-    public void Write(long offset, ReadOnlySpan<byte> data)
-    {
-        var end = offset + data.Length;
-        foreach (var old in _file.Where(old => old.Key < end && offset < old.Key + old.Value.Length).ToList())
-            _file.Remove(old.Key);
-        _file.Add(offset, data.ToArray());
-        _writes++;
-    }
-
-    public void Dispose() => _file.Clear();
-
     private void MoveValues()
     {
-        var memory = new ValueMemory(rig.Any(1024, 6000), () => this);
+        var memory = new ValueMemory(rig.Any(1024, 6000), () => _file);
         var space = new ScratchSpace(memory, largestOrder: 3);
         var values = new List<(MovableBytes Movable, byte[] Bytes)>();
         for (var step = 0; step < Steps; step++)
@@ -57,13 +42,13 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
         }
 
         // Eight values never need more than eight of the largest places, and all free places unite again.
-        rig.Between("the number of writes", _writes, 1, Steps);
-        rig.Between("the last offset in the file", _file.Keys.Max(), 0, 8 * 4096);
+        rig.Between("the number of writes", _file.Writes, 1, Steps);
+        rig.Between("the last offset in the file", _file.Content.Keys.Max(), 0, 8 * 4096);
         values.ForEach(value => value.Movable.Drop());
         rig.Equal("the place of a value in an empty file", space.Write(new byte[8192]), 0);
         _ = new MovableBytes(space, [1], 1);
         space.Close();
-        rig.Require(memory.Bytes == 0 && _file.Count == 0, "a closed store keeps its memory or its file");
+        rig.Require(memory.Bytes == 0 && _file.Content.Count == 0, "a closed store keeps its memory or its file");
     }
 
     /// <summary>
@@ -71,7 +56,7 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
     /// </summary>
     private void KeepHotValue()
     {
-        var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => this));
+        var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => _file));
         var hot = new MovableBytes(space, [0], 1);
         for (var step = 0; step < Steps; step++)
         {
@@ -86,7 +71,7 @@ internal sealed class MemoryDrill(Rig rig) : IScratchFile
     /// <summary>A value's memory is free when no key, no history and no snapshot in progress has it.</summary>
     private void EmptyStore()
     {
-        var memory = new ValueMemory(1 << 20, () => this);
+        var memory = new ValueMemory(1 << 20, () => _file);
         var store = LabStore.WithHistory(new KvOptions { ValueMemory = memory });
         var all = KvRequest.DeleteRange(new KvScan { From = "a" });
         for (var rounds = 0; rounds < 4; rounds++)

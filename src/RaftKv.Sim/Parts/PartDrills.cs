@@ -52,6 +52,10 @@ internal static class PartDrills
         Run(world, nameof(ImportDrill), rig => new ImportDrill(rig).RunAsync());
         Run(world, nameof(MemberDrill), rig => new MemberDrill(rig).RunAsync());
         Run(world, nameof(ClassDrill), rig => new ClassDrill(rig).RunAsync());
+        Run(world, nameof(ElectionDrill), rig => new ElectionDrill(rig).RunAsync());
+        Run(world, nameof(FlowDrill), rig => new FlowDrill(rig).RunAsync());
+        Run(world, nameof(RoutingDrill), rig => new RoutingDrill(rig).RunAsync());
+        Run(world, nameof(LockDrill), rig => new LockDrill(rig).RunAsync());
     }
 
     /// <summary>Runs one drill on a new host, whose name tells the reader of a failure where to look.</summary>

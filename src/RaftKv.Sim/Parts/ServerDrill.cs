@@ -35,7 +35,7 @@ internal sealed class ServerDrill(Rig rig)
         await using var clerk = _cluster.NewClerk();
         await clerk.PutAsync("k", new byte[1024]);
         await CountEntriesAsync();
-        await ReadInTurnsAsync();
+        ReadInTurns();
         await ReplyInTurnsAsync();
         await ExpireAsync(clerk);
         await BackUpAsync(clerk);
@@ -70,7 +70,7 @@ internal sealed class ServerDrill(Rig rig)
     }
 
     /// <summary>The key and its KiB count as two keys, and a transaction as one more.</summary>
-    private async Task ReadInTurnsAsync()
+    private void ReadInTurns()
     {
         var server = _cluster.Follower;
         var scan = KvRequest.Scan(KvScan.Of("k"));

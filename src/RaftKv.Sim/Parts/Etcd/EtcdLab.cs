@@ -59,6 +59,8 @@ internal sealed class EtcdLab(Rig rig)
         await new InternalKeyDrill(rig, Cluster).RunAsync();
         await new WatchDrill(rig, this).RunAsync();
         await new RangeDrill(rig, this).RunAsync();
+        var (follower, services) = _members.Find(each => each.Server != Cluster.Leader);
+        await new LagDrill(rig, this, follower, services).RunAsync();
         await CheckStatusAsync();
         new ImageDrill(rig, Cluster.Leader.StateMachine).Run();
         await LoseLeaderAsync();

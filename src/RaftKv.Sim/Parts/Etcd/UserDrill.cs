@@ -42,6 +42,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         var everything = new Permission { PermType = Right.Readwrite, Key = Bytes("\0"), RangeEnd = Bytes("\0") };
         await CallAsync(new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = everything }, Root);
         await ExpireTokenAsync();
+        // The same must hold under the new secret.
         await ExpireTokenAsync();
     }
 

@@ -2,7 +2,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Parts;
 
-/// <summary>A disk of its own that takes no time, so a drill can interrupt work at any of its operations.</summary>
+/// <summary>A disk of its own, so that a drill can interrupt work at any of its operations.</summary>
 internal sealed class LabDisk
 {
     private readonly Rig _rig;

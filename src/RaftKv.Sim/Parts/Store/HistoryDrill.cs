@@ -34,6 +34,7 @@ internal sealed class HistoryDrill(Rig rig)
         DeleteAll();
         KeepBytes(memory);
         await KeepTimeAsync(memory);
+        DeleteInSlices(keys: rig.Any(Slice, Slice + 1, 3 * Slice));
     }
 
     /// <summary>The number of keys from one on that are needed for so many bytes, or all that are left.</summary>
@@ -68,6 +69,23 @@ internal sealed class HistoryDrill(Rig rig)
                 "the deletions in one step", Machine.ReadEvents(_all, revision, seen).Events!.Changes.Count, Slice);
         rig.Equal("the answer to a Clerk's watch", Machine.ReadEvents(_all, revision).Status, KvStatus.Rejected);
         _store.Apply(KvRequest.Compact(Machine.Revision));
+    }
+
+    /// <summary>Taking a deletion back needs as many turns again, and begins in its last one.</summary>
+    private void DeleteInSlices(int keys)
+    {
+        const long Lease = 1;
+        var deletion = KvRequest.DeleteRange(_all);
+        _store.Apply(deletion);
+        _store.Apply(KvRequest.GrantLease(Rig.Ms(1), Lease));
+        for (var key = 0; key < keys; key++)
+            _store.Apply(KvRequest.Put($"k{key}", "v") with { Lease = Lease });
+        var turns = (keys + Slice - 1) / Slice;
+        _store.Apply(KvRequest.Transact(new([], [deletion, KvRequest.Put("k", "v") with { Lease = Lease + 1 }], [])));
+        rig.Equal("the turns and keys after a refusal", (_store.Turns, Machine.KeyCount), ((2 * turns) - 1, keys));
+        _store.TimeMs += 2;
+        _store.Apply(rig.Any(deletion, KvRequest.RevokeLease(Lease), KvRequest.ExpireLeases));
+        rig.Equal("those after a deletion", (_store.Turns, Machine.KeyCount), (turns, 0));
     }
 
     /// <summary>Beyond its limit, the history shrinks to three quarters, or to its last change.</summary>

@@ -15,6 +15,9 @@ internal sealed class LabStore(KvOptions options)
 
     public long TimeMs { get; set; }
 
+    /// <summary>The number of turns that the last request has taken.</summary>
+    public int Turns { get; private set; }
+
     public static LabStore WithHistory(KvOptions options)
     {
         var store = new LabStore(options);
@@ -31,6 +34,11 @@ internal sealed class LabStore(KvOptions options)
     {
         var number = new RequestId(++_commands);
         var command = new KvCommand(request, client, number, number) { TimeMs = TimeMs, Limits = Limits };
-        return Machine.Apply(new LogIndex((long)_commands), KvCommandCodec.Encode(command));
+        var bytes = KvCommandCodec.Encode(command);
+        for (Turns = 1; ; Turns++)
+        {
+            if (((IAppliesInSlices<KvResult>)Machine).TryApply(new LogIndex((long)_commands), bytes, out var result))
+                return result;
+        }
     }
 }

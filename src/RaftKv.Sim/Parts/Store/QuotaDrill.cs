@@ -42,7 +42,7 @@ internal sealed class QuotaDrill(Rig rig)
             KeyValue = new KvOptions
             {
                 Memory = new MemoryAccount(1 << 20),
-                ValueMemory = new ValueMemory(1 << 20, () => new MemoryDrill(rig)),
+                ValueMemory = new ValueMemory(1 << 20, () => new LabScratchFile()),
                 MaxHistoryBytes = maxHistoryBytes,
             },
         };
