@@ -7,8 +7,6 @@ internal sealed class MemoryDrill(Rig rig)
 {
     private const int Steps = 60;
 
-    private readonly LabScratchFile _file = new();
-
     public Task RunAsync()
     {
         MoveValues();
@@ -20,7 +18,8 @@ internal sealed class MemoryDrill(Rig rig)
 
     private void MoveValues()
     {
-        var memory = new ValueMemory(rig.Any(1024, 6000), () => _file);
+        var file = new LabScratchFile();
+        var memory = new ValueMemory(rig.Any(1024, 6000), () => file);
         var space = new ScratchSpace(memory, largestOrder: 3);
         var values = new List<(MovableBytes Movable, byte[] Bytes)>();
         for (var step = 0; step < Steps; step++)
@@ -42,13 +41,13 @@ internal sealed class MemoryDrill(Rig rig)
         }
 
         // Eight values never need more than eight of the largest places, and all free places unite again.
-        rig.Between("the number of writes", _file.Writes, 1, Steps);
-        rig.Between("the last offset in the file", _file.Content.Keys.Max(), 0, 8 * 4096);
+        rig.Between("the number of writes", file.Writes, 1, Steps);
+        rig.Between("the last offset in the file", file.Content.Keys.Max(), 0, 8 * 4096);
         values.ForEach(value => value.Movable.Drop());
         rig.Equal("the place of a value in an empty file", space.Write(new byte[8192]), 0);
         _ = new MovableBytes(space, [1], 1);
         space.Close();
-        rig.Require(memory.Bytes == 0 && _file.Content.Count == 0, "a closed store keeps its memory or its file");
+        rig.Require(memory.Bytes == 0 && file.Content.Count == 0, "a closed store keeps its memory or its file");
     }
 
     /// <summary>
@@ -56,7 +55,7 @@ internal sealed class MemoryDrill(Rig rig)
     /// </summary>
     private void KeepHotValue()
     {
-        var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => _file));
+        var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => new LabScratchFile()));
         var hot = new MovableBytes(space, [0], 1);
         for (var step = 0; step < Steps; step++)
         {
@@ -71,7 +70,7 @@ internal sealed class MemoryDrill(Rig rig)
     /// <summary>A value's memory is free when no key, no history and no snapshot in progress has it.</summary>
     private void EmptyStore()
     {
-        var memory = new ValueMemory(1 << 20, () => _file);
+        var memory = new ValueMemory(1 << 20, () => new LabScratchFile());
         var store = LabStore.WithHistory(new KvOptions { ValueMemory = memory });
         var all = KvRequest.DeleteRange(new KvScan { From = "a" });
         for (var rounds = 0; rounds < 4; rounds++)

@@ -24,7 +24,10 @@ internal sealed class ReleaseDrill(Rig rig)
         {
             Versions = options.Replica.Raft.Id.Value == Older ? new(1, _protocol) : options.Versions,
         };
-        await _cluster.StartAsync();
+        // The older member starts first, because the history does not wait for one that the leader has never met.
+        for (var id = Older; id > 0; id--)
+            await _cluster.StartAsync(id);
+        await _cluster.SettleAsync();
         if (_cluster.Leader.Replica.Raft.Id.Value == Older)
             await _cluster.Leader.Replica.TransferAsync();
         while (true)

@@ -2,7 +2,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Parts;
 
