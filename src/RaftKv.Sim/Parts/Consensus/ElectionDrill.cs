@@ -79,7 +79,7 @@ internal sealed class ElectionDrill(Rig rig)
         rig.Equal($"the term and leader after term {named}", (core.Raft.Term, core.Raft.Leader.Value), expected);
     }
 
-    /// <summary>A disk that has been slow before gets more time. Nobody could replace a leader that n2 needs.</summary>
+    /// <summary>A disk that has been slow before gets more time. A leader stays if only one voter answers.</summary>
     private void LeaveDisk()
     {
         var core = Leader(rig, Options, 2, 3);
