@@ -54,7 +54,8 @@ internal sealed class MemberActs(Site site)
         if (members is null)
         {
             // It may have its vote already. Then its removal needs it.
-            Remove(added.Id);
+            // The address may also belong to the id of an earlier attempt, whose request has taken effect late.
+            Remove(member => member.Address == machine.Address);
             site.Settle();
             machine.Stop();
             return false;
@@ -76,12 +77,16 @@ internal sealed class MemberActs(Site site)
     }
 
     /// <summary>Removes an id from the first group, if it is there.</summary>
-    public void Remove(NodeId id) => site.Insist("client member remove", async clerk =>
+    public void Remove(NodeId id) => Remove(member => member.Id == id);
+
+    private void Remove(Func<Member, bool> isUnwanted) => site.Insist("client member remove", async clerk =>
     {
-        if ((await clerk.ChangeMembersAsync([])).Find(id) is null)
-            return;
-        var members = await SettledChange.MakeAsync(clerk, new(MemberChangeKind.Remove, id), force: false, default);
-        Promise.Placement.Require(members.Find(id) is null, $"after `member remove`, {id} is in {members}");
+        var before = await clerk.ChangeMembersAsync([]);
+        foreach (var id in before.Members.Where(isUnwanted).Select(member => member.Id))
+        {
+            var after = await SettledChange.MakeAsync(clerk, new(MemberChangeKind.Remove, id), force: false, default);
+            Promise.Placement.Require(after.Find(id) is null, $"after `member remove`, {id} is in {after}");
+        }
     });
 
     private void Move(Machine from, Machine to)

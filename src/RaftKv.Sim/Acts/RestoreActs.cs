@@ -73,8 +73,7 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
     private bool EndHistory(EtcdWorkload etcd)
     {
         var recent = backups.Saved.FindAll(backup => !_histories.ContainsKey(backup));
-        var revision = recent.Select(backup => backup.Parts[0].Part.Revision).DefaultIfEmpty().Max();
-        if (etcd.EndHistory(revision) is not { } last)
+        if (etcd.EndHistory() is not { } last)
             return false;
         recent.ForEach(backup => _histories.Add(backup, last));
         return true;

@@ -199,7 +199,7 @@ internal sealed class Site
     public void InsistOnNoProblem(string what, Func<string?> findProblem) => Insist(what, () =>
     {
         var problem = findProblem();
-        LastProblem = problem ?? "";
+        LastProblem = problem ?? LastProblem;
         return problem is null;
     });
 
@@ -362,7 +362,9 @@ internal sealed class Site
                 && !KnownCluster.ServersOf(machine).Any(server => server.Group.Value == group
                     && server.Replica is { Raft: var raft } && (raft.Id, raft.Leader) == (member.Id, leader.Id)
                     && raft.Term == leader.Term && raft.Configuration.Equals(leader.Configuration)
-                    && server.Replica.Applied >= applied))
+                    && server.Replica.Applied >= applied
+                    // Until it has an entry of a leader, a restored node votes for no other node.
+                    && raft.Log.Contains(raft.DurableIndex, leader.Term)))
                 return $"{machine.Address} does not follow the leader of group {group} on {host.Address}";
         }
 

@@ -62,6 +62,18 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
             .Count(request => request.Seconds > moved.Seconds && request.Seconds <= read.Seconds) == 3;
     });
 
+    // Other delays almost never give these situations, so each case holds only as long as its seed's trace.
+    [Theory]
+    [InlineData(11002087, "an abandoned `member add` takes effect late")]
+    [InlineData(11006397, "before a restore, only an error shows the last revision")]
+    [InlineData(11009473, "a restored node knows its leader, but has no entry of it")]
+    public void A_correct_cluster_gets_no_blame_for_its_operator(ulong seed, string situation)
+    {
+        var violation = Schedule.Of(seed).Run().Violation;
+
+        Assert.True(violation is null, $"{situation}: {violation}");
+    }
+
     private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");

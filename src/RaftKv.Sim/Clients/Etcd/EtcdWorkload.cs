@@ -100,12 +100,19 @@ internal sealed class EtcdWorkload : IWorkload
     }
 
     /// <summary>Judges the calls so far, because a restore is about to undo some of them.</summary>
-    /// <param name="revision">A revision that the judged order must reach, even if no client has seen it.</param>
     /// <returns>The end of that order; null if there is none.</returns>
-    public Instant? EndHistory(long revision)
+    public Instant? EndHistory()
     {
-        _notes.Revision = Math.Max(_notes.Revision, revision);
-        _world.Await("the watch of all keys", () => _witness.Revision >= _notes.Revision);
+        // A backup or an error can show the effect of a revision that no client has seen, so the order needs all.
+        var group = _cluster.Current.Groups[0];
+        _world.Await("the watch of all keys", () =>
+        {
+            var upToDate = _cluster.ServersOf(group).FirstOrDefault(server => server.Replica.Applied >= group.Applied);
+            if (upToDate is null)
+                return false;
+            _notes.Revision = Math.Max(_notes.Revision, upToDate.StateMachine.Revision);
+            return _witness.Revision >= _notes.Revision;
+        });
         return JudgeHistory();
     }
 
