@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Workload;
+using RaftKv.Storage;
 
 namespace RaftKv.Sim.Parts;
 
@@ -43,6 +44,8 @@ internal sealed class ChoreDrill(Rig rig)
         await _cluster.StartAsync(1);
         await rig.UntilAsync("the start of a lone server", () => Server.Replica.Applied.Value > 1, Rig.Moment);
         await rig.UntilAsync("the start of the history", () => Server.StateMachine.HasHistory, _slack);
+        var life = await LifeFile.ReadAsync(_cluster.PlatformOf(1).Disk);
+        rig.Require(life.Life != 0, "a server applies commands before it has stored the life of its cluster");
         await using var clerk = _cluster.NewClerk();
         await WriteAsync(clerk);
         await EndLeasesAndWatchesAsync(clerk);

@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Storage;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim.Parts;
 
@@ -99,12 +100,15 @@ internal sealed class GroupDrill(Rig rig)
     private async Task StopAsync(KvServer server, bool deletes)
     {
         var node = server.Node;
+        var route = new Route(ServiceId.KeyValue, server.Group);
+        var service = node.Rpc.Find(route);
         _running[server.Group.Value] = null;
         await RequireFailureAsync<InvalidOperationException>(() => OpenAsync(node, server.Group.Value, mayFound: true));
         var earlier = rig.OneIn(2) ? node.StopGroupAsync(server.Group) : Task.CompletedTask;
         await (deletes ? node.DeleteGroupAsync(server.Group) : server.StopAsync());
         await earlier;
         rig.Require(server.Replica.IsStopped, $"{server.Group} goes on");
+        rig.Require(node.Rpc.Find(route) != service, $"the port keeps the server of {server.Group}");
         if (!deletes)
             return;
         _stored[server.Group.Value] = null;

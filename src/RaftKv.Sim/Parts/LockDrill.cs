@@ -42,6 +42,8 @@ internal sealed class LockDrill(Rig rig)
             if (line.Count == 2 && rig.OneIn(2))
                 await DropSecondAsync(clerk, line);
         }
+
+        rig.Equal("the number of leases after the last caller", _cluster.Leader.StateMachine.LeaseCount, 0);
     }
 
     private static async Task DropSecondAsync(Clerk clerk, Queue<Task<ClerkLock?>> line)

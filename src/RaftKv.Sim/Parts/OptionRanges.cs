@@ -53,6 +53,15 @@ internal static class OptionRanges
         "SessionTimeout" or "IdleTimeout" => 600_000 * Ms,
         "AttemptTimeout" or "ConnectTimeout" => 1000 * Ms,
         "OperationTimeout" => 30_000 * Ms,
+        "MaxBackoff" => 500 * Ms,
+        "MaxAppendBytes" => Mebibyte / 2,
+        "MaxWaitingBytes" => 4 * Mebibyte,
+        "MaxInflightBytes" => 8 * Mebibyte,
+        "MaxBufferedBytes" => 256 * Mebibyte,
+        "MaxInflightAppends" => 64,
+        "MaxWaitingReads" => 100_000,
+        "SnapshotLogPercent" => 50,
+        "TraceEvery" => 1,
         _ => null,
     };
 

@@ -53,6 +53,9 @@ internal static class PartDrills
         Run(world, nameof(MemberDrill), rig => new MemberDrill(rig).RunAsync());
         Run(world, nameof(ClassDrill), rig => new ClassDrill(rig).RunAsync());
         Run(world, nameof(ElectionDrill), rig => new ElectionDrill(rig).RunAsync());
+        Run(world, nameof(ChangeDrill), rig => new ChangeDrill(rig).RunAsync());
+        Run(world, nameof(NoticeDrill), rig => new NoticeDrill(rig).RunAsync());
+        Run(world, nameof(AbandonDrill), rig => new AbandonDrill(rig).RunAsync());
         Run(world, nameof(FlowDrill), rig => new FlowDrill(rig).RunAsync());
         Run(world, nameof(RoutingDrill), rig => new RoutingDrill(rig).RunAsync());
         Run(world, nameof(LockDrill), rig => new LockDrill(rig).RunAsync());

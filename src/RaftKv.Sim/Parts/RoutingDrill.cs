@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim.Parts;
 
@@ -24,6 +25,27 @@ internal sealed class RoutingDrill(Rig rig)
         channels.To("other");
         rig.Equal("the connection to a server that the caller has chosen", channels.Find("chosen"), chosen);
         Learn();
+        Trust();
+    }
+
+    /// <summary>Other servers must belong to the cluster that an endpoint has named last.</summary>
+    private void Trust()
+    {
+        var trust = new EndpointTrust(["endpoint"]);
+        var self = new RpcIdentity(SimCluster.ClusterId, NodeId.None);
+        var trusted = default(Welcome);
+        for (var welcomes = 0; welcomes < 6; welcomes++)
+        {
+            var server = rig.Any("endpoint", "other");
+            var welcome = new Welcome(1, Founding: (ulong)rig.Below(3), Life: (ulong)rig.Below(3));
+            trust.Learn(server, welcome);
+            if (server == "endpoint" && welcome.Founding != 0)
+                trusted = welcome;
+            var demanded = trust.IdentityAt("other", self);
+            rig.Equal("the cluster that a Clerk demands", demanded.Founding, trusted.Founding);
+            rig.Equal("the life that a Clerk demands", demanded.Life?.Invoke(), trusted.Life);
+            rig.Equal("what a Clerk demands of an endpoint", trust.IdentityAt("endpoint", self), self);
+        }
     }
 
     /// <summary>A leader gets twice the time of its last answer before the others are asked, in turn.</summary>

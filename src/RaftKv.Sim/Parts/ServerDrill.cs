@@ -1,11 +1,9 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Workload;
-using RaftKv.Storage;
 
 namespace RaftKv.Sim.Parts;
 
@@ -38,7 +36,7 @@ internal sealed class ServerDrill(Rig rig)
         ReadInTurns();
         await ReplyInTurnsAsync();
         await ExpireAsync(clerk);
-        await BackUpAsync(clerk);
+        await new BackupDrill(rig, _cluster).RunAsync(clerk);
         await RestartAsync(_cluster.Follower.Replica.Raft.Id.Value);
         await new HistoryDrill(rig).RunAsync(_cluster.Leader.Memory);
         await CompareAsync();
@@ -131,36 +129,6 @@ internal sealed class ServerDrill(Rig rig)
         await rig.SleepAsync(ttl + (ttl / 3) + Rig.Moment);
         rig.Equal("the number of leases", _cluster.Leader.StateMachine.LeaseCount, 0);
         rig.Equal("that of entries for their end", Raft.LastIndex - last, 3L);
-    }
-
-    /// <summary>
-    /// A follower makes the backup. Restores must have the same fingerprint only if they are the same.
-    /// </summary>
-    private async Task BackUpAsync(Clerk clerk)
-    {
-        var disk = new LabDisk(rig);
-        disk.Files.Write("backup" + TemporaryFiles.Suffix, new byte[5000]);
-        var saved = (await StoreBackup.SaveAsync(clerk, disk.Disk, "backup")).Single();
-        var noted = _cluster.Servers.Single(server => server.Node.LastBackupSeconds > 0);
-        rig.Require(
-            noted != _cluster.Leader && noted.Node.Options.Address == saved.Server, $"{saved} is not a follower's");
-        var verified = (await StoreBackup.VerifyAsync(disk.Disk, "backup")).Single();
-        var store = noted.StateMachine;
-        var expected =
-            new VerifiedPart(0, saved.Snapshot, saved.Bytes, Raft.Configuration, 1, store.Revision, store.StateHash);
-        rig.Equal("the content of a backup", verified, expected);
-        rig.Equal("the number of open files", disk.Disk.OpenFiles, 0);
-
-        using var file = await SnapshotFile.OpenAsync(disk.Disk, "backup");
-        var founders = _cluster.Founders;
-        HashSet<ulong> fingerprints =
-        [
-            ClusterBackup.FoundingOf(founders, [file], 0), ClusterBackup.FoundingOf(founders, [file], 1),
-            ClusterBackup.FoundingOf(founders, [file, file], 0),
-            ClusterBackup.FoundingOf(Configuration.Empty, [file], 0),
-            ClusterBackup.FoundingOf(founders, [file], 0, isEdited: true),
-        ];
-        rig.Equal("the fingerprints of five different restores", fingerprints.Count, 5);
     }
 
     /// <summary>

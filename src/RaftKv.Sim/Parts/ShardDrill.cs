@@ -40,6 +40,10 @@ internal sealed class ShardDrill(Rig rig)
         await ChangeAsync(administrator.LeaveAsync([1]), founder, joining, shardsLeft: 0);
         rig.Equal("the number of keys", (await clerk.ScanAsync(new KvScan())).Count, 1L);
         await RestAsync(_lab.PlatformOf(2).Disk);
+
+        // A shard that returns to a node has another id there than the node.
+        if (rig.OneIn(2))
+            await ChangeAsync(administrator.JoinAsync([new(1, _lab.AddressOf(1))]), joining, founder, shardsLeft: 1);
     }
 
     private static string FaultsOf(StoreNode node) => string.Concat(node.Server.Node.Health.Faults);
@@ -115,15 +119,15 @@ internal sealed class ShardDrill(Rig rig)
     private Task RefusesAsync(string cause, Func<Task> mistake) =>
         rig.RefusesAsync<KvRejectedException>(cause, mistake);
 
-    private async Task ChangeAsync(Task<ShardMap> change, StoreNode founder, StoreNode joining, int shardsLeft)
+    private async Task ChangeAsync(Task<ShardMap> change, StoreNode source, StoreNode target, int shardsLeft)
     {
         await rig.UntilAsync("moving a shard", () => change.IsCompleted, _timeout * 8);
         rig.Equal("the number of nodes", (await change).Nodes.Count, 1 + shardsLeft);
-        var arrived = joining.Shards!.Shards.Count(shard => shard.Replica.Raft.Configuration.Members.Count == 1);
+        var arrived = target.Shards!.Shards.Count(shard => shard.Replica.Raft.Configuration.Members.Count == 1);
         rig.Equal("the number of shards that have moved", arrived, Shards - shardsLeft);
-        await rig.UntilAsync("deleting a shard", () => founder.Shards!.Shards.Count() == shardsLeft, _timeout * 2);
-        rig.Equal("the faults", FaultsOf(founder) + FaultsOf(joining), "");
-        rig.Require((await joining.Server.Node.Health.CheckAsync()).IsHealthy, "a node that has joined is not ready");
+        await rig.UntilAsync("deleting a shard", () => source.Shards!.Shards.Count() == shardsLeft, _timeout * 2);
+        rig.Equal("the faults", FaultsOf(source) + FaultsOf(target), "");
+        rig.Require((await target.Server.Node.Health.CheckAsync()).IsHealthy, "a node that has joined is not ready");
     }
 
     private async Task RestAsync(IDisk disk)

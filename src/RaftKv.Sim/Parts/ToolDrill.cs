@@ -17,6 +17,7 @@ internal sealed class ToolDrill(Rig rig)
     {
         for (var clusters = 0; clusters < 20; clusters++)
             JudgeCluster();
+        TellClustersApart();
         await KeepBackupsAsync(_lab.PlatformOf(0).Disk);
         await DeriveLayoutAsync(_lab.PlatformOf(1));
         await DeriveLayoutAsync(_lab.PlatformOf(2));
@@ -60,6 +61,24 @@ internal sealed class ToolDrill(Rig rig)
             _ => "both claim to lead",
         };
         rig.Says("the verdict", $"{status.Problem() ?? "works"}|", expected);
+    }
+
+    /// <summary>An endpoint may be another name of a member, or belong to another cluster or life.</summary>
+    private void TellClustersApart()
+    {
+        var status = new ClusterStatus();
+        var founding = (ulong)rig.Below(3);
+        var life = (ulong)rig.Below(3);
+        status.Add([AnswerOf(1, founding: 1, life: 1), AnswerOf(2, founding, life)]);
+        rig.Same("the members that are still to be asked", status.NotAsked(), [_lab.AddressOf(3)]);
+        var expected = founding == 2 ? "Correct the addresses" : life == 2 ? "which life to keep" : "no leader";
+        rig.Says("the verdict", status.Problem(), expected);
+
+        ServerAnswer AnswerOf(int id, ulong founding, ulong life)
+        {
+            var members = new Configuration(_lab.Founders.Members, founding: founding);
+            return new($"alias{id}", ServerStatus.Blank(new(id)) with { Configuration = members, Life = life }, null);
+        }
     }
 
     private async Task KeepBackupsAsync(IDisk disk)

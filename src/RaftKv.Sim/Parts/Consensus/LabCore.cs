@@ -76,7 +76,11 @@ internal sealed class LabCore
     public void Reply(Message asked, AppendReply reply) =>
         Receive(new(asked.To, asked.From, asked.Term, asked.Number, reply));
 
-    public void Receive(Message message) => Turn(Input.Received(message));
+    public void Receive(Message message)
+    {
+        _rig.Note(message);
+        Turn(Input.Received(message));
+    }
 
     /// <summary>Lets time pass, while these followers answer each heartbeat.</summary>
     public void Pass(long ticks, params int[] answering)

@@ -61,6 +61,8 @@ internal sealed class EtcdLab(Rig rig)
         await new RangeDrill(rig, this).RunAsync();
         var (follower, services) = _members.Find(each => each.Server != Cluster.Leader);
         await new LagDrill(rig, this, follower, services).RunAsync();
+        var leader = _members.Find(each => each.Server != follower).Services;
+        await new MaintenanceDrill(rig, this).RunAsync(leader, services);
         await CheckStatusAsync();
         new ImageDrill(rig, Cluster.Leader.StateMachine).Run();
         await LoseLeaderAsync();

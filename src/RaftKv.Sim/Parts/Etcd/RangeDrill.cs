@@ -55,6 +55,8 @@ internal sealed class RangeDrill(Rig rig, EtcdLab lab)
             "the error for a second large range",
             (await lab.CallAsync(member, range, Login.Root)).Error?.Text,
             "too many requests");
+        var small = new LabCall(member, new RangeRequest { Key = Bytes("r0") }, Login.Root) { IsStalled = true };
+        await rig.UntilAsync("a small range, which needs no memory,", () => small.End.IsCompleted, Rig.Moment);
         stalled.Cancel();
         await stalled.End;
         await lab.AskAsync<RangeResponse>(member, range);

@@ -1,0 +1,64 @@
+using RaftKv.Etcd;
+using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Etcd;
+using static RaftKv.Etcd.Protocol.AlarmRequest.Types;
+
+namespace RaftKv.Sim.Parts;
+
+/// <summary>Makes an administrator's calls. With no other caller, their answers are known exactly.</summary>
+internal sealed class MaintenanceDrill(Rig rig, EtcdLab lab)
+{
+    private readonly HashSet<AlarmMember> _raised = [];
+
+    public async Task RunAsync(EtcdServices leader, EtcdServices follower)
+    {
+        for (var changes = 0; changes < 5; changes++)
+        {
+            var kind = rig.Any(AlarmType.None, AlarmType.Nospace, AlarmType.Nospace, AlarmType.Corrupt);
+            await ChangeAsync(new AlarmMember { Alarm = kind, MemberID = rig.Any(0UL, 7UL) }, raises: !rig.OneIn(3));
+        }
+
+        await ListAsync();
+        foreach (var alarm in _raised.ToList())
+            await ChangeAsync(alarm, raises: false);
+        var unknown = rig.Any<AlarmRequest>(new() { Action = (AlarmAction)3 }, new() { Alarm = (AlarmType)3 });
+        rig.Says("the error", (await lab.CallAsync(leader, unknown, Login.Root)).Error?.Text, "unknown alarm");
+        await MoveLeaderAsync(leader, follower);
+    }
+
+    private async Task ChangeAsync(AlarmMember alarm, bool raises)
+    {
+        var action = raises ? AlarmAction.Activate : AlarmAction.Deactivate;
+        var request = new AlarmRequest { Action = action, Alarm = alarm.Alarm, MemberID = alarm.MemberID };
+        var isNamed = raises ? alarm.Alarm != AlarmType.None : _raised.Remove(alarm);
+        if (raises && isNamed)
+            _raised.Add(alarm);
+        var response = await lab.AskAsync<AlarmResponse>(lab.AnyMember, request);
+        rig.Equal($"the alarm in the answer to {action}", response.Alarms.SingleOrDefault(), isNamed ? alarm : null);
+    }
+
+    private async Task ListAsync()
+    {
+        var member = lab.AnyMember;
+        var kind = rig.Any(Enum.GetValues<AlarmType>());
+        var list = await lab.AskAsync<AlarmResponse>(member, new AlarmRequest { Alarm = kind });
+        var expected = _raised.Where(alarm => kind == AlarmType.None || alarm.Alarm == kind).ToHashSet();
+        rig.Require(expected.SetEquals(list.Alarms), $"the list of the alarms {kind} is wrong");
+        var status = await lab.AskAsync<StatusResponse>(member, new StatusRequest());
+        rig.Equal("the number of alarms in a status", status.Errors.Count, _raised.Count);
+    }
+
+    /// <summary>Each member knows the new leader, so no write may go to the former one.</summary>
+    private async Task MoveLeaderAsync(EtcdServices former, EtcdServices successor)
+    {
+        var replica = lab.Cluster.Leader.Replica;
+        var request = new MoveLeaderRequest { TargetID = successor.Identity.Self };
+        var response = await lab.AskAsync<MoveLeaderResponse>(former, request);
+        rig.Equal("whether the answer lacks a header, as in etcd", response.Header is null, lab.Limits.HasEtcdFlags);
+        await lab.Cluster.SettleAsync();
+        var failed = replica.Proposals.Failed;
+        foreach (var member in new[] { former, successor })
+            await lab.AskAsync<PutResponse>(member, new PutRequest { Key = EtcdLab.Bytes("k") });
+        rig.Equal("the number of writes that go to a former leader", replica.Proposals.Failed - failed, 0L);
+    }
+}
