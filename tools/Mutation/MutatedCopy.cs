@@ -29,7 +29,7 @@ internal sealed partial class MutatedCopy(string directory)
     {
         var folder = Path.Combine(directory, _host.Project, "bin/Release/net10.0");
         // Both files must be the host's own: its dependencies leave out what its frameworks have.
-        return Process.Start(new ProcessStartInfo("dotnet",
+        var process = Process.Start(new ProcessStartInfo("dotnet",
         [
             "exec", "--depsfile", Path.Combine(folder, $"{_host.Name}.deps.json"),
             "--runtimeconfig", Path.Combine(folder, $"{_host.Name}.runtimeconfig.json"),
@@ -37,9 +37,21 @@ internal sealed partial class MutatedCopy(string directory)
         ])
         {
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
             // A mutant may allocate without end.
             Environment = { ["DOTNET_GCHeapHardLimit"] = "0x80000000" },
         })!;
+
+        // The runtime prints every frame of a stack that a mutant has overflowed.
+        const int MostErrorLines = 20;
+        var lines = 0;
+        process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data is not null && ++lines <= MostErrorLines)
+                Console.Error.WriteLine(line.Data);
+        };
+        process.BeginErrorReadLine();
+        return process;
     }
 
     /// <summary>Copies the last commit of a repository and builds it with mutants.</summary>
