@@ -32,8 +32,20 @@ internal static class Convergence
             if (cluster.ServerOn(host) is { Replica: { IsStopped: false, Raft.Role: Role.Leader } replica } leader)
             {
                 return leader.StateMachine.LeaseCount == 0 && replica.Applied == replica.Raft.LastIndex
-                    && cluster.Unsettled() is null;
+                    && !HasMemberBehind(cluster, replica.Raft) && cluster.Unsettled() is null;
             }
+        }
+
+        return false;
+    }
+
+    private static bool HasMemberBehind(SimCluster cluster, Raft leader)
+    {
+        for (var host = 0; host < cluster.Machines.Count; host++)
+        {
+            if (cluster.ServerOn(host)?.Replica is { IsStopped: false } replica && replica.Applied < leader.LastIndex
+                && leader.Configuration.Find(replica.Raft.Id) is not null)
+                return true;
         }
 
         return false;

@@ -27,15 +27,24 @@ internal static class CommonConditions
                 ? users with { UnreadableKeys = TwoKeys(users.Keys), UnwritableKeys = TwoKeys(users.Keys) }
                 : drawn.Operations,
         };
-        return drawn with
+        drawn = drawn with
         {
             Inspects = choose.Choose("inspects", 4) == 1,
             Etcd = drawn is { Etcd: { } etcd, Operator: null } ? DrawMore(etcd, drawn, choose) : drawn.Etcd,
             DrillsStore = Often(choose, "store alone"),
         };
+        return choose.Choose("length", 3) == 0 ? drawn : Shorten(drawn);
 
         int TwoKeys(int keys) => (1 << choose.Choose("key", keys)) | (1 << choose.Choose("key", keys));
     }
+
+    /// <summary>Limits the cost of a sweep. The other seeds keep their length, for bugs that need a long run.</summary>
+    private static SeedConfiguration Shorten(SeedConfiguration drawn) => drawn switch
+    {
+        { ClusterFaults.OnlyDisksHang: true } => drawn,
+        { Operator: { } acting } => drawn with { Operator = acting with { Acts = acting.Acts * 3 / 4 } },
+        _ => drawn with { Faults = drawn.Faults with { Duration = drawn.Faults.Duration * 2 / 3 } },
+    };
 
     private static EtcdSettings DrawMore(EtcdSettings etcd, SeedConfiguration drawn, IDecisions choose) => etcd with
     {

@@ -69,7 +69,10 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
     [InlineData(11009473, "a restored node knows its leader, but has no entry of it")]
     public void A_correct_cluster_gets_no_blame_for_its_operator(ulong seed, string situation)
     {
-        var violation = Schedule.Of(seed).Run().Violation;
+        var schedule = Schedule.Of(seed);
+        var allActs = schedule.Configuration with { Operator = schedule.Configuration.Operator! with { Acts = 6 } };
+
+        var violation = (schedule with { Settings = allActs }).Run().Violation;
 
         Assert.True(violation is null, $"{situation}: {violation}");
     }

@@ -93,7 +93,15 @@ internal static class CallText
             return $"{Escape(bytes[..12])}…{bytes.Length} bytes #{XxHash32.HashToUInt32(bytes):x8}";
         if (!bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~'))
             return Encoding.ASCII.GetString(bytes);
-        return string.Concat(
-            bytes.ToArray().Select(each => each is >= 32 and < 127 ? $"{(char)each}" : $"\\x{each:x2}"));
+        var text = new StringBuilder();
+        foreach (var each in bytes)
+        {
+            if (each is >= 32 and < 127)
+                text.Append((char)each);
+            else
+                text.Append("\\x").Append(Convert.ToHexStringLower([each]));
+        }
+
+        return text.ToString();
     }
 }

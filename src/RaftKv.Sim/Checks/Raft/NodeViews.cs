@@ -15,16 +15,12 @@ internal sealed class NodeViews : List<NodeView>
 
     private int PositionOf(NodeId id)
     {
-        var usual = id.Value - 1;
-        return usual < Count && this[usual].Id == id ? usual : Search(id);
-    }
+        for (var position = 0; position < Count; position++)
+        {
+            if (this[position].Id == id)
+                return position;
+        }
 
-    /// <summary>A method of its own, because each call allocates the closure.</summary>
-    private int Search(NodeId id)
-    {
-        var position = FindIndex(view => view.Id == id);
-        if (position >= 0)
-            return position;
         Add(new NodeView(id));
         return Count - 1;
     }
