@@ -29,7 +29,7 @@ internal static class SeedKinds
             < 87 => Rivals(Short(drawn), choose),
             < 89 => Alone(Short(drawn), nodes: 5).WithHeldReplies(),
             < 91 => HangingDisk(Short(drawn), choose),
-            < 92 => Hours(Short(drawn)),
+            < 92 => Alone(Short(drawn), nodes: 3).WithHours() with { GivesUpSoon = false },
             < 95 => Refusals(Short(drawn), choose),
             < 98 => WithLongTurns(Short(drawn), choose),
             _ => Short(drawn) with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } },
@@ -58,14 +58,6 @@ internal static class SeedKinds
     {
         var hanging = Alone(drawn, Pick(choose, "nodes", 3, 3, 5)).WithHangingDisksOnly();
         return hanging with { Faults = hanging.Faults with { Duration = hanging.ElectionTimeout * 34 } };
-    }
-
-    /// <summary>An hour is several times the life of a session. Further hours would only repeat it.</summary>
-    private static SeedConfiguration Hours(SeedConfiguration drawn)
-    {
-        var slow = Alone(drawn, nodes: 3).WithHours();
-        var duration = new TimeSpan(Math.Min(slow.Faults.Duration.Ticks, TimeSpan.TicksPerHour));
-        return slow with { GivesUpSoon = false, Faults = slow.Faults with { Duration = duration } };
     }
 
     private static SeedConfiguration WithLongTurns(SeedConfiguration drawn, IDecisions choose) =>
