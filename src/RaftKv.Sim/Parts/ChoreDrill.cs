@@ -51,6 +51,7 @@ internal sealed class ChoreDrill(Rig rig)
         await EndLeasesAndWatchesAsync(clerk);
         await CompactAsync(clerk);
         await RestAsync();
+        await _cluster.EndAsync(clerk);
     }
 
     private async Task WriteAsync(Clerk clerk)

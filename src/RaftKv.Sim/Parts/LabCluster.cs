@@ -84,6 +84,16 @@ internal sealed class LabCluster(Rig rig, int count)
         rig.Between("the time to stop a node", rig.Now - began, TimeSpan.Zero, Rig.Moment);
     }
 
+    /// <summary>Ends the only Clerk and all nodes. Not even a timer that fires once may stay.</summary>
+    public async Task EndAsync(Clerk clerk)
+    {
+        await clerk.DisposeAsync();
+        foreach (var id in _nodes.Keys.ToList())
+            await StopAsync(id);
+        await rig.SleepAsync(Rig.Moment);
+        rig.Equal("what is left of a stopped cluster", Leftovers.OnClient(rig.Host) ?? "nothing", "nothing");
+    }
+
     /// <summary>Waits until all nodes follow a leader. They must then apply its log without a further timer.</summary>
     public async Task SettleAsync()
     {

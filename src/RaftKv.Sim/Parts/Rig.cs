@@ -56,14 +56,14 @@ internal sealed class Rig(SimWorld world, SimNode host)
     public void Equal(string what, object? found, object? expected)
     {
         if (!Equals(found, expected))
-            Require(false, $"{what} is '{found}', but must be '{expected}'");
+            Require(false, $"{what} must be '{expected}', not '{found}'");
     }
 
     public void Between<T>(string what, T found, T least, T most)
         where T : IComparable<T>
     {
         if (found.CompareTo(least) < 0 || found.CompareTo(most) > 0)
-            Require(false, $"{what} is {found}, but must be {least} to {most}");
+            Require(false, $"{what} must be {least} to {most}, not {found}");
     }
 
     public void Says(string what, string? text, string words) =>

@@ -55,6 +55,7 @@ internal sealed class SpaceDrill(Rig rig)
         await clerk.ExecuteAsync(KvRequest.Compact(revision));
         await leader.ProposeAsync(LabCluster.Command(alarm.ToRequest(isRaised: false)));
         rig.Between("the number of keys that fit again", await FillAsync(clerk, "b"), keys - 1, keys + 1);
+        await _cluster.EndAsync(clerk);
     }
 
     /// <returns>The number of keys that fit.</returns>

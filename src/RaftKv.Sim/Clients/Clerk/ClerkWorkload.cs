@@ -245,6 +245,7 @@ internal sealed class ClerkWorkload : IWorkload
             CheckWatches();
         if (_isStopped)
         {
+            CheckTimers();
             // Sessions may be scarce, so no client keeps its own until the others have ended.
             _clients.ForEach(client => client.CloseIfIdle());
             IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
@@ -253,6 +254,13 @@ internal sealed class ClerkWorkload : IWorkload
 
         if (!IsDone)
             _world.After(_configuration.ElectionTimeout / 4, Inspect);
+    }
+
+    /// <summary>A forgotten timer may fire only once, and be gone when the cluster has come to rest.</summary>
+    private void CheckTimers()
+    {
+        if (_configuration.ChecksState && ClerkHosts.FirstOrDefault(host => host.Time.ArmedTimers > 0) is { } host)
+            _run.Fail(Leftovers.Property, $"{host} has disposed its Clerk, but a timer still runs");
     }
 
     private void CheckWatches()
