@@ -22,8 +22,8 @@ public abstract class Scenario
     /// <summary>Whether simulated code has threads of its own, which it may block.</summary>
     internal virtual bool HasThreads => false;
 
-    /// <summary>Whether the settings name every fault, so that random futures say nothing about a cause.</summary>
-    internal virtual bool HasFixedFaults => false;
+    /// <summary>The word before the number of a run, in messages and in the names of files.</summary>
+    internal virtual string RunWord => "seed";
 
     /// <summary>The kinds of seeds that <c>sweep --focus</c> can select.</summary>
     internal virtual IReadOnlyList<string> Focuses => [];
@@ -57,6 +57,9 @@ public abstract class Scenario
 
     /// <summary>The one of <see cref="Focuses"/> that settings belong to.</summary>
     internal virtual string FocusOf(ScenarioSettings settings) => "";
+
+    /// <summary>Why random futures say nothing about the cause of a failure; null if they do.</summary>
+    internal virtual string? WhyNoCause(SeedResult failure) => null;
 
     /// <summary>Names a setting that a user has put outside its range; null if there is none.</summary>
     internal virtual string? ProblemOf(ScenarioSettings settings) => null;

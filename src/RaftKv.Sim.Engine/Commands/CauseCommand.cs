@@ -22,14 +22,14 @@ internal static class CauseCommand
         using var escapes = new EscapeDetector();
         if (CauseFinder.Of(schedule, escapes) is not { } finder)
         {
-            output.WriteLine($"Seed {schedule.Seed} passes; there is no failure to explain.");
+            output.WriteLine($"{schedule.Title} passes; there is no failure to explain.");
             return ExitCode.Good;
         }
 
-        output.WriteLine($"seed {schedule.Seed} fails: {finder.Failure.Violation}");
-        if (schedule.Scenario.HasFixedFaults)
+        output.WriteLine($"{schedule.Name} fails: {finder.Failure.Violation}");
+        if (schedule.Scenario.WhyNoCause(finder.Failure) is { } reason)
         {
-            output.WriteLine("Every future of this schedule has the same faults. `report` shows those that it needs.");
+            output.WriteLine(reason);
             return ExitCode.Violation;
         }
 

@@ -29,7 +29,7 @@ internal static class DebugCommand
                     + $"{Seconds.Moment(from.Ticks)}."))
                 : schedule.Run(
                     TextWriter.Null, prepare: world => new Debugger(world, from, Console.In, output).Attach());
-            output.WriteLine($"seed {result.Seed} ends: {result.Violation ?? "every property held"}");
+            output.WriteLine($"{schedule.Name} ends: {result.Violation ?? "every property held"}");
             return result.Verdict == SeedVerdict.Failed ? ExitCode.Violation : ExitCode.Good;
         });
         return command;

@@ -15,25 +15,26 @@ internal static class MinimizeCommand
 
     private static int Minimize(Schedule schedule, string? path, TextWriter output)
     {
-        path ??= string.Create(CultureInfo.InvariantCulture, $"seed-{schedule.Seed}.json");
+        path ??= $"{schedule.FileName}.json";
         var argument = ThisProgram.Quote(path);
         using var escapes = new EscapeDetector();
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
         {
             var missing = schedule.Until is { } text ? $", and no line of its trace contains '{text}'" : "";
-            output.WriteLine($"Seed {schedule.Seed} passes{missing}; there is nothing to minimize.");
+            output.WriteLine($"{schedule.Title} passes{missing}; there is nothing to minimize.");
             ScheduleArgument.ExplainPass(schedule, output);
             return ExitCode.Good;
         }
 
         ScheduleFile.RequireWritable(path);
-        output.WriteLine($"seed {schedule.Seed} fails: {minimizer.Failure.Violation}");
+        output.WriteLine($"{schedule.Name} fails: {minimizer.Failure.Violation}");
         var total = minimizer.Smallest.Plan!.Count;
-        output.WriteLine($"{total} incidents at first");
+        output.WriteLine($"{SweepReport.Count(total, "incident")} at first");
         using (var interruption = new Interruption())
         using (new ProgressBar(output, _ => ProgressOf(minimizer, total)))
             minimizer.Run(mustStop: () => interruption.HasOccurred);
-        output.WriteLine($"\r{minimizer.Smallest.Plan!.Count} incidents left after {minimizer.Runs} runs ");
+        var needed = SweepReport.Count(minimizer.Smallest.Plan!.Count, "incident");
+        output.WriteLine($"\r{needed} left after {minimizer.Runs} runs ");
         if (minimizer.WasStopped)
             output.WriteLine(
                 $"Interrupted, so some incidents may be needless. "

@@ -27,7 +27,7 @@ internal static class ReplayCommand
             if (result.Exception is { } exception)
                 parsed.InvocationConfiguration.Error.WriteLine(exception);
             var verdict = ScenarioCommandLine.Paint(output, $"{result.Verdict}".ToLowerInvariant(), result.Verdict);
-            output.WriteLine($"seed {result.Seed} {verdict}"
+            output.WriteLine($"{schedule.Name} {verdict}"
                 + (result.Violation is null ? "" : $": {result.Violation}"));
             output.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{result.SimulatedTime.TotalSeconds:F3} simulated seconds, {result.Events} events, "

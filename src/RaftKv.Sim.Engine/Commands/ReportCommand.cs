@@ -25,7 +25,7 @@ internal static class ReportCommand
         command.SetAction(parsed =>
         {
             var schedule = parsed.GetRequiredValue(run);
-            var page = parsed.GetValue(output) ?? FailureReport.PageOf(schedule.Seed);
+            var page = parsed.GetValue(output) ?? FailureReport.PageOf(schedule);
             using var escapes = new EscapeDetector();
             using var interruption = new Interruption();
             var limit = TimeSpan.FromSeconds(parsed.GetValue(timeLimit));
@@ -33,7 +33,7 @@ internal static class ReportCommand
             using (ShowProgress(parsed.InvocationConfiguration.Output, schedule.Seed, limit))
                 isWritten = FailureReport.Write(schedule, page, escapes, limit, () => interruption.HasOccurred);
             parsed.InvocationConfiguration.Output.WriteLine(
-                isWritten ? $"wrote {page}" : $"Seed {schedule.Seed} passes; there is nothing to report.");
+                isWritten ? $"wrote {page}" : $"{schedule.Title} passes; there is nothing to report.");
             if (!isWritten)
                 ScheduleArgument.ExplainPass(schedule, parsed.InvocationConfiguration.Output);
             return isWritten ? ExitCode.Violation : ExitCode.Good;

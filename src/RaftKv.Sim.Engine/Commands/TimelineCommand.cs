@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 
@@ -14,14 +13,14 @@ internal static class TimelineCommand
 
     private static int Draw(Schedule schedule, string? path, TextWriter output)
     {
-        path ??= string.Create(CultureInfo.InvariantCulture, $"seed-{schedule.Seed}.html");
+        path ??= $"{schedule.FileName}.html";
         using var escapes = new EscapeDetector();
         var result = schedule.Run(TextWriter.Null, escapes);
-        var timeline = Timeline.Of(result, schedule.Plan);
+        var timeline = Timeline.Of(result, schedule.Plan) with { Title = schedule.Title };
         File.WriteAllText(
             path,
             path.EndsWith(".mmd", StringComparison.Ordinal) ? Mermaid.Of(timeline) : TimelinePage.Of(timeline));
-        output.WriteLine($"seed {result.Seed}: {result.Violation ?? "every property held"}");
+        output.WriteLine($"{schedule.Name}: {result.Violation ?? "every property held"}");
         output.WriteLine($"wrote {path}");
         return ExitCode.Good;
     }

@@ -23,6 +23,9 @@ internal static class FailureReport
     public static string PageOf(ulong seed) =>
         Path.Combine("failures", string.Create(CultureInfo.InvariantCulture, $"seed-{seed}.html"));
 
+    /// <summary>Where the report of any schedule goes.</summary>
+    public static string PageOf(Schedule schedule) => Path.Combine("failures", $"{schedule.FileName}.html");
+
     /// <summary>Writes the page, and the schedule beside it as JSON.</summary>
     /// <param name="schedule">The schedule.</param>
     /// <param name="page">The path of the page.</param>
@@ -50,7 +53,7 @@ internal static class FailureReport
         var path = Path.ChangeExtension(page, ".json");
         var file = ScheduleFile.Of(minimizer.Smallest, finder.Failure, finder.Failure.Trace);
         file.Write(path);
-        var timeline = Timeline.Of(failure, minimizer.Smallest.Plan);
+        var timeline = Timeline.Of(failure, minimizer.Smallest.Plan) with { Title = minimizer.Smallest.Title };
         Timeline.Section[] known =
         [
             .. Demand(failure),
@@ -65,7 +68,8 @@ internal static class FailureReport
         WritePage([], isComplete: false);
         var settings = Settings(minimizer, time.BeginStep(1.0 / 3), out var hasSettings);
         var hasCause = true;
-        var likely = minimizer.Smallest.Scenario.HasFixedFaults ? [] : Likely(finder, time.BeginStep(1), out hasCause);
+        var mayHaveCause = minimizer.Smallest.Scenario.WhyNoCause(failure) is null;
+        var likely = mayHaveCause ? Likely(finder, time.BeginStep(1), out hasCause) : [];
         WritePage([.. settings, .. likely], hasSettings && hasCause);
 
         void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(
@@ -176,7 +180,9 @@ internal static class FailureReport
         if (!isComplete)
             yield return $"{program} report {path} --time-limit 3600    # search for longer";
         yield return $"{program} replay {path} --trace    # this run";
-        yield return $"{program} debug {path} --at 1    # stop in it and look around";
+        var halfway = minimizer.Failure.SimulatedTime.TotalSeconds / 2;
+        yield return string.Create(
+            CultureInfo.InvariantCulture, $"{program} debug {path} --at {halfway:F3}    # stop in it and look around");
         // On the command line, a bare seed never stands for compiled programs.
         if (original.Scenario is not ProgramScenario && original == original.Scenario.ScheduleOf(original.Seed))
             yield return string.Create(

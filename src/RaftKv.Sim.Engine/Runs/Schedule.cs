@@ -19,6 +19,15 @@ internal sealed record Schedule(
     /// <summary>The property that the run violated when its file was written; empty: none.</summary>
     public string RecordedViolation { get; init; } = "";
 
+    /// <summary>What messages call this run, such as <c>seed 7</c>.</summary>
+    public string Name => $"{Scenario.RunWord} {Seed}";
+
+    /// <summary>The <see cref="Name"/> at the beginning of a sentence.</summary>
+    public string Title => char.ToUpperInvariant(Name[0]) + Name[1..];
+
+    /// <summary>The usual name of this run's files, without an extension.</summary>
+    public string FileName => $"{Scenario.RunWord}-{Seed}";
+
     /// <summary>Runs the schedule.</summary>
     /// <param name="trace">Receives the trace. Null: no trace is recorded, which is faster.</param>
     /// <param name="escapes">The detector of this thread; null: none.</param>

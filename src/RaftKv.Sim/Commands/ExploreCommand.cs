@@ -80,7 +80,9 @@ internal static class ExploreCommand
         var verdict = isComplete
             ? ScenarioCommandLine.Paint(output, "PASSED", SeedVerdict.Passed)
             : ScenarioCommandLine.Paint(output, "UNDECIDED", SeedVerdict.Undecided);
-        var reason = isOutOfSteps ? "--depth needs more --steps" : "the search was interrupted";
+        var reason = isOutOfSteps
+            ? "--depth needs more --steps. For its default, 300000 are enough"
+            : "the search was interrupted";
         output.WriteLine(isComplete
             ? $"{verdict}: no property violated."
             : $"{verdict}: no property violated, but {reason}.");

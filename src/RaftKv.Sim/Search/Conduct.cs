@@ -42,7 +42,7 @@ internal sealed class Conduct
         for (var at = 0; at < sent.Length; at++)
         {
             if (!IsTrue(sent[at], input.Message, before))
-                throw Duties.Neglected(_raft, $"tell the truth in {sent[at].Message}");
+                throw Duties.Neglected(_raft, $"{RuleOf(sent[at].Message)}. It sends {sent[at].Message}");
             var isHeartbeat = sent[at].Message is
             {
                 Kind: MessageKind.AppendEntries,
@@ -60,6 +60,22 @@ internal sealed class Conduct
         if (before.Role == Role.Leader && _raft.Role == Role.Follower)
             RequireWholeTimeout();
     }
+
+    /// <summary>What <see cref="IsTrue"/> demands of a message.</summary>
+    private static string RuleOf(in Message message) => message.Kind switch
+    {
+        MessageKind.PreVote or MessageKind.RequestVote =>
+            "name its last entry, and ask only voters that have not answered",
+        MessageKind.PreVoteReply or MessageKind.VoteReply =>
+            "vote exactly if it may, and the candidate's log is up to date",
+        MessageKind.AppendEntries => "name its commit index, and whether it takes leases",
+        MessageKind.AppendReply when message.AppendReply.Accepted =>
+            "confirm exactly the durable entries that a request of its term has shown to match, a heartbeat's at once",
+        MessageKind.AppendReply =>
+            "reject only a request that does not match, and name the last entry on which the logs may agree",
+        MessageKind.InstallSnapshot => "send the piece that its status reports",
+        _ => "ask for a read by lease exactly if all its waiting reads allow one",
+    };
 
     private bool IsTrue(in OutboundMessage outbound, in Message request, in Standing before)
     {

@@ -47,6 +47,10 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
 
+    internal override string? WhyNoCause(SeedResult failure) => failure.Property == Rig.Property
+        ? "A drill does not depend on the events before it. `report` shows its own."
+        : null;
+
     internal override string? ProblemOf(ScenarioSettings settings) =>
         SettingRanges.ProblemOf((SeedConfiguration)settings);
 

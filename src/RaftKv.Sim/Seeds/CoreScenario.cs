@@ -18,7 +18,7 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
 
     internal override Vocabulary Vocabulary => ClusterScenario.Instance.Vocabulary;
 
-    internal override bool HasFixedFaults => true;
+    internal override string RunWord => "finding";
 
     protected override IEnumerable<Func<CoreSettings, CoreSettings>> Simplifications =>
     [
@@ -39,6 +39,9 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
         Deviation[] needed = [.. smallest.Plan!.Select(planned => settings.Deviations[planned.Incident.Number - 1])];
         return smallest with { Settings = settings with { Deviations = needed }, Plan = null };
     }
+
+    internal override string WhyNoCause(SeedResult failure) =>
+        "Every future of this schedule has the same faults. `report` shows those that it needs.";
 
     protected override CoreSettings Draw(IDecisions choose) => CoreSettings.Draw(choose);
 

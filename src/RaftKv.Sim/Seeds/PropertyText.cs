@@ -102,6 +102,9 @@ internal static class PropertyText
         Parts.Rig.Property =>
             "After the cluster has stopped, drills run single parts of the product without faults. The failing host "
             + "has the name of the drill's class in src/RaftKv.Sim/Parts. Only the events on that host matter.",
+        "a server does its duties" =>
+            "Each step of a server must follow from what that server knows. A step that breaks a rule is reported "
+            + "at once, even if it happens to do no harm in this run.",
         "nothing waits in vain" =>
             "In a calm cluster, a request takes only the time of its messages and flushes. So a server sends what is "
             + "due at once, and does not leave it to the next heartbeat or retry.",

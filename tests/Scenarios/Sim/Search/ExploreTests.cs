@@ -84,6 +84,8 @@ public sealed class ExploreTests : IDisposable
         Assert.Contains("n1 is cut off for 600 ms", File.ReadAllText(page), StringComparison.Ordinal);
         var (exitCode, output) = Run("replay", Path.ChangeExtension(page, ".json"));
         Assert.Equal(ExitCode.Violation, exitCode);
+        Assert.StartsWith("finding 1 failed", output, StringComparison.Ordinal);
+        Assert.NotEqual(FailureReport.PageOf(reduced.Seed), FailureReport.PageOf(reduced));
         Assert.Contains($"trace hash {reduced.Run().TraceHash:x32}", output, StringComparison.Ordinal);
         Assert.DoesNotContain("When it became likely", File.ReadAllText(page), StringComparison.Ordinal);
         var cause = Run("cause", Path.ChangeExtension(page, ".json")).Output;
