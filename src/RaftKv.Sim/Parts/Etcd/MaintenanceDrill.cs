@@ -1,6 +1,8 @@
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Server;
 using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Workload;
 using static RaftKv.Etcd.Protocol.AlarmRequest.Types;
 
 namespace RaftKv.Sim.Parts;
@@ -51,14 +53,18 @@ internal sealed class MaintenanceDrill(Rig rig, EtcdLab lab)
     /// <summary>Each member knows the new leader, so no write may go to the former one.</summary>
     private async Task MoveLeaderAsync(EtcdServices former, EtcdServices successor)
     {
-        var replica = lab.Cluster.Leader.Replica;
+        var server = lab.Cluster.Leader;
         var request = new MoveLeaderRequest { TargetID = successor.Identity.Self };
         var response = await lab.AskAsync<MoveLeaderResponse>(former, request);
         rig.Equal("whether the answer lacks a header, as in etcd", response.Header is null, lab.Limits.HasEtcdFlags);
         await lab.Cluster.SettleAsync();
-        var failed = replica.Proposals.Failed;
+        var before = PutsAt(server);
         foreach (var member in new[] { former, successor })
             await lab.AskAsync<PutResponse>(member, new PutRequest { Key = EtcdLab.Bytes("k") });
-        rig.Equal("the number of writes that go to a former leader", replica.Proposals.Failed - failed, 0L);
+        rig.Equal("the number of writes that go to a former leader", PutsAt(server) - before, 0L);
     }
+
+    private static long PutsAt(KvServer server) => ServerMetrics.Read(server)
+        .Where(metric => metric.Key.StartsWith("raftkv_operations_total put", StringComparison.Ordinal))
+        .Sum(metric => metric.Value);
 }
