@@ -253,6 +253,8 @@ internal sealed class Machine
                 return;
             if (FirstStart.Configuration is not null)
                 FirstStart = FirstStart.Refused;
+            if (Monitor is not null)
+                node.Server.StateMachine.Restored += Monitor.Log.Unrestored.Clear;
             Services = null;
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);

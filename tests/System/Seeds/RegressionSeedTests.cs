@@ -77,6 +77,10 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
         Assert.True(violation is null, $"{situation}: {violation}");
     }
 
+    [Fact]
+    public void A_follower_need_not_log_a_snapshot_that_it_receives_while_it_applies_the_same_entries() =>
+        Assert.Null(Schedule.Of(12009169).Run().Violation);
+
     private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");

@@ -14,6 +14,12 @@ internal sealed class LogClaims(NodeMonitor monitor)
     private bool _hasSaidWhy;
     private bool _hasSaidRemoved;
 
+    /// <summary>
+    /// The snapshots that leaders have sent since the last restore. A node that reaches such a state by its own log
+    /// keeps the file, and has neither saved nor restored it.
+    /// </summary>
+    public HashSet<SnapshotId> Unrestored { get; } = [];
+
     public void Check(LoggedLine line)
     {
         if (line.Event == "LogCall")
@@ -31,7 +37,9 @@ internal sealed class LogClaims(NodeMonitor monitor)
             return $"has last logged {_role}, but follows {raft.Leader} in term {raft.Term}";
         if (raft.IsRemoved && !_hasSaidRemoved)
             return "has not logged its removal";
-        return _snapshots.Count > 0 && raft.Snapshot.Index > _snapshots.Max(snapshot => snapshot.Index)
+        if (_snapshots.Count == 0 || Unrestored.Contains(raft.Snapshot))
+            return null;
+        return raft.Snapshot.Index > _snapshots.Max(snapshot => snapshot.Index)
             ? $"has not logged snapshot {raft.Snapshot}"
             : null;
     }

@@ -64,10 +64,12 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
     {
         var before = monitor.ReceivedBytes.GetValueOrDefault(from);
         monitor.ReceivedBytes[from] = before + Frame.HeaderBytes + frame.Body.Length;
-        if (Version >= ProtocolVersions.WithFastFailover || IsFaulty)
+        if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
             return;
-        MessageCodec.TryRead(frame.Body, out var message, out _);
-        if (message.Kind == MessageKind.AppendEntries && message.AppendEntries.TakesNoLease)
+        if (message.Kind == MessageKind.InstallSnapshot && frame.Route.Group == GroupId.First)
+            monitor.Log.Unrestored.Add(message.InstallSnapshot.Snapshot);
+        var isTooNew = message.Kind == MessageKind.AppendEntries && message.AppendEntries.TakesNoLease;
+        if (isTooNew && Version < ProtocolVersions.WithFastFailover)
             monitor.Fail($"has protocol {Version}, but {remote} sends it {message}");
     }
 
