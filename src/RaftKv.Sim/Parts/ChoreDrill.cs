@@ -49,6 +49,7 @@ internal sealed class ChoreDrill(Rig rig)
         await using var clerk = _cluster.NewClerk();
         await WriteAsync(clerk);
         await EndLeasesAndWatchesAsync(clerk);
+        await EndLeaseUnderLoadAsync(clerk);
         await CompactAsync(clerk);
         await RestAsync();
         await _cluster.EndAsync(clerk);
@@ -136,6 +137,19 @@ internal sealed class ChoreDrill(Rig rig)
         var began = rig.Now;
         await Server.ExecuteAsync(LabCluster.Command(KvRequest.Watch(KvScan.Of("other"), 1, time)));
         rig.Between("the wait of a watch", rig.Now - began, time, time + _slack);
+    }
+
+    /// <summary>Steady writes must not put the chores off.</summary>
+    private async Task EndLeaseUnderLoadAsync(Clerk clerk)
+    {
+        await clerk.GrantLeaseAsync(Rig.Moment);
+        for (var writes = 0; writes < 3; writes++)
+        {
+            await PutAsync(clerk, 1);
+            await rig.SleepAsync(_slack / 2);
+        }
+
+        rig.Equal("the number of leases on a busy server", Server.StateMachine.LeaseCount, 0);
     }
 
     private async Task CompactAsync(Clerk clerk)

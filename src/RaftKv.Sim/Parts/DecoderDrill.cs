@@ -31,6 +31,7 @@ internal sealed class DecoderDrill(Rig rig)
         }
 
         CheckNesting();
+        CheckReplies();
         return Task.CompletedTask;
     }
 
@@ -119,6 +120,24 @@ internal sealed class DecoderDrill(Rig rig)
         rig.Equal(
             $"whether a {kind} of term {term} may follow {previous}", MessageCodec.TryRead(body, out _, out _),
             isValid && previous.Value < long.MaxValue);
+    }
+
+    /// <summary>A client must refuse an impossible result, also as a part of a transaction's.</summary>
+    private void CheckReplies()
+    {
+        var longestMs = (ulong)KvLimits.LongestSessionTimeout.TotalMilliseconds;
+        Check(new() { Session = new() { TimeoutMs = rig.Any(1UL, longestMs) } }, isValid: true);
+        Check(new() { Session = new() { TimeoutMs = rig.Any(0UL, longestMs + 1) } }, isValid: false);
+        Check(new() { Events = new() { Events_ = { new Wire.Protocol.Event() } } }, isValid: false);
+
+        void Check(Wire.Protocol.Reply result, bool isValid)
+        {
+            result.Status = (Wire.Protocol.Reply.Types.Status)KvStatus.Ok;
+            var reply = rig.Any(result, new() { Status = result.Status, Results = new() { Results_ = { result } } });
+            var bytes = reply.ToByteArray();
+            var isRead = ReplyCodec.TryRead(bytes, out _, out _);
+            rig.Equal($"whether a client reads {Convert.ToHexString(bytes)}", isRead, isValid);
+        }
     }
 
     private void CheckPiece()

@@ -30,6 +30,7 @@ internal sealed class PortDrill(Rig rig) : IRpcService
     {
         using (var server = Listen())
         {
+            await WithdrawAsync();
             await AnswerAsync();
             await FillAsync(server.Accepted);
             await RefuseAsync();
@@ -67,6 +68,23 @@ internal sealed class PortDrill(Rig rig) : IRpcService
         var call = channel.CallAsync(new StatusRequest(), TimeSpan.FromHours(1), default);
         await rig.SleepAsync(Rig.Moment);
         return call;
+    }
+
+    /// <summary>Of the requests that wait for a welcome, exactly those arrive that are still wanted.</summary>
+    private async Task WithdrawAsync()
+    {
+        using var channel = Connect();
+        using var stop = new CancellationTokenSource();
+        var withdrawn = rig.Below(3);
+        var calls = Enumerable.Range(0, 3).Select(number => channel.CallAsync(
+            default(Route), new byte[number], Rig.Moment * 2, number == withdrawn ? stop.Token : default)).ToList();
+        stop.Cancel();
+        await rig.SleepAsync(Rig.Moment);
+        _asked.ForEach(reply => reply.Send(new byte[1]));
+        _asked.Clear();
+        calls.RemoveAt(withdrawn);
+        foreach (var call in calls)
+            rig.Equal("the outcome of a request beside a withdrawn one", (await call).Outcome, RpcOutcome.Replied);
     }
 
     private async Task AnswerAsync()

@@ -13,8 +13,7 @@ namespace RaftKv.Sim.Etcd;
 /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
 internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exchange> compactions, int fragmentBytes)
 {
-    private readonly Queue<WatchCreateRequest> _asked = new(
-        call.Requests.Select(request => ((WatchRequest)request.Message).CreateRequest).OfType<WatchCreateRequest>());
+    private readonly Queue<WatchRequest> _asked = new(call.Requests.Select(request => (WatchRequest)request.Message));
 
     private readonly SortedDictionary<long, Watch> _watches = [];
 
@@ -67,7 +66,15 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
 
     private Problem? Create(WatchResponse response)
     {
-        if (!_asked.TryDequeue(out var request))
+        // A member answers the requests of a stream in their order.
+        WatchRequest? asked;
+        while (_asked.TryDequeue(out asked) && asked.CreateRequest is null)
+        {
+            if (asked.CancelRequest is { } cancel && _watches.TryGetValue(cancel.WatchId, out var cancelled))
+                return new(EtcdProperties.Cancellation, "the earlier request to cancel it has no answer", cancelled);
+        }
+
+        if (asked?.CreateRequest is not { } request)
             return new(EtcdProperties.Events, "it has not asked for another watch", null);
         var watch = new Watch(request, request.StartRevision > 0 ? request.StartRevision : response.Header.Revision + 1)
         {

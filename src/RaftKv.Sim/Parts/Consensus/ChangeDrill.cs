@@ -14,6 +14,7 @@ internal sealed class ChangeDrill(Rig rig)
         ChangeWithoutThirdVoter();
         RefuseChanges();
         RemoveSilentLearner();
+        LoseOwnVote();
         return Task.CompletedTask;
     }
 
@@ -64,6 +65,21 @@ internal sealed class ChangeDrill(Rig rig)
         var demotions = core.Raft.Configuration.Voters.Select(id => new MemberChange(Demote, id));
         RequireRefusal(core, "no voter", [.. demotions]);
         rig.Equal("a change at the limits", Change(core, rig.Any([added], many[1..])).Status, ProposalStatus.Appended);
+    }
+
+    /// <summary>A leader without a vote hands over. It leaves even if nobody takes over, and stands no more.</summary>
+    private void LoseOwnVote()
+    {
+        var core = Leader(rig, Options, 2, 3);
+        var raft = core.Raft;
+        Change(core, new MemberChange(rig.Any(Demote, Remove), raft.Id));
+        core.Acknowledge(2, 3, 2, 3);
+        rig.Equal("the successor of a leader without a vote", raft.Successor, new NodeId(2));
+        core.Pass(Timeout, 2, 3);
+        rig.Equal("the role of that leader after a time-out", raft.Role, Role.Follower);
+        core.Follow(raft.Term.Next);
+        core.Receive(new(new(2), raft.Id, raft.Term, 2, default(TimeoutNow)));
+        rig.Equal("the role of a server without a vote that is told to stand", raft.Role, Role.Follower);
     }
 
     /// <summary>A removed member gets heartbeats for one more time-out, so that it learns of the commit.</summary>

@@ -59,12 +59,15 @@ internal sealed class FlowDrill(Rig rig)
         var (bytes, single, batched) = rig.Any((4, 3, 2), (5, 2, 1), (6, 2, 2));
         core.Pass((Heartbeat / 4) - rig.Below(2));
         rig.Equal("the next heartbeat", core.Raft.NextDeadline, Heartbeat);
+        var round = core.Raft.Rounds.Last;
         for (var writes = 0; writes < 8; writes++)
             core.Turn(Input.Propose(0, new byte[bytes]));
-        rig.Equal("that after writes", core.Raft.NextDeadline, Heartbeat + (core.Now < Heartbeat / 4 ? 0 : core.Now));
+        var beganAt = core.Now < Heartbeat / 4 ? 0 : core.Now;
+        rig.Equal("the next heartbeat after writes", core.Raft.NextDeadline, beganAt + Heartbeat);
+        rig.Equal("whether the writes have begun a round", core.Raft.Rounds.Last > round, beganAt > 0);
         rig.Equal("the messages that fill a window", follower.InflightAppends, single);
         core.Acknowledge(2);
-        rig.Equal("those that fill it again", follower.InflightAppends, batched);
+        rig.Equal("the messages that fill a window again", follower.InflightAppends, batched);
     }
 
     /// <summary>One rejection shows the end of a follower's log, and two show that it has shrunk.</summary>

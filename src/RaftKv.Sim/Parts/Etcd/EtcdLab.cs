@@ -49,7 +49,7 @@ internal sealed class EtcdLab(Rig rig)
         await Cluster.StartAsync();
         foreach (var server in Cluster.Servers)
         {
-            var hasher = new QuickHasher(rig.Platform, () => ++_salts);
+            var hasher = new QuickHasher(rig.Platform, () => ++_salts) { Duration = Rig.Moment / 4 };
             var options = Cluster.OptionsOf(server.Replica.Raft.Id.Value);
             _members.Add((server, new EtcdServices(server, options, rig.Platform, Limits, hasher, options.Address)));
         }

@@ -25,7 +25,22 @@ internal sealed class MaintenanceDrill(Rig rig, EtcdLab lab)
             await ChangeAsync(alarm, raises: false);
         var unknown = rig.Any<AlarmRequest>(new() { Action = (AlarmAction)3 }, new() { Alarm = (AlarmType)3 });
         rig.Says("the error", (await lab.CallAsync(leader, unknown, Login.Root)).Error?.Text, "unknown alarm");
+        await SaveSnapshotAsync(leader);
         await MoveLeaderAsync(leader, follower);
+    }
+
+    /// <summary>A client that stops reading must not keep the history. Its attempt counts as no backup.</summary>
+    private async Task SaveSnapshotAsync(EtcdServices leader)
+    {
+        var server = lab.Cluster.Leader;
+        var stalls = rig.OneIn(2);
+        var began = rig.Now;
+        var failure = await new LabCall(leader, new SnapshotRequest(), Login.Root) { IsStalled = stalls }.End;
+        var patience = stalls ? TimeSpan.FromMinutes(1) : TimeSpan.Zero;
+        rig.Between("the time for a snapshot", rig.Now - began, patience, patience + Rig.Moment);
+        rig.Equal("the error of a snapshot", failure?.Message, stalls ? "etcdserver: request timed out" : null);
+        rig.Equal("whether a backup is noted", server.Node.LastBackupSeconds > 0, !stalls);
+        rig.Equal("the number of pins of the history", server.StateMachine.State.Pins, 0);
     }
 
     private async Task ChangeAsync(AlarmMember alarm, bool raises)

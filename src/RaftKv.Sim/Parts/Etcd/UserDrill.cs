@@ -44,6 +44,19 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         await ExpireTokenAsync();
         // The same must hold under the new secret.
         await ExpireTokenAsync();
+        await OvertakeLoginAsync();
+    }
+
+    /// <summary>Other calls go on while a password is hashed. A login must respect what they have changed.</summary>
+    private async Task OvertakeLoginAsync()
+    {
+        const string Name = "leaver";
+        var member = lab.AnyMember;
+        await lab.AskAsync<AuthUserAddResponse>(member, new AuthUserAddRequest { Name = Name, Password = Name });
+        var login = new LabCall(member, new AuthenticateRequest { Name = Name, Password = Name }, login: null);
+        var lockOut = new AuthUserChangePasswordRequest { Name = Name };
+        await lab.AskAsync<IMessage>(member, rig.OneIn(2) ? lockOut : new AuthUserDeleteRequest { Name = Name });
+        rig.Says("the end of a login that was overtaken", (await login.End)?.Message, "authentication failed");
     }
 
     /// <summary>Several permissions may cover one range together, if they leave no gap.</summary>

@@ -18,6 +18,7 @@ internal sealed class WatchDrill(Rig rig, EtcdLab lab)
     {
         await SplitAsync();
         await ReportProgressAsync();
+        await CancelAsync();
         await StallAsync();
         rig.Equal("the counts of streams and watches", (_member.Watches.Streams, _member.Watches.Watches), (0, 0));
     }
@@ -101,6 +102,21 @@ internal sealed class WatchDrill(Rig rig, EtcdLab lab)
         "the watches and revisions of the responses",
         string.Join(' ', responses.Select(response => $"{response.WatchId}@{response.Header.Revision}")),
         string.Join(' ', watches.Select(watch => $"{watch}@{revision}")));
+
+    /// <summary>A cancelled watch gets one answer and no more events. Its id is not given out again.</summary>
+    private async Task CancelAsync()
+    {
+        var stream = new LabCall(_member, Create("0"), Login.Root);
+        var cancel = new WatchRequest { CancelRequest = new() { WatchId = 0 } };
+        stream.Send(cancel);
+        stream.Send(cancel);
+        stream.Send(Create("0"));
+        var answers = (await TakeAsync(stream)).Select(response => (response.WatchId, response.Canceled));
+        rig.Same("the answers to a cancellation between two watches", answers, [(0, false), (0, true), (1, false)]);
+        var revision = (await PutAsync("0")).Header.Revision;
+        Require(await TakeAsync(stream), revision, [1]);
+        stream.Cancel();
+    }
 
     private async Task StallAsync()
     {

@@ -147,6 +147,13 @@ internal sealed class ReplicaDrill(Rig rig)
         var full = leads ? MostBytes * 2 / 3 : MostBytes * 5 / 4;
         rig.Between("the memory of a full log", lab.Replica.Snapshots.LogBytes, full, full + EntryBytes - 1);
 
+        if (!leads)
+        {
+            lab.Sent.Clear();
+            await lab.FollowAsync(_leader, _term);
+            rig.Equal("the replies to a heartbeat while the log is full", lab.Sent.Count, 1);
+        }
+
         opening.SetResult();
         await rig.SleepAsync(Rig.Moment);
         var last = lab.Raft.LastIndex;
