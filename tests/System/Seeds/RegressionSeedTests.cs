@@ -81,6 +81,10 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
     public void A_follower_need_not_log_a_snapshot_that_it_receives_while_it_applies_the_same_entries() =>
         Assert.Null(Schedule.Of(12009169).Run().Violation);
 
+    [Fact]
+    public void A_node_takes_the_life_of_the_snapshot_that_replaces_its_own_proposal() =>
+        Assert.Null(Schedule.Of(14006718).Run().Violation);
+
     private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");

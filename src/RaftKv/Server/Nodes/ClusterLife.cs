@@ -42,6 +42,9 @@ internal sealed class ClusterLife
     private bool _isSaving;
     private long _waitingSince;
 
+    /// <summary>The life of the leader whose snapshot is about to replace this node's proposal; 0: none.</summary>
+    private ulong _lifeOfSnapshot;
+
     /// <param name="stored">The content of the node's file.</param>
     /// <param name="identity">The node's fingerprint.</param>
     /// <param name="raft">The core of the first group. It has had no turn yet.</param>
@@ -88,9 +91,20 @@ internal sealed class ClusterLife
         return false;
     }
 
+    /// <summary>
+    /// Binds the node to the life of a snapshot that has replaced its own proposal. Otherwise the next sender would
+    /// give that data its life. Until then, the log may have entries of another life, so the node stays unbound.
+    /// </summary>
+    public void AdoptLifeOfSnapshot()
+    {
+        if (_lifeOfSnapshot != 0 && Id == 0 && _proposals.Find().Life == 0)
+            Bind(_lifeOfSnapshot);
+    }
+
     /// <summary>Decides about a message, before the replica sees it.</summary>
     public LifeVerdict Judge(GroupId group, in Message message, LifeStamp sender)
     {
+        AdoptLifeOfSnapshot();
         if (Id == 0)
             Learn(group, message, sender);
         if (sender.Life == 0)
@@ -136,7 +150,11 @@ internal sealed class ClusterLife
             return LifeVerdict.Pass;
         if (group != GroupId.First)
             return LifeVerdict.Drop;
-        return _proposals.MatchesFrom(index, message) ? LifeVerdict.Refuse : LifeVerdict.Pass;
+        if (_proposals.MatchesFrom(index, message))
+            return LifeVerdict.Refuse;
+        if (sender.IsBound && message.Kind == MessageKind.InstallSnapshot)
+            _lifeOfSnapshot = sender.Life;
+        return LifeVerdict.Pass;
     }
 
     private void Learn(GroupId group, in Message message, LifeStamp sender)

@@ -17,6 +17,7 @@ public sealed partial class Replica<TResult>
     void IReplicaLoop.Restored(SnapshotId snapshot)
     {
         Applier.Applied = snapshot.Index;
+        Applier.Life?.AdoptLifeOfSnapshot();
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
         _pending.Skipped(snapshot.Index);
