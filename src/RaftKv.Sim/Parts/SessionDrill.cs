@@ -21,6 +21,7 @@ internal sealed class SessionDrill(Rig rig)
     /// <summary>When the Clerk has learned of the end of each other session.</summary>
     private readonly Dictionary<ClientId, TimeSpan> _ended = [];
     private readonly List<TimeSpan> _renewals = [];
+    private readonly List<KvCommand> _unanswered = [];
     private ulong _opened;
     private bool _hasLease;
     private bool _ignoresRenewals;
@@ -120,7 +121,13 @@ internal sealed class SessionDrill(Rig rig)
         var command = (KvCommand)call.Request;
         rig.Note(command.Request);
         var result = command.Operation == KvOperation.OpenSession ? Open() : Execute(command);
+        var isEarly = _unanswered.Exists(
+            open => open.ClientId == command.ClientId && open.RequestId.Value < command.FirstUnacknowledged.Value);
+        rig.Require(!isEarly, "a Clerk acknowledges a write that has no answer yet");
+        if (command.Operation == KvOperation.Put)
+            _unanswered.Add(command);
         await rig.SleepAsync(Ms(command.Operation == KvOperation.Put ? 5 : 1));
+        _unanswered.Remove(command);
         if (result.Status == KvStatus.Expired)
             _ended.TryAdd(command.ClientId, rig.Now);
         return RpcResult.Replied(new KvReply(result));
