@@ -19,7 +19,7 @@ internal sealed record Schedule(
     /// <summary>The property that the run violated when its file was written; empty: none.</summary>
     public string RecordedViolation { get; init; } = "";
 
-    /// <summary>What messages call this run, such as <c>seed 7</c>.</summary>
+    /// <summary>The name of this run in messages, such as <c>seed 7</c>.</summary>
     public string Name => $"{Scenario.RunWord} {Seed}";
 
     /// <summary>The <see cref="Name"/> at the beginning of a sentence.</summary>

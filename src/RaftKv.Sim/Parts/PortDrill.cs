@@ -70,7 +70,7 @@ internal sealed class PortDrill(Rig rig) : IRpcService
         return call;
     }
 
-    /// <summary>Of the requests that wait for a welcome, exactly those arrive that are still wanted.</summary>
+    /// <summary>A caller cancels one request before the welcome. The channel must still send the others.</summary>
     private async Task WithdrawAsync()
     {
         using var channel = Connect();

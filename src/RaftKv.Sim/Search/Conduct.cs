@@ -61,7 +61,7 @@ internal sealed class Conduct
             RequireWholeTimeout();
     }
 
-    /// <summary>What <see cref="IsTrue"/> demands of a message.</summary>
+    /// <summary>States the rule that <see cref="IsTrue"/> checks for a message.</summary>
     private static string RuleOf(in Message message) => message.Kind switch
     {
         MessageKind.PreVote or MessageKind.RequestVote =>
