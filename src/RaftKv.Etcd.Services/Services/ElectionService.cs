@@ -51,7 +51,7 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
         catch
         {
             // The next candidate must not wait for one that has given up.
-            await store.ExecuteAsync(IfSame(leader, Delete(leader)), CancellationToken.None);
+            await line.LeaveAsync(IfSame(leader, Delete(leader)));
             throw;
         }
     }

@@ -27,7 +27,7 @@ internal sealed class LockService(Store store, WaitingLine line)
         catch
         {
             // The next one must not wait for a client that has given up.
-            await store.ExecuteAsync(Delete(own.Key), CancellationToken.None);
+            await line.LeaveAsync(Delete(own.Key));
             throw;
         }
     }

@@ -58,6 +58,19 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         return place.IsInLine ? place.Revision : throw Failures.LeaseNotFound();
     }
 
+    /// <summary>Tries to delete the key of a call that has failed.</summary>
+    public async Task LeaveAsync(KvRequest deletion)
+    {
+        try
+        {
+            await store.ExecuteAsync(deletion, CancellationToken.None);
+        }
+        catch (EtcdException)
+        {
+            // As in etcd, the client learns why its wait has failed. The key ends with its lease.
+        }
+    }
+
     /// <summary>Reads the key that was created first.</summary>
     /// <returns>The key, if there is one, and the revision of the store.</returns>
     public async ValueTask<(KvItem? First, long Revision)> FirstAsync(ByteString name, Call call, bool isPatient)
