@@ -94,7 +94,7 @@ internal sealed class ChoreDrill(Rig rig)
         rig.Between("the timed proposals", Timed("raftkv_proposal_duration_seconds"), Writes, Writes);
         rig.Between("the timed flushes", Timed("etcd_disk_wal_fsync_duration_seconds"), Writes, 2 * Writes);
         rig.Between("those of snapshots", Timed("etcd_disk_backend_commit_duration_seconds"), 1, Writes);
-        rig.Equal("the age of no flush", Server.Replica.Storage.FlushAge, TimeSpan.Zero);
+        rig.Equal("the age of no flush", after["raftkv_disk_delay_seconds"], 0L);
 
         long Growth(string name) => after[name] - before[name];
 
@@ -102,20 +102,31 @@ internal sealed class ChoreDrill(Rig rig)
             each => each.Name == name && each.Seconds >= 0 && each.Seconds < Rig.Moment.TotalSeconds);
     }
 
-    private static MeterListener Listen(KvServerMeter meter, List<(string, double)> durations)
+    private MeterListener Listen(KvServerMeter meter, List<(string, double)> durations)
     {
         var listener = new MeterListener
         {
             InstrumentPublished = (instrument, own) =>
             {
-                if (instrument.Meter == meter.Meter)
-                    own.EnableMeasurementEvents(instrument);
+                if (instrument.Meter != meter.Meter)
+                    return;
+                CheckDescription(instrument);
+                own.EnableMeasurementEvents(instrument);
             },
         };
         listener.SetMeasurementEventCallback<double>(
             (instrument, value, _, _) => durations.Add((instrument.Name, value)));
         listener.Start();
         return listener;
+    }
+
+    /// <summary>An exporter appends a unit that the name lacks, and so would rename the series.</summary>
+    private void CheckDescription(Instrument instrument)
+    {
+        var words = instrument.Name.Split('_');
+        var unit = words.Contains("bytes") ? "By" : words.Contains("seconds") ? "s" : null;
+        rig.Equal($"the unit of {instrument.Name}", instrument.Unit, unit);
+        rig.Require(instrument.Description is [.., '.'], $"{instrument.Name} has no description");
     }
 
     private async Task PutAsync(Clerk clerk, int bytes)

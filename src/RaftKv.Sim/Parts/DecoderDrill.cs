@@ -26,11 +26,13 @@ internal sealed class DecoderDrill(Rig rig)
             CheckLimits(command);
             CheckSent(command);
             CheckEntry();
+            CheckMessage();
             CheckPiece();
             CheckNumber();
         }
 
         CheckNesting();
+        CheckCounts();
         CheckReplies();
         return Task.CompletedTask;
     }
@@ -120,6 +122,46 @@ internal sealed class DecoderDrill(Rig rig)
         rig.Equal(
             $"whether a {kind} of term {term} may follow {previous}", MessageCodec.TryRead(body, out _, out _),
             isValid && previous.Value < long.MaxValue);
+    }
+
+    /// <summary>A server must not take a message with a field that it does not know.</summary>
+    private void CheckMessage()
+    {
+        var snapshot = new SnapshotId(new(5), new(2));
+        LogEntry[] entries = [new(snapshot.Index.Next, snapshot.Term, EntryKind.Command, new byte[1])];
+        var message = rig.Any<Message>(
+            new(new(1), new(2), new(3), 4, new AppendEntries(snapshot.Index, snapshot.Term, new(1), entries, 1)),
+            new(new(1), new(2), new(3), 4, new AppendReply(true, snapshot.Index, snapshot.Term, 1, true)),
+            new(new(1), new(2), new(3), 4, new InstallSnapshot(snapshot, 1, 2, new byte[1])));
+        var intact = MessageCodec.Write(_frames, message)[Frame.HeaderBytes..].ToArray();
+        var parser = Wire.Protocol.PeerMessage.Parser;
+        for (var copies = 0; copies < 20; copies++)
+        {
+            var damaged = _damage.Damage(intact);
+            if (!MessageCodec.TryRead(damaged, out var read, out _))
+                continue;
+            var again = parser.ParseFrom(MessageCodec.Write(_frames, read)[Frame.HeaderBytes..]);
+            rig.Require(again.Equals(parser.ParseFrom(damaged)), $"{Convert.ToHexString(damaged)} is misread");
+        }
+    }
+
+    /// <summary>A server counts the items of a list before it takes memory for them.</summary>
+    private void CheckCounts()
+    {
+        var excess = rig.Below(2);
+        var change = new MemberChange(MemberChangeKind.Remove, new NodeId(1));
+        var changes = Enumerable.Repeat(change, (2 * Configuration.MaxMembers) + excess);
+        var body = AdministrationCodec.Write(_frames, 1, new MembershipRequest([.. changes], WhenSettled: true));
+        var isRead = AdministrationCodec.TryRead(body[Frame.HeaderBytes..], out _, out _);
+        rig.Equal("whether a server reads a long list of changes", isRead, excess == 0);
+
+        var command = LabCluster.Command(DrawRequest());
+        CommandCodec.TryWrite(_frames, 1, command, out var frame, out _);
+        var tight = new FrameWriter(frame.Length - Frame.HeaderBytes - excess);
+        rig.Equal("whether a command fits", CommandCodec.TryWrite(tight, 1, command, out _, out _), excess == 0);
+
+        rig.Says("the refusal of a web page", Frame.CheckHeader("HTTP/1.1 400"u8, 1024, out _), "answers in HTTP");
+        rig.Says("that of another stream", Frame.CheckHeader("SSH-2.0-"u8, 1024, out _), "the limit is");
     }
 
     /// <summary>A client must refuse an impossible result, also as a part of a transaction's.</summary>

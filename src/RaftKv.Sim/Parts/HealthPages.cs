@@ -38,6 +38,8 @@ internal sealed class HealthPages(Rig rig, LabCluster cluster)
         string[] raised = [.. alarms.Select(kind => $"{kind}".ToUpperInvariant())];
         string[] corruption = alarms.Contains(KvAlarmKind.Corrupt) ? ["data_corruption"] : [];
         rig.Equal("the number of faults", health.Faults.Count, faults.Length + alarms.Length);
+        foreach (var name in raised)
+            rig.Says("the faults", string.Concat(health.Faults), name);
         rig.Require(
             !(await probe.ReadyAsync()).ToText().Contains("no data", StringComparison.Ordinal), "data is missed");
         Require(await probe.LiveAsync());

@@ -54,6 +54,11 @@ internal sealed class LeaderDrill(Rig rig)
         await rig.SleepAsync(Rig.Moment);
         var expected = new RefusedServer(raft.Leader, stranger.Address, refused.Refusal!);
         rig.Equal("the refused server", target.Node.RefusedServers.Latest.SingleOrDefault(), expected);
+
+        var corrected = stranger with { Founding = target.Node.Founding };
+        using var channel = new RpcChannel(rig.Platform, corrected, target.Node.Options.Address, raft.Id, new());
+        await channel.CallAsync(new StatusRequest(), Rig.Moment, default);
+        rig.Same("the refused servers after a welcome", target.Node.RefusedServers.Latest, []);
     }
 
     /// <summary>
@@ -90,9 +95,8 @@ internal sealed class LeaderDrill(Rig rig)
         var follower = _cluster.Follower;
         var found = 0;
         follower.Replica.Notices.LeaderFound += () => found++;
-        var held = new List<Task>();
-        follower.Replica.Notices.Changed +=
-            () => held.Add(follower.ExecuteAsync(LabCluster.Command(KvRequest.Get("k"))).AsTask());
+        var held = new List<Task<KvReply>>();
+        follower.Replica.Notices.Changed += () => CallDuringFailover(follower, held);
         var isOrderly = rig.OneIn(2);
         var write = leader.ProposeAsync(LabCluster.Command(KvRequest.Get("k"))).AsTask();
         if (!isOrderly)
@@ -111,6 +115,19 @@ internal sealed class LeaderDrill(Rig rig)
         rig.Equal("the number of leaders that were found", found, 1);
         await _cluster.SettleAsync();
         rig.Require(held.TrueForAll(call => call.IsCompleted), "a call from the time of the failover still waits");
+        foreach (var call in held)
+            rig.Require(await call is { Status: KvStatus.Ok } or { LeaderAddress: not null }, "a call finds no leader");
+    }
+
+    /// <summary>Calls wait for the next leader, unless they may be stale.</summary>
+    private void CallDuringFailover(KvServer server, List<Task<KvReply>> held)
+    {
+        if (!server.Replica.Raft.IsReplacingLeader)
+            return;
+        var get = LabCluster.Command(KvRequest.Get("k"));
+        held.Add(server.ExecuteAsync(get).AsTask());
+        var stale = server.ExecuteAsync(get with { Consistency = ReadConsistency.Stale }).AsTask();
+        rig.Require(stale.IsCompleted, "a stale read waits for a failover");
     }
 
     /// <summary>A server that has no leader any more must send its callers elsewhere.</summary>

@@ -28,6 +28,8 @@ internal sealed class LockDrill(Rig rig)
             await rig.SleepAsync(Rig.Moment);
         }
 
+        var watched = _cluster.Leader.Watches.All.Select(watch => watch.Range.First);
+        rig.Equal("the number of keys that two callers watch", watched.Distinct().Count(), 2);
         var events = rig.World.Scheduler.EventCount;
         await rig.SleepAsync(Rig.Moment);
         rig.Between("the events while callers wait", rig.World.Scheduler.EventCount - events, 1, 10);

@@ -86,10 +86,15 @@ internal static class OptionRanges
             (server with { Rpc = new() { MaxBodyBytes = replica.Raft.MaxAppendBytes + (2 << 20) + (64 << 10) } })
                 .Validate,
             (server with { KeyValue = new() { Limits = new() { MaxScanBytes = server.Rpc.MaxBodyBytes } } }).Validate,
-            (server.Node with { Rpc = new() { MaxBodyBytes = server.Storage.SnapshotChunkBytes } }).Validate,
             new StorageIdentity("c", NodeId.None).Validate, new StorageIdentity("", new NodeId(1)).Validate,
             new ShardHostOptions { Shards = 0, Replica = replica }.Validate,
             () => _ = new KvStateMachine(new() { KeepRevisions = -1 }),
+            new ShardHostOptions { Shards = 1, Replica = replica, KeyValue = new() { KeepRevisions = -1 } }.Validate,
+            () => _ = new Configuration([.. founders.Members, .. founders.Members]),
+            () => _ = new Configuration(MembersFrom(0, count: 2)),
+            () => _ = new Configuration(MembersFrom(1, Configuration.MaxMembers + 1)),
+            (server.Node with { Rpc = new() { MaxBodyBytes = server.Storage.SnapshotChunkBytes + (64 << 10) - 1 } })
+                .Validate,
             (server.Node with { NodesReturn = true, Id = new NodeId(ReplicaId.Limit) }).Validate,
         ];
         if (Array.FindIndex(mistakes, mistake => RefusalOf(mistake) is null) is >= 0 and var accepted)
@@ -125,6 +130,9 @@ internal static class OptionRanges
             option.SetValue(options, usual);
         }
     }
+
+    private static IEnumerable<Member> MembersFrom(int first, int count) =>
+        Enumerable.Range(first, count).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter));
 
     private static object Like(object usual, long value) =>
         usual switch { int => (int)value, long => value, _ => new TimeSpan(value) };

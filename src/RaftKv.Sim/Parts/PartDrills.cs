@@ -29,6 +29,7 @@ internal static class PartDrills
         Run(world, nameof(ChoreDrill), rig => new ChoreDrill(rig).RunAsync());
         Run(world, nameof(ReleaseDrill), rig => new ReleaseDrill(rig).RunAsync());
         Run(world, nameof(LeaderDrill), rig => new LeaderDrill(rig).RunAsync());
+        Run(world, nameof(NodeDrill), rig => new NodeDrill(rig).RunAsync());
         Run(world, nameof(SpaceDrill), rig => new SpaceDrill(rig).RunAsync());
         Run(world, nameof(EtcdLab), rig => new EtcdLab(rig).RunAsync(seed));
         Run(world, nameof(FormatDrill), rig => new FormatDrill(rig).RunAsync());
@@ -38,10 +39,12 @@ internal static class PartDrills
         Run(world, nameof(SerializerDrill), rig => new SerializerDrill(rig).RunAsync());
         Run(world, nameof(GroupDrill), rig => new GroupDrill(rig).RunAsync());
         Run(world, nameof(LogDrill), rig => new LogDrill(rig).RunAsync());
+        Run(world, nameof(TailDrill), rig => new TailDrill(rig).RunAsync());
         Run(world, nameof(SnapshotDrill), rig => new SnapshotDrill(rig).RunAsync());
         Run(world, nameof(HeaderDrill), rig => new HeaderDrill(rig).RunAsync());
         Run(world, nameof(RecoveryDrill), rig => new RecoveryDrill(rig).RunAsync());
         Run(world, nameof(ReplicaDrill), rig => new ReplicaDrill(rig).RunAsync());
+        Run(world, nameof(RestoreDrill), rig => new RestoreDrill(rig).RunAsync());
         Run(world, nameof(ShardDrill), rig => new ShardDrill(rig).RunAsync());
         Run(world, nameof(PortDrill), rig => new PortDrill(rig).RunAsync());
         Run(world, nameof(LimitDrill), rig => new LimitDrill(rig).RunAsync());

@@ -31,6 +31,7 @@ internal sealed class PortDrill(Rig rig) : IRpcService
         using (var server = Listen())
         {
             await WithdrawAsync();
+            await AnswerLateAsync();
             await AnswerAsync();
             await FillAsync(server.Accepted);
             await RefuseAsync();
@@ -85,6 +86,17 @@ internal sealed class PortDrill(Rig rig) : IRpcService
         calls.RemoveAt(withdrawn);
         foreach (var call in calls)
             rig.Equal("the outcome of a request beside a withdrawn one", (await call).Outcome, RpcOutcome.Replied);
+    }
+
+    /// <summary>A response after its time-out must not end the connection.</summary>
+    private async Task AnswerLateAsync()
+    {
+        using var channel = Connect();
+        await channel.CallAsync(default(Route), new byte[1], Rig.Moment, default);
+        _asked.Single().Send(new byte[1]);
+        _asked.Clear();
+        await rig.SleepAsync(Rig.Moment);
+        rig.Require(channel.IsOpen, "a late response ends its connection");
     }
 
     private async Task AnswerAsync()

@@ -30,20 +30,19 @@ internal sealed class ReleaseDrill(Rig rig)
         await _cluster.SettleAsync();
         if (_cluster.Leader.Replica.Raft.Id.Value == Older)
             await _cluster.Leader.Replica.TransferAsync();
-        while (true)
+        await rig.SleepAsync(LabCluster.ElectionTimeout);
+        await _cluster.SettleAsync();
+        await CheckGatesAsync();
+        while (_protocol < ProtocolVersions.Supported.Newest)
         {
-            await rig.SleepAsync(LabCluster.ElectionTimeout);
-            await _cluster.SettleAsync();
-            await CheckGatesAsync();
-            if (_protocol == ProtocolVersions.Supported.Newest)
-                break;
             _protocol = rig.Any(_protocol + 1, ProtocolVersions.Supported.Newest);
-            await _cluster.StopAsync(Older);
-            await _cluster.StartAsync(Older);
+            await RestartOlderAsync();
+            await CheckGatesAsync();
         }
 
         var lives = _cluster.Servers.Select(server => server.Node.Life).ToHashSet();
         rig.Require(lives.Count == 1 && !lives.Contains(0), "the upgraded members have no common life");
+        await HideLowKeysAsync();
         await new HealthPages(rig, _cluster).CheckAsync();
     }
 
@@ -80,6 +79,26 @@ internal sealed class ReleaseDrill(Rig rig)
             "whether the log has the keys that a user may not delete",
             logged.Forbidden is [_],
             _protocol >= ProtocolVersions.WithEtcdRules);
+    }
+
+    /// <summary>An older member returns after all. A range of all keys would now miss a key that the store has.</summary>
+    private async Task HideLowKeysAsync()
+    {
+        await using (var clerk = _cluster.NewClerk())
+            await clerk.PutAsync(_lowKey, "v");
+        _protocol = ProtocolVersions.WithEtcdRules;
+        await RestartOlderAsync();
+        var deletion = AllKeysRules.Hide(KvRequest.DeleteRange(new() { From = _lowKey })) with { IsOfEtcd = true };
+        var reply = await _cluster.Leader.ExecuteAsync(LabCluster.Command(deletion));
+        rig.Equal("the answer to a deletion that an older member would misread", reply.Status, KvStatus.Busy);
+    }
+
+    private async Task RestartOlderAsync()
+    {
+        await _cluster.StopAsync(Older);
+        await _cluster.StartAsync(Older);
+        await rig.SleepAsync(LabCluster.ElectionTimeout);
+        await _cluster.SettleAsync();
     }
 
     /// <summary>

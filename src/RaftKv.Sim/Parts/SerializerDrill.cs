@@ -81,11 +81,11 @@ internal sealed class SerializerDrill(Rig rig)
     private sealed record Layer(
         Layer? Inner, IReadOnlyList<Word> Words, int[] Numbers, int[] Same, HashSet<int> Set, List<int>? Absent);
 
-    private abstract record Mark;
+    private abstract record Mark(int Weight);
 
-    private sealed record Word(string Text) : Mark;
+    private sealed record Word(string Text) : Mark(Weight: 1);
 
-    private sealed record Number(int? Value) : Mark;
+    private sealed record Number(int? Value) : Mark(Weight: 2);
 
     private sealed class Node
     {

@@ -33,6 +33,7 @@ internal sealed class ServerDrill(Rig rig)
         await using var clerk = _cluster.NewClerk();
         await clerk.PutAsync("k", new byte[1024]);
         await CountEntriesAsync();
+        await RefuseLargeCommandAsync();
         ReadInTurns();
         await ReplyInTurnsAsync();
         await ExpireAsync(clerk);
@@ -56,6 +57,17 @@ internal sealed class ServerDrill(Rig rig)
         rig.Equal("the retries in progress", metrics["raftkv_client_retries_total under_way"], 4L);
         rig.Equal("the later ones", metrics["raftkv_client_retries_total applied"], 1L);
         rig.Equal("the unknown outcomes", metrics["raftkv_operations_total delete unknown"], 2L);
+    }
+
+    /// <summary>No follower would accept a command that does not fit into a message.</summary>
+    private async Task RefuseLargeCommandAsync()
+    {
+        var leader = _cluster.Leader;
+        var usual = leader.Replica.MaxCommandBytes;
+        leader.Replica.MaxCommandBytes = 100;
+        var reply = await leader.ExecuteAsync(LabCluster.Command(KvRequest.Put("k", new byte[100])));
+        rig.Equal("the refusal of a large command", reply.Result.Refusal?.Reason, KvReason.CommandTooLarge);
+        leader.Replica.MaxCommandBytes = usual;
     }
 
     private async Task RepeatAsync(KvCommand command, long entries)

@@ -17,6 +17,9 @@ internal sealed class ShardDrill(Rig rig)
     private const int Shards = 2;
     private const int Quota = 10_000;
 
+    /// <summary>The clients of all releases change the map under this number.</summary>
+    private const int ControllerGroup = 1000;
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
 
     private readonly LabCluster _lab = new(rig, 1);
@@ -37,13 +40,54 @@ internal sealed class ShardDrill(Rig rig)
         await ShareQuotaAsync(clerk, founder.Shards!);
         await RefuseMistakesAsync(clerk, administrator);
         await ChangeAsync(administrator.JoinAsync([new(2, _lab.AddressOf(2))]), founder, joining, shardsLeft: 1);
+        await RouteAsync(options, founder, joining);
+        await BackUpAsync(clerk);
         await ChangeAsync(administrator.LeaveAsync([1]), founder, joining, shardsLeft: 0);
         rig.Equal("the number of keys", (await clerk.ScanAsync(new KvScan())).Count, 1L);
         await RestAsync(_lab.PlatformOf(2).Disk);
 
         // A shard that returns to a node has another id there than the node.
-        if (rig.OneIn(2))
-            await ChangeAsync(administrator.JoinAsync([new(1, _lab.AddressOf(1))]), joining, founder, shardsLeft: 1);
+        await ChangeAsync(administrator.JoinAsync([new(1, _lab.AddressOf(1))]), joining, founder, shardsLeft: 1);
+        await administrator.LeaveAsync([2]);
+        await rig.UntilAsync("deleting the last shard", () => !joining.Shards!.Shards.Any(), _timeout * 2);
+        rig.Equal("the number of keys after their return", (await clerk.ScanAsync(new KvScan())).Count, 1L);
+        await StopAsync(founder);
+    }
+
+    /// <summary>A Clerk that knows the map goes straight to the node that has a shard.</summary>
+    private async Task RouteAsync(ClerkOptions options, params StoreNode[] nodes)
+    {
+        var owner = rig.Any(nodes);
+        var shard = owner.Shards!.Shards.Single().Group.Value;
+        var key = Enumerable.Range(0, 100).Select(number => $"k{number}")
+            .First(each => ShardMap.ShardOf(each, Shards) == shard);
+        await using var clerk = new Clerk(rig.Platform, options with { Endpoints = [owner.Options.Address] });
+        var other = nodes.Single(node => node != owner).Server;
+        await rig.SleepAsync(_timeout * 2);
+        var connections = other.ConnectionCount;
+        await clerk.GetAsync(key);
+        rig.Between("the connections of a node without that shard", other.ConnectionCount, 0, connections);
+    }
+
+    private async Task BackUpAsync(Clerk clerk)
+    {
+        var disk = new LabDisk(rig);
+        await StoreBackup.SaveAsync(clerk, disk.Disk, "backup");
+        await BackupDrill.DamageAsync(rig, disk, "backup");
+    }
+
+    /// <summary>An orderly stop waits for the writes of all shards.</summary>
+    private async Task StopAsync(StoreNode node)
+    {
+        var host = node.Shards!;
+        await rig.UntilAsync(
+            "an election", () => host.Shards.All(shard => shard.Replica.Raft.Role == Role.Leader), _timeout * 4);
+        rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Moment).Ticks;
+        var get = LabCluster.Command(KvRequest.Get("k"));
+        var writes = host.Shards.Select(shard => shard.ProposeAsync(get).AsTask()).ToList();
+        await host.StopAsync();
+        foreach (var write in writes)
+            rig.Equal("the answer of a shard that stops", (await write).Status, KvStatus.Ok);
     }
 
     private static string FaultsOf(StoreNode node) => string.Concat(node.Server.Node.Health.Faults);
@@ -99,7 +143,7 @@ internal sealed class ShardDrill(Rig rig)
     private async Task RefuseMistakesAsync(Clerk clerk, ShardAdministrator administrator)
     {
         var map = await administrator.ReadAsync();
-        await using var controller = clerk.For(ShardMap.ControllerOf(GroupId.First));
+        await using var controller = clerk.For(new GroupId(ControllerGroup));
         var put = KvRequest.Put(ShardMap.Key, map.Encode());
         var write = rig.Any(
             put with { Key = "k" }, put with { Lease = 1 }, KvRequest.Delete(ShardMap.Key),

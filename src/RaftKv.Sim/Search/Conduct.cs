@@ -43,6 +43,7 @@ internal sealed class Conduct
         {
             if (!IsTrue(sent[at], input.Message, before))
                 throw Duties.Neglected(_raft, $"{RuleOf(sent[at].Message)}. It sends {sent[at].Message}");
+            Require(sent[at].Message.Term >= before.Term, "name its own term in each message");
             var isHeartbeat = sent[at].Message is
             {
                 Kind: MessageKind.AppendEntries,
@@ -57,7 +58,9 @@ internal sealed class Conduct
             Received(input.Message, before, hasReplied: !sent.IsEmpty);
         if (input.Kind == InputKind.SnapshotRead)
             CheckOldestSnapshot();
-        if (before.Role == Role.Leader && _raft.Role == Role.Follower)
+        var getsVoteBySnapshot = input.Kind == InputKind.SnapshotStored && before.IsNonVoter
+            && _raft.Configuration.IsVoter(_raft.Id);
+        if (getsVoteBySnapshot || (before.Role == Role.Leader && _raft.Role == Role.Follower))
             RequireWholeTimeout();
     }
 

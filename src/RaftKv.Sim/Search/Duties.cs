@@ -25,7 +25,9 @@ internal static class Duties
         var choosesSuccessor = input.Kind == InputKind.Transfer && input.Target == NodeId.None
             && raft.Successor == NodeId.None;
         var notices = effects.Notices.Count;
+        var bookkeeping = new Bookkeeping(raft, input, effects);
         raft.Step(now, input, effects);
+        bookkeeping.Check(input, wasLate);
         var hasBeaten = input.Kind == InputKind.TimePassed && raft.Role == Role.Leader && raft.Rounds.Last > round;
         calls.Stepped(raft, before, input, hasBeaten);
         conduct.Stepped(before, input, effects, messages, reads);
@@ -128,7 +130,7 @@ internal static class Duties
     private static bool IsInTurn(Raft raft, NodeId gone)
     {
         var rank = raft.Configuration.Voters.Count(voter => voter != gone && voter < raft.Id);
-        return raft.Options is { PreVote: true, CheckQuorum: true }
+        return !Standing.Of(raft).IsNonVoter && raft.Options is { PreVote: true, CheckQuorum: true }
             && raft.ElectionDeadline == raft.Now + (rank * (raft.Options.HeartbeatInterval.Ticks / 6));
     }
 

@@ -6,6 +6,12 @@ namespace RaftKv.Sim.Search;
 internal readonly record struct Standing(
     Role Role, Term Term, NodeId Leader, NodeId VotedFor, NodeId Successor, LogIndex Last, LogIndex Commit)
 {
+    /// <summary>Whether the last configuration is committed, and gives this server no vote.</summary>
+    public bool IsNonVoter { get; private init; }
+
     public static Standing Of(Raft raft) =>
-        new(raft.Role, raft.Term, raft.Leader, raft.VotedFor, raft.Successor, raft.LastIndex, raft.CommitIndex);
+        new(raft.Role, raft.Term, raft.Leader, raft.VotedFor, raft.Successor, raft.LastIndex, raft.CommitIndex)
+        {
+            IsNonVoter = raft.ConfigurationIndex <= raft.CommitIndex && !raft.Configuration.IsVoter(raft.Id),
+        };
 }

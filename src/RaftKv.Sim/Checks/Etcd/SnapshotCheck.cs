@@ -95,6 +95,16 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         if (oldest > _revision || (oldest > 1 && !calls.Any(other => other.CalledTicks < call.EndedTicks
             && (other.Request as CompactionRequest)?.Revision == oldest)))
             return $"nobody has compacted revision {oldest}";
+        // etcd would refuse to read the first revision if the file said that it was compacted.
+        if (buckets[Schema.Meta].Count > 0 != oldest > 1)
+            return $"its oldest revision is {oldest}, unlike its metadata says";
+        foreach (var changes in buckets[Schema.Keys].GroupBy(row => BinaryPrimitives.ReadInt64BigEndian(row.Key.Span)))
+        {
+            var numbers = changes.Select(row => BinaryPrimitives.ReadInt64BigEndian(row.Key.Span[9..]));
+            if (numbers.Where((number, place) => number != place).Any())
+                return $"the changes of revision {changes.Key} are not numbered from 0";
+        }
+
         var rows = buckets[Schema.Keys].ConvertAll(PairOf);
         if (Math.Max(oldest, rows.LastOrDefault()?.ModRevision ?? 1) is var ofEtcd && ofEtcd != _revision)
             return $"etcd would start at revision {ofEtcd}";

@@ -118,7 +118,9 @@ internal sealed class StoreDrill
         _oracle.Applied(index, _log[^1], original);
         var result = _copy.Apply(index, _log[^1]);
         Require("the result of the copy", CallText.Of(result), CallText.Of(original));
-        if (result.Status == KvStatus.Ok && !RequestRules.Writes(request))
+        var mayBeRetry = RequestRules.Writes(request)
+            && request.Operation is not (KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession);
+        if (result.Status == KvStatus.Ok && !mayBeRetry)
             Require($"the revision of {request}", result.Revision, _store.Revision);
         if (client != default && result.Status is KvStatus.Ok or KvStatus.Rejected)
             Encodings.CheckStored(result);

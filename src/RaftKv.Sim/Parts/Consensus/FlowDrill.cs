@@ -111,7 +111,9 @@ internal sealed class FlowDrill(Rig rig)
         var goesOn = reply == right && !isLate;
         core.Pass((goesOn ? PieceBytes : LabCore.Timeout) - 1, 2);
         rig.Equal("the pieces and the time to the next", (reads.Count, core.Raft.NextDeadline - core.Now), (1, 1L));
+        var round = core.Raft.Rounds.Last;
         core.Pass(1);
+        rig.Equal("whether a piece comes with a heartbeat", core.Raft.Rounds.Last > round, !goesOn);
         rig.Same("the offsets of the pieces", reads.Select(read => read.Offset), [0, goesOn ? PieceBytes : 0]);
         rig.Equal("whether a piece has a new number", reads[1].Number != reads[0].Number, goesOn);
     }

@@ -38,6 +38,8 @@ internal sealed class BoltDrill(Rig rig)
         CheckNodes(file, contentBytes: rows.Sum(row => row.Bytes));
         rig.Same("the lengths of the rows", Read(file)["a"].Select(row => row.Bytes), rows.Select(row => row.Bytes));
         ChooseMetaPage([.. file]);
+        DamageMetaPage(file[..PageBytes]);
+        RefuseNodes();
 
         rig.Says("the refusal of a short file", RefusalOf(file[..^1]), "but needs");
         rig.Says("that of equal keys", RefusalOf(Write([([1], [rows[0], rows[0]])])), "out of order");
@@ -92,6 +94,32 @@ internal sealed class BoltDrill(Rig rig)
         }
 
         rig.Between("the length of a file", file.Length, contentBytes, (contentBytes * 5 / 4) + (7 * PageBytes));
+    }
+
+    private void DamageMetaPage(byte[] page)
+    {
+        for (var place = BoltNode.HeaderBytes; place < BoltMeta.Bytes; place++)
+        {
+            page[place] ^= 1;
+            rig.Equal($"a meta page that is damaged at byte {place}", BoltMeta.Read(page), null);
+            page[place] ^= 1;
+        }
+    }
+
+    /// <summary>A node is a leaf (2), or a branch (1) with a child.</summary>
+    private void RefuseNodes()
+    {
+        for (ushort kind = 0; kind <= 4; kind++)
+        {
+            var count = rig.Below(2);
+            var node = new byte[BoltNode.HeaderBytes + (count * BoltNode.ElementBytes)];
+            BoltElement[] elements = [new(default, default) { Child = kind == 2 ? null : 2 }];
+            BoltNode.Write(node, page: 3, pages: 1, elements.AsSpan(0, count));
+            BoltNode.WriteHeader(node, page: 3, kind, count, furtherPages: 0);
+            var isValid = kind == 2 || (kind == 1 && count > 0);
+            rig.Equal($"whether a node of kind {kind} is read", BoltNode.Read(node) is not null, isValid);
+            rig.Equal("a node that is cut off", BoltNode.Read(node.AsMemory(..^1)), null);
+        }
     }
 
     /// <summary>One meta page takes the empty bucket for the root.</summary>

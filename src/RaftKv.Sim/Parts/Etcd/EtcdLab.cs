@@ -16,7 +16,6 @@ internal sealed class EtcdLab(Rig rig)
     public const int PageKeys = 5;
 
     private readonly List<(KvServer Server, EtcdServices Services)> _members = [];
-    private ulong _salts;
 
     public LabCluster Cluster { get; } = new(rig, 2);
 
@@ -28,7 +27,9 @@ internal sealed class EtcdLab(Rig rig)
         MaxRequestBytes = 400,
         MaxRangeMemoryBytes = 1,
         KeysPerTurn = 2,
-        WatchesPerTurn = rig.Any(1, 200),
+        WatchesPerTurn = rig.Any(1, 3, 200),
+        RevisionsPerTurn = rig.Any(2, 10_000),
+        BytesPerTurn = rig.Any(4000, 1 << 20),
     };
 
     public EtcdServices AnyMember => _members[rig.Below(_members.Count)].Services;
@@ -47,15 +48,17 @@ internal sealed class EtcdLab(Rig rig)
             },
         };
         await Cluster.StartAsync();
+        var salts = 0UL;
+        var hasher = new QuickHasher(rig.Platform, () => ++salts) { Duration = Rig.Moment / 4 };
         foreach (var server in Cluster.Servers)
         {
-            var hasher = new QuickHasher(rig.Platform, () => ++_salts) { Duration = Rig.Moment / 4 };
             var options = Cluster.OptionsOf(server.Replica.Raft.Id.Value);
             _members.Add((server, new EtcdServices(server, options, rig.Platform, Limits, hasher, options.Address)));
         }
 
         await rig.SleepAsync(LabCluster.ElectionTimeout);
         await new UserDrill(rig, this, new StoreRules(EtcdSettings.Draw(seed, rig.World.Choose))).RunAsync();
+        await new ExportHashDrill(rig, this, hasher).RunAsync();
         await new InternalKeyDrill(rig, Cluster).RunAsync();
         await new WatchDrill(rig, this).RunAsync();
         await new RangeDrill(rig, this).RunAsync();
@@ -64,6 +67,7 @@ internal sealed class EtcdLab(Rig rig)
         var leader = _members.Find(each => each.Server != follower).Services;
         await new MaintenanceDrill(rig, this).RunAsync(leader, services);
         await CheckStatusAsync();
+        CheckRoutes();
         new ImageDrill(rig, Cluster.Leader.StateMachine).Run();
         await LoseLeaderAsync();
     }
@@ -117,6 +121,7 @@ internal sealed class EtcdLab(Rig rig)
             "a hash of the past",
             (past.Hash, past.HashRevision, past.CompactRevision),
             (before.Hash, before.HashRevision, -1L));
+        rig.Equal("the revision of that hash", past.HashRevision, before.Header.Revision);
         rig.Require(present.Hash != past.Hash, "a write does not change the hash");
         var list = await AskAsync<MemberListResponse>(member, new MemberListRequest());
         var urls = list.Members.SelectMany(each => each.ClientURLs);
@@ -125,27 +130,46 @@ internal sealed class EtcdLab(Rig rig)
         rig.Equal("the error without a login", anonymous.Error, Limits.HasEtcdFlags ? EtcdError.UserEmpty : null);
     }
 
+    /// <summary>No seed calls the JSON gateway. etcd's routes begin with the name of their service.</summary>
+    private void CheckRoutes()
+    {
+        foreach (var method in AnyMember.Methods.Where(each => each.Path != MethodPaths.RangeStream))
+        {
+            var service = method.Path.Split('/', '.')[2];
+            var route = method.JsonPaths[0];
+            rig.Equal($"the route of {method.Path}", route.Split('/')[0].ToUpperInvariant(), service.ToUpperInvariant());
+            rig.Require(!route.Any(char.IsUpper), $"etcd has no route {route}");
+        }
+    }
+
+    /// <summary>Begins each call that may wait without a limit.</summary>
+    private async Task<LabCall[]> WaitAsync(EtcdServices member, WatchRequest watch)
+    {
+        var name = Bytes("line");
+        var lease = await AskAsync<LeaseGrantResponse>(member, new LeaseGrantRequest { TTL = 3600 });
+        await AskAsync<LockResponse>(member, new LockRequest { Name = name, Lease = lease.ID });
+        LabCall[] calls =
+        [
+            new(member, watch, Login.Root),
+            new(member, new LeaseKeepAliveRequest(), Login.Root),
+            new(member, new LockRequest { Name = name }, Login.Root),
+            new(member, new CampaignRequest { Name = name }, Login.Root),
+            new(member, new LeaderRequest { Name = name }, Login.Root, path: MethodPaths.Observe),
+        ];
+        await rig.SleepAsync(Rig.Moment);
+        return calls;
+    }
+
     private async Task LoseLeaderAsync()
     {
         var leader = Cluster.Leader;
-        var (server, member) = _members.Find(each => each.Server != leader);
+        var member = _members.Find(each => each.Server != leader).Services;
         var watch = new WatchRequest { CreateRequest = new() { Key = Bytes("k") } };
         var strict = new LabCall(member, watch, Login.Root, requiresLeader: true);
-        LabCall[] patient =
-        [
-            new(member, watch, Login.Root),
-            new(
-                member,
-                new LeaderRequest { Name = Bytes("k") },
-                Login.Root,
-                path: rig.OneIn(4) ? MethodPaths.Observe : null),
-        ];
-        await rig.SleepAsync(Rig.Moment);
-        patient = Array.FindAll(patient, call => !call.End.IsCompleted);
+        var patient = await WaitAsync(member, watch);
         leader.Dispose();
         var timeout = LabCluster.ElectionTimeout;
-        await rig.UntilAsync("the loss of the leader", () => !server.Replica.Raft.ExpectsLeader, timeout * 3);
-        await RequireNoLeaderAsync(strict, timeout * 1.8, timeout * 3);
+        await RequireNoLeaderAsync(strict, timeout * 3, timeout * 4.1);
         var request = rig.Any<IMessage>(new RangeRequest { Key = Bytes("k") }, new PutRequest { Key = Bytes("k") });
         await RequireNoLeaderAsync(new LabCall(member, request, Login.Root, requiresLeader: true), default, default);
         await RequireNoLeaderAsync(

@@ -25,6 +25,9 @@ internal sealed class LabCall : Call
 
     public List<IMessage> Responses { get; } = [];
 
+    /// <summary>The number of responses at each flush.</summary>
+    public List<int> Flushes { get; } = [];
+
     /// <summary>Whether the client has stopped reading.</summary>
     public bool IsStalled { get; set; }
 
@@ -40,6 +43,7 @@ internal sealed class LabCall : Call
 
     public override async ValueTask FlushAsync()
     {
+        Flushes.Add(Responses.Count);
         if (IsStalled)
             await new RaftKv.Etcd.Calls.Signal().WaitAsync(Cancellation);
     }

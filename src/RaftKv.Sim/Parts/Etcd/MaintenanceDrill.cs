@@ -35,7 +35,11 @@ internal sealed class MaintenanceDrill(Rig rig, EtcdLab lab)
         var server = lab.Cluster.Leader;
         var stalls = rig.OneIn(2);
         var began = rig.Now;
-        var failure = await new LabCall(leader, new SnapshotRequest(), Login.Root) { IsStalled = stalls }.End;
+        var call = new LabCall(leader, new SnapshotRequest(), Login.Root) { IsStalled = stalls };
+        var failure = await call.End;
+        // The rest of the file and its hash come last.
+        foreach (var response in call.Responses.Cast<SnapshotResponse>().SkipLast(2))
+            rig.Equal("the bytes of a part of a snapshot", response.Blob.Length, 16 * lab.Limits.SnapshotPageBytes);
         var patience = stalls ? TimeSpan.FromMinutes(1) : TimeSpan.Zero;
         rig.Between("the time for a snapshot", rig.Now - began, patience, patience + Rig.Moment);
         rig.Equal("the error of a snapshot", failure?.Message, stalls ? "etcdserver: request timed out" : null);

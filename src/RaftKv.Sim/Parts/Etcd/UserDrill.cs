@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Sim.Etcd;
 using RaftKv.Sim.Oracle;
 using static RaftKv.Sim.Parts.EtcdLab;
@@ -26,6 +27,8 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
     {
         await AddUserAsync(Root);
         await AddUserAsync("a");
+        await using var clerk = lab.Cluster.NewClerk();
+        rig.Require(!await TokenSecret.ReplaceAsync(clerk, rig.Platform.Entropy, default), "an unused secret changes");
         for (var calls = 0; calls < 4; calls++)
             await CallAsync(DrawChange(), Root);
         await EnableAsync();
@@ -35,6 +38,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
             await CallAsync(rig.OneIn(2) ? DrawGrant("a") : DrawChange(), rig.OneIn(8) ? "a" : Root);
             for (var uses = 0; uses < 4; uses++)
                 await CallAsync(DrawUse(), "a");
+            CheckClerk();
         }
 
         await EnableAsync();
@@ -45,6 +49,24 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         // The same must hold under the new secret.
         await ExpireTokenAsync();
         await OvertakeLoginAsync();
+    }
+
+    /// <summary>A Clerk's use of a lease names exactly the keys that its user may not write.</summary>
+    private void CheckClerk()
+    {
+        if (!_state.Accounts.IsEnabled)
+            return;
+        var access = lab.Cluster.Leader.Node.Access!;
+        var forbidden = access.Restrict("a", KvRequest.RevokeLease(1)).Forbidden ?? [];
+        foreach (var key in new[] { "0", "a", "a\0", "b", "b\0", "b\0\0", "c", "c\0", "d" })
+        {
+            var denial = Permissions.Refusal(_state, new Caller("a"), new PutRequest { Key = Bytes(key) });
+            var isForbidden = forbidden.Any(range => range.Contains(Bytes(key).Span));
+            rig.Equal($"whether a lease must not have the key '{key}'", isForbidden, denial is not null);
+        }
+
+        rig.Says("the denial of a user", access.WhyDenied("a", administers: true), "for the user 'a': this needs");
+        rig.Says("that of a stranger", access.WhyDenied("x", administers: false), "no such user");
     }
 
     /// <summary>Other calls go on while a password is hashed. A login must respect what they have changed.</summary>
@@ -185,7 +207,7 @@ internal sealed class UserDrill(Rig rig, EtcdLab lab, StoreRules rules)
         var empty = await lab.CallAsync(member, new TxnRequest(), login with { Token = cut });
         rig.Equal("the error for a wrong token where none is needed", empty.Error, EtcdError.InvalidToken);
         await using var clerk = lab.Cluster.NewClerk();
-        await TokenSecret.ReplaceAsync(clerk, rig.Platform.Entropy, default);
+        rig.Require(await TokenSecret.ReplaceAsync(clerk, rig.Platform.Entropy, default), "no secret is replaced");
         await rig.UntilAsync("the end of a stream with its token's secret", () => stream.End.IsCompleted, Rig.Moment);
     }
 }

@@ -19,6 +19,7 @@ internal sealed class WatchDrill(Rig rig, EtcdLab lab)
         await SplitAsync();
         await ReportProgressAsync();
         await CancelAsync();
+        await TakeTurnsAsync();
         await StallAsync();
         rig.Equal("the counts of streams and watches", (_member.Watches.Streams, _member.Watches.Watches), (0, 0));
     }
@@ -115,6 +116,28 @@ internal sealed class WatchDrill(Rig rig, EtcdLab lab)
         rig.Same("the answers to a cancellation between two watches", answers, [(0, false), (0, true), (1, false)]);
         var revision = (await PutAsync("0")).Header.Revision;
         Require(await TakeAsync(stream), revision, [1]);
+        stream.Cancel();
+    }
+
+    /// <summary>One turn serves the watches of a stream until it reaches any of its limits.</summary>
+    private async Task TakeTurnsAsync()
+    {
+        const int Watches = 16;
+        const int ValueBytes = 333;
+        var stream = new LabCall(_member, Create("0"), Login.Root);
+        for (var watches = 1; watches < Watches; watches++)
+            stream.Send(Create("0"));
+        await PutAsync("0");
+        await TakeAsync(stream);
+        stream.Flushes.Clear();
+        await PutAsync("0", ValueBytes);
+        await rig.SleepAsync(Rig.Moment);
+        var limits = lab.Limits;
+        // A change counts with its key, and with the value before it.
+        var byBytes = (int)Math.Ceiling(limits.BytesPerTurn / (ValueBytes + 2.0));
+        var perTurn = new[] { limits.WatchesPerTurn, limits.RevisionsPerTurn, byBytes }.Min();
+        var expected = Enumerable.Range(1, Watches).Chunk(perTurn).Select(turn => turn[^1]);
+        rig.Same("the responses after each turn", stream.Flushes, expected);
         stream.Cancel();
     }
 

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -42,10 +43,14 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
             (in Message message) => Sent.Add(message));
     }
 
+    /// <summary>Makes a life for this replica. Only the drill shows it messages and entries.</summary>
+    public ClusterLife NewLife(IDisk disk, LifeFile stored = default) =>
+        new(stored, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk });
+
     /// <summary>Lets n2 grant all votes.</summary>
     public async Task LeadAsync()
     {
-        await FollowAsync(new NodeId(2), new Term(1));
+        await FollowAsync(new NodeId(2), Raft.Term.Next);
         await ReceiveAsync(new Message(new NodeId(2), Self, Raft.Term, ++_messages, default(TimeoutNow)));
         var request = Sent.Last(message => message.To.Value == 2);
         await ReceiveAsync(new Message(request.To, Self, Raft.Term, request.Number, new VoteReply(true)));

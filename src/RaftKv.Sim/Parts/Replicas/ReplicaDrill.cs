@@ -176,12 +176,14 @@ internal sealed class ReplicaDrill(Rig rig)
         var calls = Call();
         await rig.SleepAsync(Rig.Ms(5));
         calls.AddRange(Call());
+        rig.Lines.Clear();
         replica.Fail(new IOException("first"));
         replica.Fail(new IOException("second"));
         calls.AddRange(Call());
         await rig.SleepAsync(Rig.Ms(5));
         rig.Equal("the first call that still waits", calls.FindIndex(call => !call.IsCompleted), -1);
         rig.Equal("the number of reported faults", faults, 1);
+        rig.Says("the log of a fault", $"{rig.Lines.SingleOrDefault()}", "first");
         rig.Equal("a stale read", (await replica.ReadStaleAsync()).Status, ReadStatus.NoLeader);
         rig.Says("the answer to a proposal", (await replica.ProposeAsync(new byte[1])).Reason, "first");
 

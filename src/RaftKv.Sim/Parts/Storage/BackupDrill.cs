@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -34,6 +35,21 @@ internal sealed class BackupDrill(Rig rig, LabCluster cluster)
         rig.Equal("the number of open files", _disk.Disk.OpenFiles, 0);
         await CompareFingerprintsAsync();
         await InspectAsync(source);
+        await DamageAsync(rig, _disk, Name);
+    }
+
+    /// <summary>Requires that a backup is refused if it has a wrong length, or a wrong bit in its headers.</summary>
+    public static async Task DamageAsync(Rig rig, LabDisk disk, string name)
+    {
+        var intact = disk.Files.Read(name);
+        for (var copies = 0; copies < 6; copies++)
+        {
+            var flipped = intact.ToArray();
+            flipped[rig.Below(BackupFile.HeaderBytes + SnapshotHeader.Bytes)] ^= 1;
+            disk.Files.Write(name, rig.Any(flipped, flipped, intact[..rig.Below(intact.Length)], [.. intact, 0]));
+            await rig.RefusesAsync<CorruptStorageException>(name, () => StoreBackup.VerifyAsync(disk.Disk, name));
+            rig.Equal("the open files after a refusal", disk.Disk.OpenFiles, 0);
+        }
     }
 
     /// <summary>A transfer that begins again succeeds. One that fails must leave the earlier backup alone.</summary>
@@ -67,6 +83,11 @@ internal sealed class BackupDrill(Rig rig, LabCluster cluster)
             ClusterBackup.FoundingOf(founders, [file], 0, isEdited: true),
         ];
         rig.Equal("the fingerprints of different restores", fingerprints.Distinct().Count(), fingerprints.Length);
+
+        var ofChanges = file.Header with { Base = file.Id.Index.Previous };
+        using var changes = new SnapshotFile(await _disk.Disk.OpenAsync("other"), "other", ofChanges);
+        await rig.RefusesAsync<IOException>(
+            "only what has changed", () => ClusterBackup.ReadAsync(changes, new KvStateMachine(new KvOptions())));
     }
 
     /// <summary><c>inspect</c> must show all that the source has stored, and no damage.</summary>

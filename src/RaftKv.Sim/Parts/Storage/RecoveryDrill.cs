@@ -58,6 +58,7 @@ internal sealed class RecoveryDrill(Rig rig)
         }
 
         await rig.RefusesAsync<IOException>("keeps it", CreateOnceAsync);
+        rig.Equal("the stored number of shards", await LayoutFile.ReadAsync(disk.Disk), _shards);
         await new LifeFile(founding, life, default).WriteAsync(disk.Disk);
         _copies.AddRange(node < 3 ? copies : []);
         return disk;
@@ -89,6 +90,8 @@ internal sealed class RecoveryDrill(Rig rig)
         await rig.RefusesAsync<IOException>(
             hasOtherLife ? "another life" : "another cluster", () => RecoverAsync([own, stranger]));
         await rig.RefusesAsync<IOException>("no data", () => RecoverAsync([own, new LabDisk(rig)]));
+        await rig.RefusesAsync<ForeignStorageException>(
+            "n3", () => StoreRecovery.OpenAsync(_lab.OptionsOf(1), _shards, stranger.Disk));
         rig.Equal("the open files after a refusal", own.Disk.OpenFiles + stranger.Disk.OpenFiles, 0);
     }
 

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Etcd;
 
 namespace RaftKv.Sim.Parts;
@@ -19,6 +20,7 @@ internal sealed class LimitDrill(Rig rig)
     {
         ReplaceSessions();
         RaiseAlarms();
+        RaiseMostAlarms();
         for (var rounds = 0; rounds < 8; rounds++)
         {
             ReadWhole();
@@ -26,6 +28,9 @@ internal sealed class LimitDrill(Rig rig)
         }
 
         FindInFullStore();
+        CompareRange();
+        ForbidKeys();
+        FillTransaction();
         return Task.CompletedTask;
     }
 
@@ -109,6 +114,20 @@ internal sealed class LimitDrill(Rig rig)
         }
     }
 
+    private void RaiseMostAlarms()
+    {
+        const int Most = 256;
+        var store = LabStore.WithHistory(new KvOptions());
+        for (var member = 0UL; member <= Most; member++)
+        {
+            var result = store.Apply(new KvAlarm(KvAlarmKind.NoSpace, member).ToRequest(isRaised: true));
+            rig.Equal("the refusal of an alarm", result.Refusal?.Reason, member < Most ? null : KvReason.TooManyAlarms);
+        }
+
+        rig.Equal("the number of stored alarms", SnapshotImage.Reopen(store.Machine).Alarms.Raised.Count, Most);
+        Require(store, new KvAlarm(KvAlarmKind.NoSpace, 0).ToRequest(isRaised: false), null);
+    }
+
     /// <summary>Makes a store with the keys 0, 1 and 2.</summary>
     private (LabStore Store, int[] ValueBytes) Fill(Sizes sizes)
     {
@@ -173,8 +192,48 @@ internal sealed class LimitDrill(Rig rig)
         }
     }
 
-    private void Require(LabStore store, KvRequest request, KvReason? refusal) =>
-        rig.Equal($"the refusal of {request}", store.Apply(request).Refusal?.Reason, refusal);
+    /// <summary>A Clerk may compare as many keys as it may delete. etcd's clients have no such limit.</summary>
+    private void CompareRange()
+    {
+        var most = rig.Any(2, 3);
+        var (store, values) = Fill(new Sizes { DeletedKeys = most });
+        var compare = KvCompare.Of("", KvTarget.Version, KvRelation.Equal, 1) with { Range = _all };
+        var request = KvRequest.Transact(new([compare], [], [KvRequest.Delete("k")]));
+        Require(store, request, values.Length > most ? KvReason.TooManyKeys : null);
+        store.Limits = KvLimits.Default.ForEtcd(hasEtcdRules: true);
+        Require(store, request, null);
+    }
+
+    /// <summary>A lease may have got a key that its user must not write, since the leader has checked the request.</summary>
+    private void ForbidKeys()
+    {
+        var store = LabStore.WithHistory(new KvOptions());
+        var put = KvRequest.Put("1", "v") with { Lease = 1 };
+        store.Apply(KvRequest.GrantLease(Rig.Moment, put.Lease));
+        store.Apply(put);
+        var use = rig.Any(put, Both(KvRequest.Get("k"), put), KvRequest.RenewLease(1), KvRequest.RevokeLease(1));
+        KvScan[] others = [new() { To = "1" }, new() { From = "1\0" }];
+        Require(store, use with { Forbidden = [others[0], KvScan.Of("1")] }, KvReason.PermissionDenied);
+        Require(store, use with { Forbidden = others }, null);
+    }
+
+    /// <summary>A session must be able to keep the result of the widest and deepest transaction.</summary>
+    private void FillTransaction()
+    {
+        var (store, _) = Fill(Sizes.Default);
+        var request = Both(KvRequest.Scan(_all), KvRequest.Put("k", "v"));
+        for (var depth = 2; depth < KvTransaction.MaxDepth; depth++)
+            request = Both(KvRequest.Get("0"), request);
+        var reads = Enumerable.Repeat(KvRequest.Scan(_all), 2 * KvTransaction.MaxDepth);
+        Encodings.CheckStored(store.Apply(KvRequest.Transact(new([], [.. reads, request], []))));
+    }
+
+    private void Require(LabStore store, KvRequest request, KvReason? refusal)
+    {
+        var result = store.Apply(request);
+        rig.Equal($"the refusal of {request}", result.Refusal?.Reason, refusal);
+        rig.Equal("the revision of its result", result.Revision, store.Machine.Revision);
+    }
 
     private sealed record Session(ClientId Client, long UsedMs, bool HasResult);
 }

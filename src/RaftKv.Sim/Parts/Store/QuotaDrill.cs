@@ -64,6 +64,11 @@ internal sealed class QuotaDrill(Rig rig)
         var second = await Server.ProposeAsync(LabCluster.Command(Put("b", 0)));
         rig.Equal("the answer to a write that may not fit", second.Status, KvStatus.Busy);
         await first;
+        LeaveRoom(2 * cost);
+        first = Server.ProposeAsync(LabCluster.Command(Put("a", LongBytes))).AsTask();
+        second = await Server.ProposeAsync(LabCluster.Command(Put("b", 0)));
+        rig.Require(second.Status != KvStatus.Busy, "a write waits although it fits beside the one in progress");
+        await first;
 
         LeaveRoom(-LongBytes);
         rig.Lines.Clear();
@@ -85,7 +90,8 @@ internal sealed class QuotaDrill(Rig rig)
     {
         var put = Put("key", rig.Any(1, 50));
         var writes = rig.Any(1, 2);
-        var request = writes == 1 ? put : KvRequest.Transact(new([], [KvRequest.Delete("k")], [put, put]));
+        var both = new KvTransaction([], [KvRequest.Delete("k")], [put, put]);
+        var request = writes == 1 ? put : KvRequest.Transact(rig.Any(both, new([], both.Else, both.Then)));
         var cost = writes * ((ofQuota ? QuotaBytes : MemoryBytes) + put.Key.Length + put.Value.Length);
         await rig.SleepAsync(TimeSpan.FromMinutes(1));
         rig.Lines.Clear();

@@ -14,6 +14,9 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
 
     public TimeSpan Duration { get; init; } = UsualDuration;
 
+    /// <summary>How many bcrypt hashes were made.</summary>
+    public int BcryptHashes { get; private set; }
+
     public async Task<Password> HashAsync(string password, CancellationToken cancellationToken)
     {
         await Task.Delay(Duration, platform.Time, cancellationToken);
@@ -21,8 +24,11 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
         return new Password { Salt = drawn, Iterations = 1, Hash = Hash(drawn, password) };
     }
 
-    public Task<ByteString> BcryptAsync(string password, CancellationToken cancellationToken) =>
-        Task.FromResult(InFormOfBcrypt(password));
+    public Task<ByteString> BcryptAsync(string password, CancellationToken cancellationToken)
+    {
+        BcryptHashes++;
+        return Task.FromResult(InFormOfBcrypt(password));
+    }
 
     public async Task<bool> MatchesAsync(string password, Password? expected, CancellationToken cancellationToken)
     {
