@@ -26,6 +26,26 @@ internal sealed class AbandonDrill(Rig rig)
             "a change of members",
             (clerk, stop) => clerk.Administration.AdministerAsync(new MembershipRequest(removal, false), stop),
             isInDoubt: true);
+        await AbandonInNodeAsync();
+    }
+
+    /// <summary>A Clerk inside a node calls its own server directly, with the same ends as over a connection.</summary>
+    private async Task AbandonInNodeAsync()
+    {
+        var silence = new TaskCompletionSource<KvReply>();
+        using var connection = new ScriptedChannel("n1", AnswerAsync);
+        using var channel = new LocalChannel(rig.Platform, _ => new(silence.Task), connection);
+        using var stop = new CancellationTokenSource();
+        var get = LabCluster.Command(KvRequest.Get("k"));
+        var began = rig.Now;
+        var cancelled = channel.CallAsync(get, Rig.Moment * 2, stop.Token);
+        var timedOut = await channel.CallAsync(get, Rig.Moment, stop.Token);
+        rig.Equal("the end of a call inside a node", timedOut.Outcome, RpcOutcome.TimedOut);
+        rig.Equal("its wait", rig.Now - began, Rig.Moment);
+        stop.Cancel();
+        rig.Equal("that of a cancelled one", (await cancelled).Outcome, RpcOutcome.Cancelled);
+        var late = await channel.CallAsync(get, Rig.Moment, stop.Token);
+        rig.Equal("that of one after the cancellation", late.Outcome, RpcOutcome.NotSent);
     }
 
     private async Task AbandonAsync(string what, Func<Clerk, CancellationToken, Task> call, bool isInDoubt = false)

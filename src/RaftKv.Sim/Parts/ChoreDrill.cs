@@ -84,6 +84,8 @@ internal sealed class ChoreDrill(Rig rig)
 
         var after = ServerMetrics.Read(Server);
         rig.Equal("the counted puts", Growth("raftkv_operations_total put ok"), (long)Writes);
+        var counted = after.Keys.Where(name => name.StartsWith("raftkv_operations_total", StringComparison.Ordinal));
+        rig.Equal("all counted operations", counted.Sum(Growth), (long)Writes);
         rig.Equal("the failed proposals", Growth("etcd_server_proposals_failed_total"), 0L);
         rig.Between("the bytes of the log", Growth("etcd_disk_wal_write_bytes_total"), sizes.Sum(), 4096 * 2 * Writes);
         rig.Between(
@@ -175,16 +177,15 @@ internal sealed class ChoreDrill(Rig rig)
         rig.Equal("the oldest revision", store.OldestRevision, expected);
     }
 
-    /// <summary>A heartbeat is a timer and a turn. Little else may wake the server.</summary>
+    /// <summary>A lone server needs no heartbeats. Little may wake it.</summary>
     private async Task RestAsync()
     {
         var scheduler = rig.World.Scheduler;
         var events = scheduler.EventCount;
         var written = Server.Node.BytesWritten;
         await rig.SleepAsync(_period);
-        var heartbeats = (long)(_period / Server.Replica.Raft.Options.HeartbeatInterval);
         var checksOfConnections = (long)(_period / Server.Node.Options.Rpc.StallTimeout);
-        var most = (2 * heartbeats) + checksOfConnections + 40;
+        var most = checksOfConnections + 40;
         rig.Between("the number of events at rest", scheduler.EventCount - events, 1, most);
         rig.Equal("what an idle server has written", Server.Node.BytesWritten, written);
     }

@@ -13,6 +13,7 @@ internal sealed class HealthPages(Rig rig, LabCluster cluster)
     {
         var server = cluster.Follower;
         var health = server.Node.Health;
+        rig.Same("the members in the options", health.Configured, cluster.Founders.Members);
         var probe = new HealthProbe(rig.Platform.Loop, rig.Platform.Time);
         Require(await probe.ReadyAsync(), "start");
         probe.Health = health;

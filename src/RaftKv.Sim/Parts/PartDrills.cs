@@ -44,6 +44,7 @@ internal static class PartDrills
         Run(world, nameof(HeaderDrill), rig => new HeaderDrill(rig).RunAsync());
         Run(world, nameof(RecoveryDrill), rig => new RecoveryDrill(rig).RunAsync());
         Run(world, nameof(ReplicaDrill), rig => new ReplicaDrill(rig).RunAsync());
+        Run(world, nameof(ReadDrill), rig => new ReadDrill(rig).RunAsync());
         Run(world, nameof(RestoreDrill), rig => new RestoreDrill(rig).RunAsync());
         Run(world, nameof(ShardDrill), rig => new ShardDrill(rig).RunAsync());
         Run(world, nameof(PortDrill), rig => new PortDrill(rig).RunAsync());
@@ -53,7 +54,9 @@ internal static class PartDrills
         Run(world, nameof(LifeDrill), rig => new LifeDrill(rig).RunAsync());
         Run(world, nameof(BoltDrill), rig => new BoltDrill(rig).RunAsync());
         Run(world, nameof(ImportDrill), rig => new ImportDrill(rig).RunAsync());
+        Run(world, nameof(StoredUsersDrill), rig => new StoredUsersDrill(rig).RunAsync());
         Run(world, nameof(MemberDrill), rig => new MemberDrill(rig).RunAsync());
+        Run(world, nameof(RemovalDrill), RemovalDrill.RunAsync);
         Run(world, nameof(ClassDrill), rig => new ClassDrill(rig).RunAsync());
         Run(world, nameof(ElectionDrill), rig => new ElectionDrill(rig).RunAsync());
         Run(world, nameof(ChangeDrill), rig => new ChangeDrill(rig).RunAsync());

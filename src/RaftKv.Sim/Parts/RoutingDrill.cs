@@ -21,6 +21,9 @@ internal sealed class RoutingDrill(Rig rig)
         var leader = new LeaderCache(_servers);
         using var probe = new LeaderProbe(rig.Platform, Rig.Ms(TimeoutMs), _servers, channels, leader);
         await ProbeAsync(probe, leader);
+        probe.Begin();
+        probe.Dispose();
+        rig.Equal("the timers of a disposed Clerk", rig.Host.Time.ArmedTimers, 0);
         var chosen = channels.ToChosen("chosen");
         channels.To("other");
         rig.Equal("the connection to a server that the caller has chosen", channels.Find("chosen"), chosen);

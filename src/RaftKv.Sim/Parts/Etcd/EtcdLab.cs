@@ -61,6 +61,7 @@ internal sealed class EtcdLab(Rig rig)
         await new ExportHashDrill(rig, this, hasher).RunAsync();
         await new InternalKeyDrill(rig, Cluster).RunAsync();
         await new WatchDrill(rig, this).RunAsync();
+        await new LeakDrill(rig, this, [.. _members.Select(each => each.Services)]).RunAsync();
         await new RangeDrill(rig, this).RunAsync();
         var (follower, services) = _members.Find(each => each.Server != Cluster.Leader);
         await new LagDrill(rig, this, follower, services).RunAsync();

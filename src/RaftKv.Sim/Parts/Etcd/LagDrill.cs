@@ -31,6 +31,7 @@ internal sealed class LagDrill(Rig rig, EtcdLab lab, KvServer follower, EtcdServ
         rig.Same("the numbers of responses", calls.Select(call => call.Responses.Count), calls.Select(_ => 1));
         Array.ForEach(calls, call => call.Cancel());
         await GiveUpAsync();
+        await LeaveAsync();
         rig.Equal("the number of awaited writes", follower.StateMachine.Awaited.Count, 0);
     }
 
@@ -42,6 +43,18 @@ internal sealed class LagDrill(Rig rig, EtcdLab lab, KvServer follower, EtcdServ
         rig.Equal("the wait of a stale read", rig.Now - began, follower.Replica.Raft.Options.HeartbeatInterval);
         var status = await lab.AskAsync<StatusResponse>(member, new StatusRequest());
         rig.Equal("the revision in a status", status.Header.Revision, lab.Cluster.Leader.StateMachine.Revision);
+        await CatchUpAsync(applying);
+    }
+
+    /// <summary>A client that leaves while it waits for progress must leave no watch behind.</summary>
+    private async Task LeaveAsync()
+    {
+        var applying = await WriteAsync();
+        var stream = new LabCall(member, new WatchRequest { ProgressRequest = new() }, Login.Root);
+        await rig.SleepAsync(Rig.Moment);
+        stream.Cancel();
+        await stream.End;
+        rig.Equal("the number of watches", follower.Watches.All.Count(), 0);
         await CatchUpAsync(applying);
     }
 

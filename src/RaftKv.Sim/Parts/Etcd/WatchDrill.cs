@@ -81,9 +81,12 @@ internal sealed class WatchDrill(Rig rig, EtcdLab lab)
     {
         var began = rig.Now;
         var stream = new LabCall(_member, Create("0", wantsProgress: true), Login.Root);
+        await TakeAsync(stream);
+        var timers = rig.Host.Time.ArmedTimers;
         stream.Send(Create("1", wantsProgress: true));
         stream.Send(Create("2"));
         await TakeAsync(stream);
+        rig.Between("the timers after further watches of a stream", rig.Host.Time.ArmedTimers, 1, timers);
         rig.Equal("the counts of streams and watches", (_member.Watches.Streams, _member.Watches.Watches), (1, 3));
         rig.Between("their memory", _member.Memory.BytesOf(MemoryUse.Watches), 3 * 768, 3 * 800);
         for (var intervals = 1; intervals <= 3; intervals++)

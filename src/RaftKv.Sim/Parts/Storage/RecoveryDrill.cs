@@ -92,7 +92,21 @@ internal sealed class RecoveryDrill(Rig rig)
         await rig.RefusesAsync<IOException>("no data", () => RecoverAsync([own, new LabDisk(rig)]));
         await rig.RefusesAsync<ForeignStorageException>(
             "n3", () => StoreRecovery.OpenAsync(_lab.OptionsOf(1), _shards, stranger.Disk));
+        await RefuseBlankAsync();
         rig.Equal("the open files after a refusal", own.Disk.OpenFiles + stranger.Disk.OpenFiles, 0);
+    }
+
+    /// <summary>A node that has never got an entry would become an empty cluster.</summary>
+    private async Task RefuseBlankAsync()
+    {
+        var disk = new LabDisk(rig).Disk;
+        var options = _lab.OptionsOf(1);
+        (await Persister.OpenAsync(disk, options.Storage, Owner(1), FirstStart.Joins)).Persister.Dispose();
+        await rig.RefusesAsync<IOException>("never a cluster member", async () =>
+        {
+            using var recovery = await StoreRecovery.OpenAsync(options, 0, disk);
+            await recovery.CompleteAsync(rig.Platform.Entropy);
+        });
     }
 
     private async Task RecoverAsync(List<LabDisk> disks)

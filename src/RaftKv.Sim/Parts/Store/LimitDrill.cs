@@ -150,7 +150,8 @@ internal sealed class LimitDrill(Rig rig)
             (Both(get, KvRequest.Scan(_all)), values[0] + rangeBytes),
             (Both(get, KvRequest.Delete("1") with { ReturnPrevious = true }), values[0] + values[1]));
         store.Limits = new KvLimits { MaxTransactionBytes = readBytes - 1, HasEtcdRules = hasEtcdRules };
-        Require(store, request, KvReason.ReadsTooMuch);
+        var refusal = store.Apply(request).Refusal;
+        rig.Equal("the refusal", refusal, new KvRefusal(KvReason.ReadsTooMuch, (ulong)readBytes, (ulong)readBytes - 1));
         var fitting = store.Limits with { MaxTransactionBytes = readBytes };
         store.Limits = store.Limits with { MaxTransactionBytes = 1 };
         Require(store, KvRequest.Transact(new([], [get], [])), null);
@@ -233,6 +234,7 @@ internal sealed class LimitDrill(Rig rig)
         var result = store.Apply(request);
         rig.Equal($"the refusal of {request}", result.Refusal?.Reason, refusal);
         rig.Equal("the revision of its result", result.Revision, store.Machine.Revision);
+        rig.Require(refusal is null || !result.Succeeded, $"{request} is refused, and says that it has succeeded");
     }
 
     private sealed record Session(ClientId Client, long UsedMs, bool HasResult);
