@@ -81,7 +81,7 @@ internal sealed class ReleaseDrill(Rig rig)
             _protocol >= ProtocolVersions.WithEtcdRules);
     }
 
-    /// <summary>An older member returns after all. A range of all keys would now miss a key that the store has.</summary>
+    /// <summary>A member goes back to an older release, whose ranges would miss a key that the store has.</summary>
     private async Task HideLowKeysAsync()
     {
         await using (var clerk = _cluster.NewClerk())

@@ -23,7 +23,8 @@ internal static class ServerMetrics
         };
         listener.SetMeasurementEventCallback<long>((instrument, value, labels, _) =>
             values[instrument.Name + string.Concat(labels.ToArray().Select(label => $" {label.Value}"))] = value);
-        listener.SetMeasurementEventCallback<double>((instrument, value, _, _) => values[instrument.Name] = (long)value);
+        listener.SetMeasurementEventCallback<double>(
+            (instrument, value, _, _) => values[instrument.Name] = (long)value);
         listener.Start();
         listener.RecordObservableInstruments();
         return values;

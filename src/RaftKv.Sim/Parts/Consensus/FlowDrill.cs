@@ -13,6 +13,7 @@ internal sealed class FlowDrill(Rig rig)
         FillWindow();
         Probe();
         SendSnapshot();
+        ReceiveSnapshot();
         return Task.CompletedTask;
     }
 
@@ -116,5 +117,20 @@ internal sealed class FlowDrill(Rig rig)
         rig.Equal("whether a piece comes with a heartbeat", core.Raft.Rounds.Last > round, !goesOn);
         rig.Same("the offsets of the pieces", reads.Select(read => read.Offset), [0, goesOn ? PieceBytes : 0]);
         rig.Equal("whether a piece has a new number", reads[1].Number != reads[0].Number, goesOn);
+    }
+
+    /// <summary>The entries after a matching snapshot must stay, because they may be acknowledged.</summary>
+    private void ReceiveSnapshot()
+    {
+        var core = new LabCore(rig, Options);
+        var raft = core.Raft;
+        var last = raft.LastIndex;
+        var snapshot = new SnapshotId(last.Previous, rig.Any(raft.Term, raft.Term, raft.Term.Next));
+        var piece = new InstallSnapshot(snapshot, 0, 1, new byte[1], raft.Configuration);
+        var message = new Message(new(2), raft.Id, snapshot.Term, 1, piece);
+        var expected = snapshot.Term == raft.Term ? last : snapshot.Index;
+        core.Receive(message);
+        core.Turn(Input.SnapshotStored(message, nextOffset: 1, complete: true));
+        rig.Equal("the snapshot and the last entry after it", (raft.Snapshot, raft.LastIndex), (snapshot, expected));
     }
 }

@@ -138,8 +138,8 @@ internal sealed class EtcdLab(Rig rig)
         {
             var service = method.Path.Split('/', '.')[2];
             var route = method.JsonPaths[0];
-            rig.Equal($"the route of {method.Path}", route.Split('/')[0].ToUpperInvariant(), service.ToUpperInvariant());
-            rig.Require(!route.Any(char.IsUpper), $"etcd has no route {route}");
+            var isOfService = route.Split('/')[0].Equals(service, StringComparison.OrdinalIgnoreCase);
+            rig.Require(isOfService && !route.Any(char.IsUpper), $"etcd has no route {route} for {method.Path}");
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class LateLifeDrill(Rig rig)
         return rig.SleepAsync(Rig.Ms(5));
     }
 
-    /// <summary>Raft notices a hanging disk only by its log. So a leader that waits writes once in a time-out.</summary>
+    /// <summary>Raft notices a hanging disk only by its log. So a waiting leader writes once in a time-out.</summary>
     private async Task HangAsync(ClusterLife life, LabDisk disk)
     {
         var proposal = Raft.Log[Raft.LastIndex];

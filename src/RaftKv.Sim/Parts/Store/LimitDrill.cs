@@ -205,7 +205,7 @@ internal sealed class LimitDrill(Rig rig)
         Require(store, request, null);
     }
 
-    /// <summary>A lease may have got a key that its user must not write, since the leader has checked the request.</summary>
+    /// <summary>After the leader's check, a lease may get a key that the user must not write.</summary>
     private void ForbidKeys()
     {
         var store = LabStore.WithHistory(new KvOptions());
