@@ -3,6 +3,8 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Rpc;
+using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Storage;
 
@@ -35,6 +37,7 @@ internal sealed class ShardDrill(Rig rig)
         rig.Says("the status of a node that has not joined", FaultsOf(joining), "shards join");
 
         var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = [_lab.AddressOf(1)] };
+        await RequireFingerprintAsync(options with { Endpoints = [_lab.AddressOf(2)] }, founder.Server.Node);
         await using var clerk = new Clerk(rig.Platform, options);
         await using var administrator = new ShardAdministrator(clerk);
         await ShareQuotaAsync(clerk, founder.Shards!);
@@ -52,6 +55,15 @@ internal sealed class ShardDrill(Rig rig)
         await rig.UntilAsync("deleting the last shard", () => !joining.Shards!.Shards.Any(), _timeout * 2);
         rig.Equal("the number of keys after their return", (await clerk.ScanAsync(new KvScan())).Count, 1L);
         await StopAsync(founder);
+    }
+
+    /// <summary>A node without data must say whose map it has. Another cluster may run at its addresses.</summary>
+    private async Task RequireFingerprintAsync(ClerkOptions options, RaftNode founder)
+    {
+        var trust = new EndpointTrust(options.Endpoints);
+        await using var clerk = new Clerk(rig.Platform, options with { Trust = trust });
+        await clerk.GetShardMapAsync();
+        rig.Equal("the cluster that a node without data names", trust.Trusted.Founding, founder.Founding);
     }
 
     /// <summary>A Clerk that knows the map goes straight to the node that has a shard.</summary>

@@ -9,14 +9,15 @@ namespace RaftKv.Rpc;
 /// </summary>
 internal sealed class EndpointTrust(IReadOnlyList<string> endpoints)
 {
-    private Welcome _trusted;
+    /// <summary>The cluster of the endpoint that was heard last.</summary>
+    public Welcome Trusted { get; private set; }
 
     /// <summary>The identity with which a client greets the server at an address.</summary>
     public RpcIdentity IdentityAt(string address, RpcIdentity self)
     {
         if (endpoints.Contains(address))
             return self;
-        var trusted = _trusted;
+        var trusted = Trusted;
         return self with
         {
             Founding = self.Founding != 0 ? self.Founding : trusted.Founding,
@@ -28,6 +29,13 @@ internal sealed class EndpointTrust(IReadOnlyList<string> endpoints)
     public void Learn(string address, Welcome welcome)
     {
         if (welcome.Founding != 0 && endpoints.Contains(address))
-            _trusted = welcome;
+            Trusted = welcome;
+    }
+
+    /// <summary>Notes an answer. The addresses in it belong to the cluster that has welcomed its connection.</summary>
+    public void Heard(string address, Welcome welcome)
+    {
+        if (welcome.Founding != Trusted.Founding)
+            Learn(address, welcome);
     }
 }

@@ -27,6 +27,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private FrameReader _reader = new(Hello.MaxBodyBytes);
     private byte[] _waiting = [];
     private int _waitingBytes;
+    private Welcome _welcome;
     private long _dialledAt;
     private long _retryAt;
     private long _failedAt;
@@ -113,9 +114,9 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
             if (!IsReady)
                 HandleHelloReply(frame);
             else if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out var again, out _, out _))
-                _self.Trust?.Learn(_address, again);
+                Learn(again);
             else
-                _owner.Received(frame);
+                HandleAnswer(frame);
             if (_connection != connection)
                 return;
         }
@@ -159,6 +160,18 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         Fail($"connected, but no welcome within {waited.TotalMilliseconds} ms");
     }
 
+    private void Learn(Welcome welcome)
+    {
+        _welcome = welcome;
+        _self.Trust?.Learn(_address, welcome);
+    }
+
+    private void HandleAnswer(in Frame frame)
+    {
+        _self.Trust?.Heard(_address, _welcome);
+        _owner.Received(frame);
+    }
+
     private void HandleHelloReply(in Frame frame)
     {
         if (frame.Kind != FrameKind.HelloReply)
@@ -184,7 +197,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
 
     private void Welcomed(Welcome welcome)
     {
-        _self.Trust?.Learn(_address, welcome);
+        Learn(welcome);
         IsReady = true;
         TimeToOpen = _platform.Time.GetElapsedTime(_dialledAt);
         Version = welcome.Version;

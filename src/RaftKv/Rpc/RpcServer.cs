@@ -35,6 +35,13 @@ internal sealed class RpcServer : IDisposable
     /// <summary>Returns the id of the cluster's founding; 0 if it is unknown.</summary>
     internal Func<ulong> Founding { get; init; } = static () => 0;
 
+    /// <summary>The cluster that has told this server of its members. It counts while there is no data.</summary>
+    internal (ulong Founding, ulong Life) HeardCluster { get; set; }
+
+    /// <summary>The fingerprint and life of the cluster whose members this server names; 0: unknown.</summary>
+    internal (ulong Founding, ulong Life) NamedCluster =>
+        Founding() is not 0 and var own ? (own, Self.Life?.Invoke() ?? 0) : HeardCluster;
+
     /// <summary>Whether a server is a member of the cluster, as far as this server knows.</summary>
     internal Func<NodeId, bool> IsMember { get; init; } = static _ => false;
 

@@ -27,8 +27,10 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private long _checkedActivity;
     private int _idleChecks;
     private bool _refused;
-    private bool _lacksFounding;
     private bool _closed;
+
+    /// <summary>The cluster in the last welcome, if the server had no fingerprint of its own then.</summary>
+    private (ulong Founding, ulong Life)? _provisionalCluster;
 
     public RpcServerConnection(RpcServer server, IConnection connection)
     {
@@ -190,7 +192,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     internal void Answer(ReadOnlySpan<byte> frame)
     {
         _unanswered--;
-        if (_lacksFounding && _server.Founding() != 0)
+        if (_provisionalCluster is { } told && told != _server.NamedCluster)
             Welcome(new FrameWriter(), _peer!);
         Send(frame);
     }
@@ -237,15 +239,14 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     }
 
     /// <summary>
-    /// Tells a client the cluster's fingerprint and life. A starting server does not know them yet, so it repeats the
-    /// welcome before its first answer that may name other members.
+    /// Tells a client the cluster's fingerprint and life. A server that is starting or has no data may learn them
+    /// later. Then it repeats the welcome before its next answer, which may name other members.
     /// </summary>
     private void Welcome(FrameWriter frames, Hello hello)
     {
         var asks = hello is { From.Value: 0, Founding: 0 };
-        var founding = asks ? _server.Founding() : 0;
-        _lacksFounding = asks && founding == 0;
-        var life = founding == 0 ? 0 : _server.Self.Life?.Invoke() ?? 0;
+        var (founding, life) = asks ? _server.NamedCluster : default;
+        _provisionalCluster = asks && _server.Founding() == 0 ? (founding, life) : null;
         Send(Hello.WriteWelcome(frames, _server.Self.Versions.CommonWith(hello.Versions)!.Value, founding, life));
     }
 

@@ -16,6 +16,7 @@ public sealed class ShardHost : IDisposable
 {
     private readonly KvServer _controller;
     private readonly ShardHostOptions _options;
+    private readonly EndpointTrust _trust;
     private readonly Clerk _clerk;
     private readonly TimeSpan _interval;
     private readonly List<ShardReplica> _replicas = [];
@@ -28,6 +29,8 @@ public sealed class ShardHost : IDisposable
         (_controller, _options, _interval) = (controller, options, options.Replica.Raft.ElectionTimeout);
         _shards = options.Shards;
         var node = controller.Node.Options;
+        string[] endpoints = [.. options.Others.Append(node.Address).Distinct()];
+        _trust = new EndpointTrust(endpoints);
         _clerk = new Clerk(Node.Platform, new ClerkOptions
         {
             ClusterId = node.ClusterId,
@@ -35,7 +38,8 @@ public sealed class ShardHost : IDisposable
             Founding = () => Node.Founding,
             Life = () => Node.Life,
             Group = controller.Group,
-            Endpoints = [.. options.Others.Append(node.Address).Distinct()],
+            Endpoints = endpoints,
+            Trust = _trust,
             AttemptTimeout = _interval,
             OperationTimeout = 4 * _interval,
             Rpc = node.Rpc,
@@ -226,6 +230,8 @@ public sealed class ShardHost : IDisposable
             return;
         Map = map;
         _bytes = map.Encode();
+        // A node without data hands out the map, too. Its clients must learn to which cluster that map belongs.
+        Node.Rpc.HeardCluster = (_trust.Trusted.Founding, _trust.Trusted.Life);
     }
 
     /// <summary>Writes the first map. All founders have all shards.</summary>

@@ -10,7 +10,7 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
 {
     private readonly Dictionary<ulong, (Route Route, AdministrationRequest? Request)> _unanswered = [];
     private ulong _lastRequest;
-    private bool _hasToldFounding;
+    private Welcome _told;
 
     /// <summary>The dialler's greeting; null until it has arrived.</summary>
     public Hello? Hello { get; private set; }
@@ -76,10 +76,10 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
     private void CheckGreeting(in Frame frame)
     {
         Hello.TryReadReply(frame.Body, out var welcome, out var refusal, out _);
-        if (refusal is null && _hasToldFounding)
+        if (refusal is null && welcome == _told)
             monitor.Fail($"welcomes {remote} again");
         Version = welcome.Version;
-        _hasToldFounding = welcome.Founding != 0;
+        _told = welcome;
         if (Hello is not { } hello || monitor.Server?.Node is not { Founding: not 0 } node)
             return;
 
@@ -110,7 +110,8 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
 
         if (monitor.Server?.Node is not { } node || node.Find(group) is not { IsStopped: false } replica)
             return;
-        if (node.Founding != 0 && AsksForFounding(Hello!) && !_hasToldFounding)
+        var namesNodes = node.Founding != 0 || reply.Result.Refusal?.Reason == KvReason.Sharded;
+        if (namesNodes && AsksForFounding(Hello!) && _told.Founding == 0)
             monitor.Fail($"answers {remote} before it has told the fingerprint of its cluster");
         if (reply.Status is KvStatus.Rejected or KvStatus.Busy && string.IsNullOrEmpty(reply.Detail))
             monitor.Fail($"answers {remote} with {reply.Status}, but gives no reason");
