@@ -81,6 +81,7 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         var messagesBefore = MessagesBetweenServers();
         var entriesBefore = CommittedEntries();
         var linesBefore = world.Log?.Lines;
+        var compactedBefore = CompactedRevisions();
         world.RunFor(Timeout * Idle);
         var lines = world.Log?.Lines - linesBefore;
         var messages = MessagesBetweenServers() - messagesBefore;
@@ -96,7 +97,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         // An entry may be that of a new leader, or the reason for a snapshot.
         var mostLines = replicas.Length * (IdleLinesPerReplica + entries);
         var during = $"in {Idle} election time-outs without clients, {replicas.Length} replicas";
-        if (entries > IdleEntriesPerReplica * replicas.Length)
+        // A history that is too large shrinks in steps, each with an entry of its own.
+        var compacted = Math.Max(0, CompactedRevisions() - compactedBefore);
+        if (entries > (IdleEntriesPerReplica * replicas.Length) + compacted)
             world.Fail(Quiet, $"{during} commit {entries} entries");
         else if (messages > most)
             world.Fail(Quiet, $"{during} send {messages} messages, but need at most {most}");
@@ -108,6 +111,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         cluster.Hosts.Sum(from => cluster.Hosts.Sum(to => world.Network.Link(from.Index, to.Index).Messages));
 
     private long CommittedEntries() => cluster.Groups.Sum(group => group.Checks.LastCommitted.Value);
+
+    private long CompactedRevisions() => cluster.Groups.Sum(
+        group => cluster.ServersOf(group).Select(server => server.StateMachine.OldestRevision).DefaultIfEmpty().Max());
 
     private void Require(string property, TimeSpan time, string since, Func<string?> findProblem)
     {

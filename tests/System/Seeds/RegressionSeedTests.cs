@@ -85,6 +85,10 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
     public void A_node_takes_the_life_of_the_snapshot_that_replaces_its_own_proposal() =>
         Assert.Null(Schedule.Of(14006718).Run().Violation);
 
+    [Fact]
+    public void An_idle_leader_may_compact_its_history_in_several_steps() =>
+        Assert.Null(Schedule.Of(21000509).Run().Violation);
+
     private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");
