@@ -15,7 +15,7 @@ internal sealed class DecoderDrill(Rig rig)
     private static readonly KvScan _range = new() { Prefix = "p", From = "a", To = "z" };
 
     private readonly FrameWriter _frames = new();
-    private readonly DamagedEncodings _damage = new(rig.World.Choose);
+    private readonly DamagedEncodings _damage = new(rig.Choose);
 
     public Task RunAsync()
     {

@@ -21,7 +21,7 @@ internal sealed class FormatDrill(Rig rig)
 
     private readonly FrameWriter _frames = new();
     private readonly KvStateMachine _store = new(new KvOptions());
-    private readonly DamagedEncodings _damage = new(rig.World.Choose);
+    private readonly DamagedEncodings _damage = new(rig.Choose);
 
     public Task RunAsync()
     {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
@@ -20,6 +21,9 @@ internal sealed class Rig(SimWorld world, SimNode host)
 
     public TimeSpan Now => world.Now;
 
+    /// <summary>The drill's own choices. They stay the same when a reduction changes the run before it.</summary>
+    public IDecisions Choose { get; } = world.Decisions.Stream(Concern.Workload, -host.Name.Sum(letter => letter));
+
     /// <summary>The lines that the product has logged since the drill began or cleared this list.</summary>
     public List<LoggedLine> Lines { get; } = [];
 
@@ -27,7 +31,7 @@ internal sealed class Rig(SimWorld world, SimNode host)
 
     public static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    public int Below(int count) => world.Choose.Choose("drill", count);
+    public int Below(int count) => Choose.Choose("drill", count);
 
     public bool OneIn(int count) => Below(count) == 0;
 
@@ -39,46 +43,55 @@ internal sealed class Rig(SimWorld world, SimNode host)
     public void Note(object step) => world.Scheduler.Record(world.Scheduler.Current, TraceKind.Node, 0, 0, $"{step}");
 
     /// <summary>Waits for a condition that must become true within a time.</summary>
-    public async Task UntilAsync(string what, Func<bool> condition, TimeSpan limit)
+    public async Task UntilAsync(string what, Func<bool> condition, TimeSpan limit, [CallerFilePath] string file = "")
     {
         const int Looks = 20;
         for (var looks = 0; looks < Looks && !condition(); looks++)
             await SleepAsync(limit / Looks);
-        Require(condition(), $"{what} takes more than {Seconds.Duration(limit)}");
+        Require(condition(), $"{what} takes more than {Seconds.Duration(limit)}", file);
     }
 
-    public void Require(bool holds, string problem)
+    /// <summary>Fails the seed unless a condition holds. The failure names the caller's file.</summary>
+    public void Require(bool holds, string problem, [CallerFilePath] string file = "")
     {
-        if (!holds)
-            throw new InvariantViolationException(Property, $"in {host}, {problem}");
+        if (holds)
+            return;
+        // The path has the separators of the machine that has compiled it.
+        var drill = Path.GetFileNameWithoutExtension(file.Split('/', '\\')[^1]);
+        throw new InvariantViolationException(Property, $"in {drill}, {problem}");
     }
 
-    public void Equal(string what, object? found, object? expected)
+    public void Equal(string what, object? found, object? expected, [CallerFilePath] string file = "")
     {
         if (!Equals(found, expected))
-            Require(false, $"{what} must be '{expected}', not '{found}'");
+            Require(false, $"{what} must be '{expected}', not '{found}'", file);
     }
 
-    public void Between<T>(string what, T found, T least, T most)
+    public void Between<T>(string what, T found, T least, T most, [CallerFilePath] string file = "")
         where T : IComparable<T>
     {
         if (found.CompareTo(least) < 0 || found.CompareTo(most) > 0)
-            Require(false, $"{what} must be {least} to {most}, not {found}");
+            Require(false, $"{what} must be {least} to {most}, not {found}", file);
     }
 
-    public void Says(string what, string? text, string words) =>
-        Require(text?.Contains(words, StringComparison.Ordinal) == true, $"{what} lacks '{words}': {text}");
+    public void Says(string what, string? text, string words, [CallerFilePath] string file = "")
+    {
+        if (text?.Contains(words, StringComparison.Ordinal) != true)
+            Require(false, $"{what} must say '{words}', but says '{text?.Trim()}'", file);
+    }
 
-    public void Same<T>(string what, IEnumerable<T> found, IEnumerable<T> expected) =>
-        Equal(what, string.Join(' ', found), string.Join(' ', expected));
+    public void Same<T>(
+        string what, IEnumerable<T> found, IEnumerable<T> expected, [CallerFilePath] string file = "") =>
+        Equal(what, string.Join(' ', found), string.Join(' ', expected), file);
 
     /// <summary>Requires that an action fails with exactly this type, and that the message names the cause.</summary>
-    public async Task RefusesAsync<T>(string cause, Func<Task> action)
+    public async Task RefusesAsync<T>(string cause, Func<Task> action, [CallerFilePath] string file = "")
         where T : Exception
     {
         var failure = await FailureOfAsync(action);
-        Require(failure?.GetType() == typeof(T), $"'{cause}' needs a {typeof(T).Name}, not '{failure?.Message}'");
-        Says("the refusal", failure!.Message, cause);
+        var isOfType = failure?.GetType() == typeof(T);
+        Require(isOfType, $"'{cause}' needs a {typeof(T).Name}, not '{failure?.Message}'", file);
+        Says("the refusal", failure!.Message, cause, file);
     }
 
     /// <inheritdoc cref="FailureOfAsync"/>

@@ -57,7 +57,7 @@ internal sealed class EtcdLab(Rig rig)
         }
 
         await rig.SleepAsync(LabCluster.ElectionTimeout);
-        await new UserDrill(rig, this, new StoreRules(EtcdSettings.Draw(seed, rig.World.Choose))).RunAsync();
+        await new UserDrill(rig, this, new StoreRules(EtcdSettings.Draw(seed, rig.Choose))).RunAsync();
         await new ExportHashDrill(rig, this, hasher).RunAsync();
         await new InternalKeyDrill(rig, Cluster).RunAsync();
         await new WatchDrill(rig, this).RunAsync();

@@ -61,7 +61,7 @@ internal sealed class ImageDrill(Rig rig, KvStateMachine store)
     {
         // Most of the bytes are values. The beginning describes the store.
         var length = Math.Min(snapshot.Length, rig.Any(8, 200, int.MaxValue));
-        byte[] damaged = [.. new DamagedEncodings(rig.World.Choose).Damage(snapshot[..length]), .. snapshot[length..]];
+        byte[] damaged = [.. new DamagedEncodings(rig.Choose).Damage(snapshot[..length]), .. snapshot[length..]];
         var read = UnlessRefused(() =>
         {
             var copy = new KvStateMachine(new KvOptions());

@@ -19,7 +19,8 @@ internal sealed class LeakDrill(Rig rig, EtcdLab lab, EtcdServices[] members)
         var first = await RunRoundAsync("x");
         var second = await RunRoundAsync("xx");
         var third = await RunRoundAsync("xxx");
-        rig.Same("the fields that keep growing", second.GrownSince(first).Intersect(third.GrownSince(second)), []);
+        var growing = second.GrownSince(first).Intersect(third.GrownSince(second)).FirstOrDefault();
+        rig.Require(growing is null, $"{growing} has more items after each round of the same calls");
     }
 
     private async Task<Census> RunRoundAsync(string name)

@@ -96,7 +96,7 @@ internal sealed class BackupDrill(Rig rig, LabCluster cluster)
         await rig.SleepAsync(Rig.Moment);
         var raft = source.Replica.Raft;
         var volume = ((SimStorage)rig.Host.Storage).Volume;
-        var files = new ReadOnlyDisk(volume.AfterPowerLoss(rig.World.Choose));
+        var files = new ReadOnlyDisk(volume.AfterPowerLoss(rig.Choose));
         var directory = new Subdirectory(files, $"{raft.Id}", () => Task.CompletedTask);
         var text = string.Join('\n', await StorageInspection.DescribeAsync(directory).ToListAsync());
         string[] facts =

@@ -53,11 +53,11 @@ internal sealed class LabDisk
         _rig.Note(losesPower ? "the disk loses power" : "the process restarts");
         Disk.Stop();
         if (losesPower)
-            Volume.LosePower(_rig.World.Choose);
+            Volume.LosePower(_rig.Choose);
         Disk = Mount();
     }
 
-    private SimDisk Mount() => new(_rig.World.Scheduler, loop: null, Volume, _rig.World.Choose);
+    private SimDisk Mount() => new(_rig.World.Scheduler, loop: null, Volume, _rig.Choose);
 
     private void Break()
     {

@@ -141,7 +141,7 @@ internal sealed class LogDrill(Rig rig)
         var name = SegmentHeader.FileName(Segments[^1]);
         var cached = _disk.Files.Read(name);
         var durable = new byte[cached.Length];
-        _disk.Volume.Files[name].AfterPowerLoss(rig.World.Choose).Read(0, durable);
+        _disk.Volume.Files[name].AfterPowerLoss(rig.Choose).Read(0, durable);
         var end = Math.Max(SegmentHeader.LengthOf(cached), DataFiles.LastBatchIn(name, cached).End);
         rig.Require(!durable.AsSpan(end).ContainsAnyExcept((byte)0), $"a start leaves bytes after {end} of {name}");
     }

@@ -29,16 +29,22 @@ internal sealed class TailDrill(Rig rig)
             var place = rig.Any(start + 4 + rig.Below(BatchHeader.Bytes - 4), body, end - 1);
             var torn = intact.ToArray();
             torn.AsSpan(place..end).Clear();
+            rig.Note($"the last batch, from {start} to {end}, is torn at {place}");
             await RequireAsync(torn, $"batch {Batches} at {start} was interrupted", entries: Entries - 1);
 
             var damaged = intact.ToArray();
-            damaged[rig.Any(place, start, start - 1)] ^= 2;
+            var flipped = rig.Any(place, start, start - 1);
+            damaged[flipped] ^= 2;
+            rig.Note($"the log is whole, but has a wrong bit at {flipped}");
             await RequireAsync(damaged, "damaged at", entries: null);
 
-            // A write begins only when the one before it is durable.
-            torn[end + rig.Any(0, 1, TailRule.SectorBytes)] = 1;
-            if (place >= body)
-                await RequireAsync(torn, $"damaged at {start}", entries: null);
+            // Without its header, the end of the torn batch is unknown.
+            if (place < body)
+                continue;
+            var stray = end + rig.Any(0, 1, TailRule.SectorBytes);
+            torn[stray] = 1;
+            rig.Note($"the torn log has a later write at {stray}");
+            await RequireAsync(torn, $"damaged at {start}", entries: null);
         }
     }
 
@@ -66,7 +72,7 @@ internal sealed class TailDrill(Rig rig)
     private async Task RequireAsync(byte[] file, string finding, int? entries)
     {
         _disk.Files.Write(_name, file);
-        rig.Says("an inspection", await StorageInspection.DescribeAsync(_disk.Disk).LastAsync(), finding);
+        rig.Says("`inspect`", await StorageInspection.DescribeAsync(_disk.Disk).LastAsync(), finding);
         if (entries is null)
         {
             await rig.RefusesAsync<CorruptStorageException>(_name, OpenAsync);
