@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
@@ -52,6 +53,7 @@ internal sealed class Rig(SimWorld world, SimNode host)
     }
 
     /// <summary>Fails the seed unless a condition holds. The failure names the caller's file.</summary>
+    [SuppressMessage("Performance", "CA1822", Justification = "A drill makes all its checks through its rig.")]
     public void Require(bool holds, string problem, [CallerFilePath] string file = "")
     {
         if (holds)

@@ -77,7 +77,7 @@ internal sealed class OperationBudget
     /// <summary>Records a failed attempt. Pauses after a full round, or if <paramref name="pause"/> is set.</summary>
     public async Task FailedAsync(bool pause)
     {
-        // This operation ends, but the next one must not meet the same servers with the same fingerprint.
+        // The cluster may have been restored. Its map brings the new fingerprint for the next operation.
         if (IsRefused)
             _roundFailed?.Invoke();
         if (!pause && --_triesUntilPause > 0)
