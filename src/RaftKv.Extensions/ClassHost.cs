@@ -3,8 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Hosting;
-using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -20,8 +19,7 @@ internal sealed partial class ClassHost(
     private readonly string _name = server.KeyValue.Class!.Name;
     private readonly ILogger _log = logging.CreateLogger("RaftKv.Node");
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private LocalMachine? _machine;
-    private CertificateWatch? _certificates;
+    private HostedNode? _host;
     private HealthProbe? _health;
     private KvServerMeter? _meter;
     private StoreNode? _node;
@@ -33,16 +31,8 @@ internal sealed partial class ClassHost(
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _machine = new LocalMachine(_name, options.DataDirectory, logging, Fail, options.Tls());
-        _machine.AllowSilence(server.Rpc.StallTimeout);
-        if (_machine.Credentials is { } credentials)
-        {
-            credentials.IsForMembers = true;
-            var host = HostPort.Parse(server.Address).Host;
-            _certificates = new CertificateWatch(credentials, options.CertFile, [host], _log);
-            _certificates.WarnIfUnfit(hasPeers: options.Members.Count > 1);
-        }
-
+        _host = new HostedNode(server, options.DataDirectory, options.Tls(), logging, Fail);
+        _host.Certificates?.WarnIfUnfit(hasPeers: options.Members.Count > 1);
         try
         {
             await OnLoopAsync(options.Start == ClassStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
@@ -79,8 +69,7 @@ internal sealed partial class ClassHost(
     public void Dispose()
     {
         Clerk.Dispose();
-        _certificates?.Dispose();
-        Interlocked.Exchange(ref _machine, null)?.Dispose();
+        Interlocked.Exchange(ref _host, null)?.Dispose();
         _meter?.Dispose();
     }
 
@@ -100,13 +89,8 @@ internal sealed partial class ClassHost(
         if (options.Start == ClassStart.Init)
             await FoundAsync(platform.Disk);
         var store = new StoreNodeOptions(server, options.DataDirectory, Fail) { Members = options.Founders().Members };
-        _node = await StoreNode.StartAsync(store, platform);
-        var health = _node.Server.Node.Health;
-        health.Certificate = () => _certificates?.Expiry;
-        health.RefusedCertificate = () => _certificates?.Warning;
-        health.Add(NodeHealth.Certificates, () => _certificates?.Fault(health.HasPeers));
-        health.Add(NodeHealth.Ports, () => _machine?.Refusal);
-        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = health };
+        _node = await _host!.StartAsync(store, platform);
+        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = _node.Server.Node.Health };
         _meter = new KvServerMeter(_node.Server, scope: this);
         LogServing(_log, server.Replica.Raft.Id, server.ClusterId, _name, server.Address);
     }
@@ -132,7 +116,7 @@ internal sealed partial class ClassHost(
     /// <summary>Runs an action on the loop. A fault may stop the loop, and then the action never ends.</summary>
     private async Task OnLoopAsync(Func<NodePlatform, Task> action)
     {
-        var running = _machine!.RunAsync(async platform =>
+        var running = _host!.Machine.RunAsync(async platform =>
         {
             await action(platform);
             return true;

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Net;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -77,7 +77,7 @@ internal sealed class ClassHostOptions
         if (DataDirectory.Length == 0)
             throw new ArgumentException("DataDirectory is not set.");
         Tls()?.Validate();
-        if (Tls() is null && !AllowPlaintext && !IsLocal(ListenAddress ?? address))
+        if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(
                 $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could call "
                 + "every method. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
@@ -100,13 +100,10 @@ internal sealed class ClassHostOptions
             KeyValue = new KvOptions { Class = hosted },
         };
         server.Validate();
-        return server;
+        return NodeMemory.Fit(server);
     }
 
     private static NodeId IdOf(string key) => int.TryParse(key, CultureInfo.InvariantCulture, out var id) && id > 0
         ? new NodeId(id)
         : throw new ArgumentException($"'{key}' in Members is no id; ids are numbers from 1 on.");
-
-    private static bool IsLocal(string address) => HostPort.Parse(address).Host is var host
-        && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)));
 }

@@ -9,6 +9,10 @@ internal readonly record struct HostPort(string Host, int Port)
     /// <summary>The longest host name that DNS allows, in characters (RFC 1035, without the root's dot).</summary>
     private const int MaxHostLength = 253;
 
+    /// <summary>Whether only this machine can reach the address. Any other address needs TLS by default.</summary>
+    public bool IsLoopback => Host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(Host, out var ip) && IPAddress.IsLoopback(ip));
+
     /// <summary>Reads an address.</summary>
     /// <exception cref="FormatException">The text is not of one of these forms; the message says why.</exception>
     public static HostPort Parse(string text)

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Services;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
 using RaftKv.Node.Http;
@@ -25,16 +26,15 @@ internal sealed class NodeHost : IDisposable
 
     private readonly NodeOptions _options;
     private readonly EtcdSettings? _settings;
+    private readonly HostedNode _node;
     private readonly LocalMachine _machine;
     private readonly NodeMetrics _metrics;
     private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CertificateWatch? _certificates;
     private readonly TlsCredentials? _forClients;
     private readonly CertificateWatch? _clientCertificates;
     private readonly List<NodePages> _pages = [];
     private StoreNode? _store;
     private EtcdServer? _etcd;
-    private FileHandleWatch? _handles;
     private bool _isStopping;
 
     private NodeHost(NodeOptions options, EtcdSettings? settings, ILoggerFactory logging)
@@ -42,17 +42,13 @@ internal sealed class NodeHost : IDisposable
         (_options, _settings) = (options, settings);
         var (tls, log) = (settings?.PeerTls ?? options.Tls(), logging.CreateLogger("RaftKv.Node"));
         _forClients = settings?.ClientTls is { } forClients ? new TlsCredentials(forClients, log, isNode: true) : null;
-        _machine = new LocalMachine(
-            $"node{options.Id}", options.DataDirectory, logging, fault => _ended.TrySetResult(fault), tls);
-        _machine.AllowSilence(options.ToServerOptions().Rpc.StallTimeout);
-        _metrics = new NodeMetrics(_machine);
-        var host = HostPort.Parse(options.ToServerOptions().Address).Host;
-        if (_machine.Credentials is { } credentials && !tls!.IsAutomatic)
+        _node = new HostedNode(
+            options.ToServerOptions(), options.DataDirectory, tls, logging, fault => _ended.TrySetResult(fault))
         {
-            credentials.IsForMembers = true;
-            _certificates = new CertificateWatch(credentials, tls.CertFile, [host], log);
-        }
-
+            ServesClientsElsewhere = settings is not null,
+        };
+        _machine = _node.Machine;
+        _metrics = new NodeMetrics(_machine);
         if (_forClients is not null && !settings!.ClientTls!.IsAutomatic)
             _clientCertificates = new CertificateWatch(
                 _forClients, settings.ClientTls.CertFile, settings.TlsHosts, log);
@@ -144,10 +140,8 @@ internal sealed class NodeHost : IDisposable
         _pages.ForEach(pages => pages.Dispose());
         _etcd?.Dispose();
         _metrics.Dispose();
-        _certificates?.Dispose();
         _clientCertificates?.Dispose();
-        _machine.Dispose();
-        _handles?.Dispose();
+        _node.Dispose();
     }
 
     /// <summary>
@@ -185,12 +179,11 @@ internal sealed class NodeHost : IDisposable
     {
         try
         {
-            _handles = new FileHandleWatch(_machine.Platform.Time, reason => NodeLog.StoppedBy(log, reason));
             // The health check knows of no peers before the leader has reached a new member.
             if (_settings is null)
-                _certificates?.WarnIfUnfit(hasPeers: joins || _options.Members.Count > 1);
+                _node.Certificates?.WarnIfUnfit(hasPeers: joins || _options.Members.Count > 1);
             else if (_settings.Plan is { LacksAddress: false, Initial.Members.Count: > 1 })
-                _certificates?.WarnIfUnfit(hasPeers: true);
+                _node.Certificates?.WarnIfUnfit(hasPeers: true);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             if (NodeMemory.CapOf(options.KeyValue) is { } cap)
                 NodeLog.MemoryCap(log, cap);
@@ -203,14 +196,13 @@ internal sealed class NodeHost : IDisposable
                 Plan = _settings?.Plan,
             };
             var platform = _machine.Platform;
-            _store = await StoreNode.StartAsync(store, _settings is null ? platform : platform with
+            _store = await _node.StartAsync(store, _settings is null ? platform : platform with
             {
                 Network = new SeveralListeners(platform.Network, _settings.PeerListeners),
             });
             (var server, options) = (_store.Server, _store.Options);
             if (_store.Shards is null)
                 EtcdUsers.Apply(server, _machine.Platform);
-            _certificates?.Expect(HostPort.Parse(options.Address).Host);
             Inform(server.Node.Health);
             _metrics.Show(server);
             _pages.ForEach(pages => pages.Show(server, options.ClusterId));
@@ -249,17 +241,12 @@ internal sealed class NodeHost : IDisposable
         };
     }
 
-    /// <summary>Tells the health check what only this process knows.</summary>
+    /// <summary>Tells the health check about the ports for clients.</summary>
     private void Inform(NodeHealth health)
     {
-        health.Certificate = () => new[] { _certificates?.Expiry, _clientCertificates?.Expiry }
+        health.Certificate = () => new[] { _node.Certificates?.Expiry, _clientCertificates?.Expiry }
             .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
-        health.RefusedCertificate = () => _certificates?.Warning ?? _clientCertificates?.Warning;
-        // With etcd's flags, clients get another certificate, so a lone member needs none for its peers.
-        health.Add(
-            NodeHealth.Certificates,
-            () => _settings is null || health.HasPeers ? _certificates?.Fault(health.HasPeers) : null);
-        health.Add(NodeHealth.Ports, () => _machine.Refusal);
+        health.RefusedCertificate = () => _node.Certificates?.Warning ?? _clientCertificates?.Warning;
         if (_settings is not null)
             health.Add(NodeHealth.Ports, () => _etcd is null ? "the cluster does not know this member yet" : null);
     }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -339,7 +340,7 @@ internal sealed class NodeOptions : IValidatableObject
                 },
             },
         };
-        return NodeMemory.Fit(server, this, createScratchFile);
+        return NodeMemory.Fit(server, Shards, ValueMemoryMegabytes, createScratchFile);
     }
 
     /// <summary>The host and port on which the node listens for other nodes and for Clerks.</summary>
@@ -362,13 +363,10 @@ internal sealed class NodeOptions : IValidatableObject
     private string? ExposedAddress()
     {
         var address = ListensAt();
-        if (EtcdPort != 0 && IsLocal(HostPort.Parse(address).Host))
+        if (EtcdPort != 0 && HostPort.Parse(address).IsLoopback)
             address = $"{Etcd()!.EndPoint}";
-        return IsLocal(HostPort.Parse(address).Host) ? null : address;
+        return HostPort.Parse(address).IsLoopback ? null : address;
     }
-
-    private static bool IsLocal(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
 
     private static ValidationResult Problem(string option, string message) => new(message, [option]);
 

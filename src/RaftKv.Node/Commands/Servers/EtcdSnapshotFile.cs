@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Nodes;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;

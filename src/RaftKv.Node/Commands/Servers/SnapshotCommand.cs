@@ -4,6 +4,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Terminals;

@@ -2,7 +2,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 
-namespace RaftKv.Node.Startup;
+namespace RaftKv.Hosting.Nodes;
 
 /// <summary>Fits the settings of a node to the memory of its process.</summary>
 internal static class NodeMemory
@@ -15,16 +15,18 @@ internal static class NodeMemory
 
     /// <summary>Gives a server an account, and lowers the limits that are too high for it.</summary>
     /// <param name="server">The settings of the server.</param>
-    /// <param name="node">The options that they come from.</param>
+    /// <param name="shards">The number of shards; 0: none.</param>
+    /// <param name="valueMegabytes">The most memory for values; 0: what the node can spare.</param>
     /// <param name="createScratchFile">Creates files for values; <see langword="null"/>: they stay in memory.</param>
-    public static KvServerOptions Fit(KvServerOptions server, NodeOptions node, Func<IScratchFile>? createScratchFile)
+    public static KvServerOptions Fit(
+        KvServerOptions server, int shards = 0, int valueMegabytes = 0, Func<IScratchFile>? createScratchFile = null)
     {
         var account = new MemoryAccount(LimitBytes);
         var replica = server.Replica;
-        var logBytes = account.ShareOf(MemoryUse.Log) / Math.Max(1, node.Shards);
+        var logBytes = account.ShareOf(MemoryUse.Log) / Math.Max(1, shards);
         var uncommittedBytes = Math.Min(replica.Raft.MaxUncommittedBytes, logBytes / 4);
         var bufferedBytes = Math.Min(server.Rpc.MaxBufferedBytes, account.ShareOf(MemoryUse.Connections));
-        var valueBytes = node.ValueMemoryMegabytes > 0 ? (long)node.ValueMemoryMegabytes << 20 : long.MaxValue;
+        var valueBytes = valueMegabytes > 0 ? (long)valueMegabytes << 20 : long.MaxValue;
         return server with
         {
             Replica = replica with

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using RaftKv.Hosting.Sockets;
 
-namespace RaftKv.Node.Startup;
+namespace RaftKv.Hosting.Nodes;
 
 /// <summary>
 /// Ends the process when it is about to run out of file handles. Without one, the runtime (.NET 10.0.12) can start no
@@ -15,6 +15,7 @@ internal sealed partial class FileHandleWatch : IDisposable
     /// <summary>Enough for a last message and a few threads.</summary>
     private const int FewestFree = 8;
 
+    private const int FailureExitCode = 1;
     private const int SystemIsFull = 23;
     private const int ProcessIsFull = 24;
 
@@ -54,7 +55,7 @@ internal sealed partial class FileHandleWatch : IDisposable
         _log($"nearly all of the {FileHandles.Limit} files that this process may open are in use; raise the limit "
             + "(`ulimit -n`), and start the node again");
         // An ordinary exit would wait for the thread pool. The data is safe, as after a kill.
-        Exit(Commands.ExitCode.Failed);
+        Exit(FailureExitCode);
     }
 
     [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]

@@ -1,0 +1,75 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Sockets;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Rpc;
+using RaftKv.Server;
+
+namespace RaftKv.Hosting.Nodes;
+
+/// <summary>
+/// A store's node in this process: its machine, the watches of its certificate and its file handles, and what those
+/// tell its health check. <c>raftkv serve</c> and the server of a replicated class both run in it.
+/// </summary>
+internal sealed partial class HostedNode : IDisposable
+{
+    private readonly ILogger _log;
+    private FileHandleWatch? _handles;
+
+    /// <summary>Starts the loop and locks the directory.</summary>
+    /// <exception cref="IOException">The directory or the files for TLS cannot be used.</exception>
+    public HostedNode(
+        KvServerOptions server, string directory, TlsOptions? tls, ILoggerFactory logging, Action<Exception> failed)
+    {
+        _log = logging.CreateLogger("RaftKv.Node");
+        Machine = new LocalMachine($"node{server.Replica.Raft.Id.Value}", directory, logging, failed, tls);
+        Machine.AllowSilence(server.Rpc.StallTimeout);
+        if (Machine.Credentials is not { } credentials || tls!.IsAutomatic)
+            return;
+        credentials.IsForMembers = true;
+        Certificates = new CertificateWatch(credentials, tls.CertFile, [HostPort.Parse(server.Address).Host], _log);
+    }
+
+    public LocalMachine Machine { get; }
+
+    /// <summary>Watches the certificate of the node's own port; <see langword="null"/> if it has no file.</summary>
+    public CertificateWatch? Certificates { get; }
+
+    /// <summary>Whether clients get another certificate. Then a lone member needs none for its own port.</summary>
+    public bool ServesClientsElsewhere { get; init; }
+
+    /// <summary>Starts the store. Call it on the loop.</summary>
+    /// <param name="options">The options of the store.</param>
+    /// <param name="platform">The platform of the <see cref="Machine"/>, perhaps with more listeners.</param>
+    /// <exception cref="IOException">The process has too few file handles, or the data cannot be used.</exception>
+    public async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
+    {
+        if (FileHandleWatch.StartProblem is { } problem)
+            throw new IOException(problem);
+        _handles = new FileHandleWatch(platform.Time, reason => StoppedBy(_log, reason));
+        var store = await StoreNode.StartAsync(options, platform);
+        Certificates?.Expect(HostPort.Parse(store.Options.Address).Host);
+        Inform(store.Server.Node.Health);
+        return store;
+    }
+
+    public void Dispose()
+    {
+        Certificates?.Dispose();
+        Machine.Dispose();
+        _handles?.Dispose();
+    }
+
+    [LoggerMessage(3, LogLevel.Critical, "stopped: {Reason}")]
+    private static partial void StoppedBy(ILogger logger, string reason);
+
+    private void Inform(NodeHealth health)
+    {
+        health.Certificate = () => Certificates?.Expiry;
+        health.RefusedCertificate = () => Certificates?.Warning;
+        health.Add(
+            NodeHealth.Certificates,
+            () => ServesClientsElsewhere && !health.HasPeers ? null : Certificates?.Fault(health.HasPeers));
+        health.Add(NodeHealth.Ports, () => Machine.Refusal);
+    }
+}
