@@ -1,6 +1,5 @@
 using RaftKv.Diagnostics;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Parts;
 using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
@@ -46,10 +45,6 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
-
-    internal override string? WhyNoCause(SeedResult failure) => failure.Property == Rig.Property
-        ? "A drill does not depend on the events before it. `report` shows its own."
-        : null;
 
     internal override string? ProblemOf(ScenarioSettings settings) =>
         SettingRanges.ProblemOf((SeedConfiguration)settings);
@@ -97,9 +92,6 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             simulation.Run();
             if (settings.Inspects && run.World.Failure is null)
                 simulation.RunDrills();
-            Moments.Listener = null;
-            if (settings.DrillsParts)
-                PartDrills.Run(run.World, settings);
         }
         finally
         {

@@ -99,9 +99,6 @@ internal static class PropertyText
         "damage is noticed" =>
             "A server that starts with less than it has confirmed could lose a committed write. So it checks the "
             + "checksums and the sequence of its files, and cuts off only a last batch that a crash can have torn.",
-        Parts.Rig.Property =>
-            "After the cluster has stopped, drills run single parts of the product. They make their own faults. The "
-            + "message names the drill's file in src/RaftKv.Sim/Parts. Only the events on the failing host matter.",
         "a server does its duties" =>
             "Each step of a server must follow from what that server knows. A step that breaks a rule is reported "
             + "at once, even if it happens to do no harm in this run.",

@@ -172,8 +172,6 @@ internal sealed class Simulation
         };
         if (!_run.IsTraced)
             return result;
-        if (result.Property == Parts.Rig.Property && _world.Failure?.Node is { } drill)
-            return result with { States = [], ConcernsFailure = line => line.Node == drill };
         var group = Culprit(result);
         return result with
         {

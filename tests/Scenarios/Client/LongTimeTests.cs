@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim;
-using RaftKv.Sim.Parts;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -54,9 +54,9 @@ public sealed class LongTimeTests
     {
         foreach (var time in new[] { TimeSpan.MaxValue, Timeout.InfiniteTimeSpan })
         {
-            var refusal = await Rig.FailureOfAsync(() => clerk.HoldLeaseAsync(time).AsTask());
+            var refusal = await Record.ExceptionAsync(() => clerk.HoldLeaseAsync(time).AsTask());
             Assert.Contains("is not between 1 ms and", Assert.IsType<KvRejectedException>(refusal).Message);
-            refusal = await Rig.FailureOfAsync(() => clerk.ExecuteAsync(KvRequest.GrantLease(time)).AsTask());
+            refusal = await Record.ExceptionAsync(() => clerk.ExecuteAsync(KvRequest.GrantLease(time)).AsTask());
             Assert.Contains("is not between 1 ms and", Assert.IsType<KvRejectedException>(refusal).Message);
         }
     });
@@ -65,7 +65,7 @@ public sealed class LongTimeTests
     public void A_negative_wait_is_rejected_unless_it_rounds_to_zero() => Run(async (_, clerk) =>
     {
         Assert.Empty((await clerk.ReadEventsAsync(new(), 1, TimeSpan.FromMicroseconds(-900))).Changes);
-        var failure = await Rig.FailureOfAsync(() => clerk.ReadEventsAsync(new(), 1, TimeSpan.MinValue).AsTask());
+        var failure = await Record.ExceptionAsync(() => clerk.ReadEventsAsync(new(), 1, TimeSpan.MinValue).AsTask());
         Assert.Contains("is negative", Assert.IsType<KvRejectedException>(failure).Message);
     });
 
@@ -92,8 +92,7 @@ public sealed class LongTimeTests
 
     private static void Run(Func<Rig, Clerk, Task> test, Func<ClerkOptions, ClerkOptions>? configure = null)
     {
-        var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", async rig =>
+        Rig.Run(async rig =>
         {
             var cluster = new LabCluster(rig, 1);
             await cluster.StartAsync();
@@ -101,6 +100,5 @@ public sealed class LongTimeTests
             await using var clerk = new Clerk(rig.Platform, configure?.Invoke(options) ?? options);
             await test(rig, clerk);
         });
-        Assert.Null(world.Failure?.ToString());
     }
 }

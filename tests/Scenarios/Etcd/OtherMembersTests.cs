@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Etcd;
-using RaftKv.Sim.Parts;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -12,8 +12,7 @@ public sealed class OtherMembersTests
     [Fact]
     public void A_member_keeps_no_connection_to_a_former_address()
     {
-        var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", async rig =>
+        Rig.Run(async rig =>
         {
             var cluster = new LabCluster(rig, 3);
             await cluster.StartAsync();
@@ -30,6 +29,5 @@ public sealed class OtherMembersTests
 
             Assert.Equal(0, former.Node.Rpc.Accepted.Counts.Clients);
         });
-        Assert.Null(world.Failure?.ToString());
     }
 }

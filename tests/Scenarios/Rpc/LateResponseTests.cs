@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim;
-using RaftKv.Sim.Parts;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
@@ -14,8 +14,7 @@ public sealed class LateResponseTests
     [Fact]
     public void The_late_response_of_a_service_does_not_end_the_other_calls()
     {
-        var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", async rig =>
+        Rig.Run(async rig =>
         {
             var service = new ServiceId(ServiceId.FirstFree);
             using var node = new RaftNode(new LabCluster(rig, 1).OptionsOf(1).Node, rig.Platform);
@@ -27,12 +26,11 @@ public sealed class LateResponseTests
             using var client = new ServiceClient(rig.Platform, SimCluster.ClusterId, node.Options.Address);
             byte[] bytes = [.. "no reply of a store"u8];
 
-            var failure = await Rig.FailureOfAsync(() => client.CallAsync(service, GroupId.First, bytes, Rig.Moment));
+            var failure = await Record.ExceptionAsync(() => client.CallAsync(service, GroupId.First, bytes, Rig.Moment));
             var second = await client.CallAsync(service, GroupId.First, bytes, Rig.Moment * 3);
 
             Assert.IsType<ClerkOutcomeUnknownException>(failure);
             Assert.Equal(bytes, second.ToArray());
         });
-        Assert.Null(world.Failure?.ToString());
     }
 }

@@ -1,9 +1,9 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sharding;
 using RaftKv.Sim;
-using RaftKv.Sim.Parts;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
@@ -19,7 +19,7 @@ public sealed class BlankNodeTests
         await StartAsync(rig, lab, id: 1, FoundingWithHighestId(lab, 7));
         await using var clerk = NewClerk(rig, lab);
 
-        var failure = await Rig.FailureOfAsync(() => clerk.PutAsync("k", "v").AsTask());
+        var failure = await Record.ExceptionAsync(() => clerk.PutAsync("k", "v").AsTask());
 
         Assert.IsType<ClerkException>(failure, exactMatch: false);
     });
@@ -40,7 +40,7 @@ public sealed class BlankNodeTests
             await rig.SleepAsync(LabCluster.ElectionTimeout * 3);
 
             // The first refusal makes the Clerk ask for the map again.
-            await Rig.FailureOfAsync(() => clerk.GetAsync("k").AsTask());
+            await Record.ExceptionAsync(() => clerk.GetAsync("k").AsTask());
             await rig.SleepAsync(Rig.Moment);
 
             Assert.Null(await clerk.GetAsync("k"));
@@ -49,17 +49,14 @@ public sealed class BlankNodeTests
     /// <summary>Runs a test beside a founder, and a second node that has read the map and has no data.</summary>
     private static void Run(Func<Rig, LabCluster, StoreNode, Task> test)
     {
-        var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", async rig =>
+        Rig.Run(async rig =>
         {
             var lab = new LabCluster(rig, 1);
             var founder = await StartAsync(rig, lab, id: 1, FirstStart.Founds(lab.Founders));
             var blank = await StartAsync(rig, lab, id: 2, FirstStart.Joins);
-            await rig.UntilAsync("a map", () => blank.Shards!.Map is not null, LabCluster.ElectionTimeout * 5);
+            await rig.UntilAsync(() => blank.Shards!.Map is not null, LabCluster.ElectionTimeout * 5);
             await test(rig, lab, founder);
         });
-
-        Assert.Null(world.Failure);
     }
 
     private static FirstStart FoundingWithHighestId(LabCluster lab, int id) =>

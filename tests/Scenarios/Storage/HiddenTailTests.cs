@@ -1,5 +1,5 @@
 using RaftKv.Consensus;
-using RaftKv.Sim.Parts;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
@@ -14,8 +14,7 @@ public sealed class HiddenTailTests
     [InlineData(2)]
     public void The_next_start_clears_the_header_on_the_disk(int segments)
     {
-        var world = new SimWorld(seed: 1);
-        PartDrills.Run(world, "host", async rig =>
+        Rig.Run(async rig =>
         {
             var disk = new LabDisk(rig);
             var (log, _) = await (await OpenAsync(disk)).OpenGroupAsync(GroupId.First, FirstStart.Joins);
@@ -29,12 +28,11 @@ public sealed class HiddenTailTests
 
             // A power loss may also bring back a file that the start has deleted.
             var durable = new byte[file.Length];
-            file.AfterPowerLoss(world.Choose).Read(0, durable);
+            file.AfterPowerLoss(rig.World.Choose).Read(0, durable);
             disk.Files.Write(file.Name, durable);
             await OpenAsync(disk);
             Assert.Equal(0, durable[SegmentHeader.SectorBytes]);
         });
-        Assert.Null(world.Failure?.ToString());
     }
 
     private static void HideTornHeader(SimFile file)

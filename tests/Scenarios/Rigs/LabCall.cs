@@ -1,9 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Sim;
 using RaftKv.Sim.Etcd;
 
-namespace RaftKv.Sim.Parts;
+namespace RaftKv.Scenarios.Rigs;
 
 /// <summary>A call of the etcd API without a network.</summary>
 internal sealed class LabCall : Call

@@ -4,12 +4,14 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Sim;
 using RaftKv.Storage;
+using Xunit;
 
-namespace RaftKv.Sim.Parts;
+namespace RaftKv.Scenarios.Rigs;
 
 /// <summary>
-/// Nodes on the loop of a drill, without faults. Their time-outs are long, so minutes cost few heartbeats, and whatever
+/// Nodes on the loop of a test, without faults. Their time-outs are long, so minutes cost few heartbeats, and whatever
 /// waits for a timer stands out.
 /// </summary>
 internal sealed class LabCluster(Rig rig, int count)
@@ -21,7 +23,7 @@ internal sealed class LabCluster(Rig rig, int count)
     /// <summary>Changes the options of each node that starts.</summary>
     public Func<KvServerOptions, KvServerOptions> Configure { get; set; } = options => options;
 
-    /// <summary>Whether the drill makes a replica fail.</summary>
+    /// <summary>Whether the test makes a replica fail.</summary>
     public bool ExpectsFault { get; set; }
 
     /// <summary>The running servers, in the order of their ids.</summary>
@@ -29,7 +31,7 @@ internal sealed class LabCluster(Rig rig, int count)
 
     public KvServer Leader => Servers.Single(Leads);
 
-    public KvServer Follower => rig.Any([.. Servers.Where(server => !Leads(server))]);
+    public KvServer Follower => Servers.First(server => !Leads(server));
 
     public Configuration Founders =>
         new(Enumerable.Range(1, count).Select(id => new Member(new NodeId(id), AddressOf(id), MemberRole.Voter)));
@@ -68,7 +70,7 @@ internal sealed class LabCluster(Rig rig, int count)
 
     public async Task StartAsync(int id)
     {
-        var options = new StoreNodeOptions(OptionsOf(id), $"n{id}", fault => rig.Require(ExpectsFault, $"{fault}"))
+        var options = new StoreNodeOptions(OptionsOf(id), $"n{id}", fault => Assert.True(ExpectsFault, $"{fault}"))
         {
             Members = Founders.Members,
         };
@@ -81,7 +83,7 @@ internal sealed class LabCluster(Rig rig, int count)
         _nodes.Remove(id, out var node);
         var began = rig.Now;
         await node!.StopAsync();
-        rig.Between("the time to stop a node", rig.Now - began, TimeSpan.Zero, Rig.Moment);
+        Assert.InRange(rig.Now - began, TimeSpan.Zero, Rig.Moment);
     }
 
     /// <summary>Ends the only Clerk and all nodes. Not even a timer that fires once may stay.</summary>
@@ -91,19 +93,17 @@ internal sealed class LabCluster(Rig rig, int count)
         foreach (var id in _nodes.Keys.ToList())
             await StopAsync(id);
         await rig.SleepAsync(Rig.Moment);
-        rig.Equal("what is left of a stopped cluster", Leftovers.OnClient(rig.Host) ?? "nothing", "nothing");
+        Assert.Null(Leftovers.OnClient(rig.Host));
     }
 
     /// <summary>Waits until all nodes follow a leader. They must then apply its log without a further timer.</summary>
     public async Task SettleAsync()
     {
         await rig.UntilAsync(
-            "an election",
             () => Servers.Find(Leads) is { } leader
                 && Servers.TrueForAll(each => each.Replica.Raft.Leader == leader.Replica.Raft.Id),
             ElectionTimeout * 5);
         await rig.UntilAsync(
-            "applying the log",
             () => Servers.TrueForAll(server => server.Replica.Applied == Leader.Replica.Raft.LastIndex),
             Rig.Moment);
     }

@@ -1,0 +1,60 @@
+using System.Runtime.CompilerServices;
+using RaftKv.Platform;
+using RaftKv.Sim;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Rigs;
+
+/// <summary>One simulated host without faults. A test runs on its loop, so it can await what it starts.</summary>
+internal sealed class Rig
+{
+    /// <summary>Enough for the messages and flushes of one step, and far less than any time-out.</summary>
+    public static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan _patience = TimeSpan.FromDays(1);
+
+    private Rig(ulong seed)
+    {
+        World = new SimWorld(seed);
+        Host = World.AddNode("host", _ => { });
+        var step = TimeSpan.FromMicroseconds(50);
+        Host.DiskFaults.MeanLatency = step;
+        World.Network.Link(Host.Index, Host.Index).Conditions = new() { LatencyLeast = step, JitterMean = step };
+        Host.Start();
+    }
+
+    public SimWorld World { get; }
+
+    public SimNode Host { get; }
+
+    public NodePlatform Platform => Host.Platform!;
+
+    public TimeSpan Now => World.Now;
+
+    /// <summary>Runs a test to its end. The seed decides the delays of the network and the disk.</summary>
+    public static void Run(Func<Rig, Task> test, ulong seed = 1)
+    {
+        var rig = new Rig(seed);
+        Task? running = null;
+        rig.Host.Post(() => running = test(rig));
+        var hasEnded = rig.World.RunUntil(() => running is { IsCompleted: true }, _patience);
+        Assert.True(rig.World.Failure is null, $"{rig.World.Failure}");
+        Assert.True(hasEnded, "The test waits for ever.");
+        running!.GetAwaiter().GetResult();
+    }
+
+    public static TimeSpan Ms(long milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
+
+    public Task SleepAsync(TimeSpan time) => Task.Delay(time, Platform.Time);
+
+    /// <summary>Waits for a condition that must become true within a time.</summary>
+    public async Task UntilAsync(
+        Func<bool> condition, TimeSpan limit, [CallerArgumentExpression(nameof(condition))] string text = "")
+    {
+        const int Looks = 20;
+        for (var looks = 0; looks < Looks && !condition(); looks++)
+            await SleepAsync(limit / Looks);
+        Assert.True(condition(), $"After {limit}, this is still false: {text}");
+    }
+}
