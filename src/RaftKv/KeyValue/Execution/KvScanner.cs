@@ -69,12 +69,12 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
             (last, visited) = (record.Revision, visited + 1);
             if (!range.Contains(record.KeyBytes))
                 continue;
-            var change = state.EventOf(number);
+            var change = state.Past.EventOf(number);
             // A transaction can change a key twice. etcd's previous value is the one from before the transaction.
             for (var earlier = number; seen is not null && change.Previous?.ModRevision == last;)
             {
                 earlier = state.History.PreviousOfKey(earlier);
-                change = change with { Previous = state.EventOf(earlier).Previous };
+                change = change with { Previous = state.Past.EventOf(earlier).Previous };
             }
 
             events.Add(change);
@@ -150,7 +150,7 @@ internal readonly struct KvScanner(KvState state, bool isReplicated = false)
                 continue;
             if (visited++ == state.Sizes.VisitedRecords)
                 return new KvPage(items, entry.Key) { Count = count };
-            if (range.Hides(entry.Key) || state.ItemAt(entry, isDeleted, range.Revision) is not { } item)
+            if (range.Hides(entry.Key) || state.Past.ItemAt(entry, isDeleted, range.Revision) is not { } item)
                 continue;
             bytes += item.Key.Length + item.Value.Length;
             if (items.Count == most || (items.Count > 0 && bytes > mostBytes))

@@ -63,6 +63,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     public KvHistory History { get; } = new(options.Sizes, space);
 
+    public KvPast Past => new(this);
+
     public KvLeases Leases { get; } = new();
 
     public KvAlarms Alarms { get; } = new();
@@ -269,27 +271,6 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// <summary>A present key without its value.</summary>
     public KvItem MetadataOf(KvEntry entry) => Complete(entry.Metadata);
 
-    /// <summary>A key at an earlier revision; <see langword="null"/> if it was absent.</summary>
-    /// <param name="entry">Its entry in <see cref="Store"/> or <see cref="Deleted"/>.</param>
-    /// <param name="isDeleted">Whether the key is absent now.</param>
-    /// <param name="revision">The revision.</param>
-    public KvItem? ItemAt(KvEntry entry, bool isDeleted, long revision)
-    {
-        var change = History.FirstAfter(entry.LastRecord, revision);
-        return change != 0 ? Before(change, entry.Key, isDeleted ? null : entry)
-            : isDeleted ? null
-            : ItemOf(entry);
-    }
-
-    /// <summary>Like <see cref="ItemAt"/>, for the time before a record. The history must keep that record.</summary>
-    public KvItem? ItemBefore(KvEntry entry, bool isDeleted, long position)
-    {
-        long change = 0;
-        for (var number = entry.LastRecord; number >= position; number = History.PreviousOfKey(number))
-            change = number;
-        return change != 0 ? Before(change, entry.Key, isDeleted ? null : entry) : isDeleted ? null : ItemOf(entry);
-    }
-
     /// <summary>The number of open views and readers.</summary>
     public int Pins => _pins.Count;
 
@@ -304,19 +285,6 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         _pins.Remove(position);
         MarkChanges(_firstChange);
-    }
-
-    /// <summary>Describes a change in the history.</summary>
-    public KvEvent EventOf(long number)
-    {
-        var record = History.Read(number);
-        var key = new KvKey(record.KeyBytes);
-        var entry = Store.Find(key);
-        var before = Before(number, key, entry);
-        if (record.IsDelete)
-            return new KvEvent(new KvItem(key, default) { ModRevision = record.Revision }, before);
-        var next = History.NextOfKey(number);
-        return new KvEvent(next == 0 ? ItemOf(entry!) : Before(next, key, entry)!.Value, before);
     }
 
     /// <summary>Starts a consistent view of the entries.</summary>
@@ -381,9 +349,6 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
             RecordsReleased?.Invoke();
     }
 
-    private KvItem? Before(long number, KvKey key, KvEntry? entry) =>
-        History.Before(number, key, entry) is { } item ? Complete(item) : null;
-
     /// <summary>Subtracts an entry from the hash and the memory before it changes or is removed.</summary>
     private void Exclude(KvEntry entry)
     {
@@ -392,7 +357,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         Memory.EntriesBytes -= entry.ResidentBytes;
     }
 
-    private KvItem Complete(in KvItem item) => item.ModRevision > 0 || !HasHistory
+    /// <summary>Gives revisions to a key that was last written before history began.</summary>
+    public KvItem Complete(in KvItem item) => item.ModRevision > 0 || !HasHistory
         ? item
         : item with { CreateRevision = BeganAt, ModRevision = BeganAt, Version = 1 };
 }

@@ -9,15 +9,14 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private readonly KvOptions _options;
     private readonly KvLimits _etcdLimits;
     private KvState _state;
-    private KvExecution _execution;
+    private KvDispatch _dispatch;
     private KvSnapshotRestore? _restore;
 
     // Runs reads, which must not disturb a command that is applied in part.
     private KvExecution _reads;
 
-    // The command that is applied in part, its session and its result, and the first record that no watch has seen.
+    // The command that is applied in part, its result, and the first record that no watch has seen.
     private KvCommand? _applying;
-    private ClientSession? _session;
     private KvResult _result;
     private long _unseen;
 
@@ -60,7 +59,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>
     /// The number of repeated writes in the log. This replica answered them with the remembered result.
     /// </summary>
-    public long RepeatedWrites { get; private set; }
+    public long RepeatedWrites { get; internal set; }
 
     /// <summary>
     /// The approximate memory of keys, values and sessions. It is the same on all replicas, because
@@ -143,15 +142,15 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         {
             _applying = KvCommandCodec.Decode(command);
             _unseen = _state.History.End;
-            _result = Begin(index, _applying);
+            _result = _dispatch.Begin(index, _applying);
         }
-        else if (_execution.IsPaused)
+        else if (_dispatch.IsPaused)
         {
-            _result = End(_applying, _execution.Resume());
+            _result = _dispatch.Resume(_applying);
         }
 
         result = _result;
-        if (_execution.IsPaused || !TryShowChanges())
+        if (_dispatch.IsPaused || !TryShowChanges())
             return false;
         var applied = _applying;
         _applying = null;
@@ -179,77 +178,11 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <remarks>The result depends on the commands only, not on any option of this replica.</remarks>
     public KvResult Apply(LogIndex index, KvCommand command)
     {
-        var result = Begin(index, command);
-        while (_execution.IsPaused)
-            result = End(command, _execution.Resume());
+        var result = _dispatch.Begin(index, command);
+        while (_dispatch.IsPaused)
+            result = _dispatch.Resume(command);
         _state.TidyHistory();
         MeasureHistory();
-        return result;
-    }
-
-    /// <summary>Applies a command, or its first slice.</summary>
-    private KvResult Begin(LogIndex index, KvCommand command)
-    {
-        _session = null;
-        _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
-        if (command.Request.IsReadOnly)
-            return _execution.Run(command.Request, command.Limits);
-        switch (command.Operation)
-        {
-            case KvOperation.BeginHistory:
-                _state.BeginHistory();
-                return KvResult.Applied(_state.Revision);
-            case KvOperation.ExpireLeases:
-                return _execution.Run(command.Request, command.Limits);
-            // The leader compacts without a session.
-            case KvOperation.Compact when command.ClientId == default:
-                return _execution.Run(command.Request, command.Limits);
-            case KvOperation.Alarm when command.ClientId == default:
-                return SetAlarm(command.Request);
-        }
-
-        if (command.Operation == KvOperation.OpenSession)
-        {
-            var opened = _state.Sessions.Open(index, command.ClientId, command.Limits, command.IsOfFirstRelease);
-            return opened with { Revision = _state.Revision };
-        }
-
-        if (command.Operation == KvOperation.KeepAlive)
-            return _state.Sessions.KeepAlive(index, command) with { Revision = _state.Revision };
-        if (command.Operation == KvOperation.CloseSession)
-            return _state.Sessions.Close(command.ClientId) with { Revision = _state.Revision };
-        if (_state.Sessions.Admit(index, command, out var answer) is not { } session)
-        {
-            if (answer.Status != KvStatus.Expired)
-                RepeatedWrites++;
-            return answer;
-        }
-
-        // Remember rejections, too. Otherwise a late duplicate could be applied after the client was told that its
-        // write was rejected.
-        var refusal = Alarms.RefusalOf(command.Request)
-            ?? (command.Request.MayFind ? FindingProblem(session, command.Limits) : null);
-        var result = refusal is not null
-            ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }
-            : command.Operation == KvOperation.Alarm ? SetAlarm(command.Request)
-            : _execution.Run(
-                command.Request, command.Limits, LeaseIds.AtIndex(index, command.ClientId), ViewsOf(command));
-        _session = session;
-        return End(command, result);
-    }
-
-    private KvResult SetAlarm(KvRequest request) =>
-        (HasHistory ? Alarms.Apply(request) : KvResult.Refused(KvStatus.Rejected, KvReason.NoHistory))
-            with
-        { Revision = _state.Revision };
-
-    /// <summary>Remembers the result of a write after its last slice.</summary>
-    private KvResult End(KvCommand command, in KvResult result)
-    {
-        if (_execution.IsPaused || _session is null)
-            return result;
-        _state.Sessions.Remember(_session, command.RequestId, result);
-        ViewsOf(command)?.Result = result;
         return result;
     }
 
@@ -317,7 +250,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>Whether the write of a caller is applied in part.</summary>
     internal bool IsApplying(KvViews views) => _applying is { } command && ViewsOf(command) == views;
 
-    private KvViews? ViewsOf(KvCommand command) =>
+    internal KvViews? ViewsOf(KvCommand command) =>
         Awaited.Count > 0 ? Awaited.GetValueOrDefault((command.ClientId, command.RequestId)) : null;
 
     /// <summary>
@@ -366,29 +299,13 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         Restored?.Invoke();
     }
 
-    [MemberNotNull(nameof(_state), nameof(_execution), nameof(_reads))]
+    [MemberNotNull(nameof(_state), nameof(_dispatch), nameof(_reads))]
     private void Enter(KvState state)
     {
         _state = state;
-        _execution = new KvExecution(state);
+        _dispatch = new KvDispatch(this);
         _reads = new KvExecution(state);
         _applying = null;
         state.RecordsReleased = () => RecordsReleased?.Invoke();
-    }
-
-    /// <summary>
-    /// Why a request must not run if its result may contain large values; <see langword="null"/> if it may.
-    /// </summary>
-    private KvRefusal? FindingProblem(ClientSession session, KvLimits limits)
-    {
-        if (session.FoundBytes >= Sizes.FoundBytes)
-            return new KvRefusal(
-                KvReason.SessionHoldsTooMuch, (ulong)session.FoundBytes, (ulong)Sizes.FoundBytes);
-        // In a full store, swaps and transactions must still run, because they may free memory. Another eighth of the
-        // quota is for the values they find.
-        var most = limits.MaxStoreBytes + (limits.MaxStoreBytes / 8);
-        return most > 0 && _state.MemoryBytes > most
-            ? new KvRefusal(KvReason.StoreFull, (ulong)_state.MemoryBytes, (ulong)most)
-            : null;
     }
 }

@@ -31,6 +31,50 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
 
     public ReadOnlySpan<byte> KeyBytes => Bytes.Span[Key];
 
+    /// <summary>The room that <see cref="Write"/> needs.</summary>
+    public static int MostBytes(byte form, KvKey key, KvEntry? old) =>
+        (8 * SpanWriter.MaxVarintBytes) + 2 + key.Length + (form == Whole ? old!.Length : 0);
+
+    /// <summary>Writes a record with the old state of its key.</summary>
+    /// <returns>Its length.</returns>
+    public static int Write(Span<byte> destination, byte form, bool isDelete, long revision, KvKey key, KvEntry? old)
+    {
+        var writer = new SpanWriter(destination);
+        writer.Byte(form);
+        writer.Flag(isDelete);
+        writer.Varint((ulong)revision);
+        writer.Bytes(key.Span);
+        if (old is null)
+            return writer.Written;
+        writer.Varint((ulong)old.CreateRevision);
+        writer.Varint((ulong)old.ModRevision);
+        writer.Varint((ulong)old.Version);
+        writer.Varint((ulong)old.Lease);
+        if (form == Whole)
+            writer.Bytes(old.LiveValue.Span);
+        else
+            writer.Varint((ulong)old.Length);
+        return writer.Written;
+    }
+
+    /// <summary>Reads the state before the change. It has a value only in the form <see cref="Whole"/>.</summary>
+    public (KvItem State, int ValueLength) ReadOldState(KvKey key)
+    {
+        var bytes = Bytes[HeadBytes..];
+        var reader = new SpanReader(bytes.Span, "history");
+        var state = new KvItem(key, default)
+        {
+            CreateRevision = (long)reader.Varint("create revision"),
+            ModRevision = (long)reader.Varint("revision"),
+            Version = (long)reader.Varint("version"),
+            Lease = (long)reader.Varint("lease"),
+        };
+        if (Form != Whole)
+            return (state, (int)reader.Varint("length"));
+        var value = bytes[reader.Bytes("value")];
+        return (state with { Value = value }, value.Length);
+    }
+
     /// <summary>Reads the head.</summary>
     public static HistoryRecord Read(ref SpanReader reader)
     {

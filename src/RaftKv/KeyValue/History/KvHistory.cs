@@ -79,26 +79,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         var form = entry is null ? HistoryRecord.Absent
             : change != KvChange.Extend ? HistoryRecord.Whole
             : FormOfExtension(previous < Start ? 0 : previous);
-        var most = (8 * SpanWriter.MaxVarintBytes) + 2 + key.Length + (form == HistoryRecord.Whole ? entry!.Length : 0);
-        var block = RoomFor(most, revision);
-        var writer = new SpanWriter(block.Free);
-        writer.Byte(form);
-        writer.Flag(change == KvChange.Delete);
-        writer.Varint((ulong)revision);
-        writer.Bytes(key.Span);
-        if (entry is not null)
-        {
-            writer.Varint((ulong)entry.CreateRevision);
-            writer.Varint((ulong)entry.ModRevision);
-            writer.Varint((ulong)entry.Version);
-            writer.Varint((ulong)entry.Lease);
-            if (form == HistoryRecord.Whole)
-                writer.Bytes(entry.LiveValue.Span);
-            else
-                writer.Varint((ulong)entry.Length);
-        }
-
-        return Link(block, writer.Written, previous, revision, form, change == KvChange.Delete);
+        var isDelete = change == KvChange.Delete;
+        var block = RoomFor(HistoryRecord.MostBytes(form, key, entry), revision);
+        var bytes = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);
+        return Link(block, bytes, previous, revision, form, isDelete);
     }
 
     /// <summary>Adds a record from a snapshot.</summary>
@@ -130,18 +114,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         var record = Read(number);
         if (record.IsCreation)
             return null;
-        var reader = new SpanReader(record.Bytes.Span[record.HeadBytes..], "history");
-        var state = new KvItem(key, default)
-        {
-            CreateRevision = (long)reader.Varint("create revision"),
-            ModRevision = (long)reader.Varint("revision"),
-            Version = (long)reader.Varint("version"),
-            Lease = (long)reader.Varint("lease"),
-        };
+        var (state, length) = record.ReadOldState(key);
         if (record.Form == HistoryRecord.Whole)
-            return state with { Value = Detach(record.Bytes[record.HeadBytes..][reader.Bytes("value")]) };
+            return state with { Value = Detach(state.Value) };
         // The old value is the beginning of every later one, up to the next record with a whole value.
-        var length = (int)reader.Varint("length");
         var next = number;
         do
         {
@@ -150,11 +126,8 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
                 return state with { Value = entry!.Value[..length] };
         }
         while (LinksOf(next).Form != HistoryRecord.Whole);
-        record = Read(next);
-        reader = new SpanReader(record.Bytes.Span[record.HeadBytes..], "history");
-        for (var field = 0; field < 4; field++)
-            reader.Varint("old state");
-        return state with { Value = Detach(record.Bytes[record.HeadBytes..][reader.Bytes("value")][..length]) };
+        var (later, _) = Read(next).ReadOldState(key);
+        return state with { Value = Detach(later.Value[..length]) };
     }
 
     /// <summary>

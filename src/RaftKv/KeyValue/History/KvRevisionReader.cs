@@ -64,14 +64,14 @@ internal sealed class KvRevisionReader : IDisposable
             if (place + 1 < run.Length)
                 next.Enqueue(place + 1, (run[place + 1].Revision, lowest.Run));
             var present = _state.Store.Find(run[place].Key);
-            yield return _state.ItemBefore(present ?? _state.Deleted.Find(run[place].Key)!, present is null, _first)!
-                .Value;
+            var entry = present ?? _state.Deleted.Find(run[place].Key)!;
+            yield return _state.Past.ItemBefore(entry, present is null, _first)!.Value;
         }
 
         for (long read = 0, number = _first; read < _records; read++)
         {
             number = read == 0 ? number : _state.History.After(number);
-            yield return _state.EventOf(number).Item;
+            yield return _state.Past.EventOf(number).Item;
         }
     }
 
@@ -96,7 +96,7 @@ internal sealed class KvRevisionReader : IDisposable
             // An unchanged key does not need its value, which may be on the disk.
             var item = !isDeleted && entry.LastRecord < _first
                 ? _state.MetadataOf(entry)
-                : _state.ItemBefore(entry, isDeleted, _first);
+                : _state.Past.ItemBefore(entry, isDeleted, _first);
             work += WorkOf(item?.Value.Length ?? 0);
             if (item is { ModRevision: var revision })
                 run.Add((revision, entry.Key));

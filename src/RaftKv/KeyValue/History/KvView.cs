@@ -38,7 +38,7 @@ internal sealed class KvView : IDisposable
             }
 
             visited++;
-            if (range.Hides(entry.Key) || _state.ItemBefore(entry, isDeleted, _position) is not { } item)
+            if (range.Hides(entry.Key) || _state.Past.ItemBefore(entry, isDeleted, _position) is not { } item)
                 continue;
             bytes += item.Key.Length + item.Value.Length;
             items.Add(item);
