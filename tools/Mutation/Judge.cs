@@ -1,6 +1,7 @@
 using System.Reflection;
 using RaftKv.Consensus;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Mutation;

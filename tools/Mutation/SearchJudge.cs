@@ -1,6 +1,7 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Search;
+using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Mutation;
 

@@ -1,5 +1,7 @@
 using System.Globalization;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 
 namespace RaftKv.Mutation;
 

@@ -3,9 +3,10 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>A backup that has passed the checks.</summary>
 /// <param name="Bytes">The file.</param>

@@ -1,6 +1,7 @@
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// Faults in the middle of a command: a crash, a power loss, an error or a full disk, after a drawn number of the

@@ -1,9 +1,10 @@
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// A file of a stopped node is damaged or lost. With a majority of other nodes and no shards, the node repairs itself.

@@ -1,7 +1,8 @@
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// A node loses its disk, or gets an old copy of it, and the operator replaces the node. Raft cannot survive a node

@@ -3,10 +3,11 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Member = RaftKv.Etcd.Protocol.Member;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// A cluster of <c>raftkv etcd</c>. Nobody runs <c>init</c> or names an id, and a machine keeps its first flags,

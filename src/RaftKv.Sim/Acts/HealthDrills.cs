@@ -1,7 +1,8 @@
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>One fault at a time in a calm cluster. The check that the manual names for it must fail.</summary>
 internal sealed class HealthDrills(Site site)

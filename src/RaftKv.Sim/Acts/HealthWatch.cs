@@ -2,10 +2,11 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>Asks for health, as <c>/readyz</c> and <c>client status</c> do, and checks the answers.</summary>
 internal sealed class HealthWatch

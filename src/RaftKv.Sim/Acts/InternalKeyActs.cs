@@ -6,7 +6,7 @@ using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>Writes to the keys in which the cluster keeps its own data: its users, or the map of its shards.</summary>
 internal sealed class InternalKeyActs(Site site)

@@ -2,8 +2,9 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary><c>client member</c> and <c>client transfer</c>, in a store without shards.</summary>
 internal sealed class MemberActs(Site site)

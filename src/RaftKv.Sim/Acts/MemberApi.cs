@@ -2,9 +2,11 @@ using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary><c>etcdctl member</c>, on the machine of a member.</summary>
 internal sealed class MemberApi(Site site)

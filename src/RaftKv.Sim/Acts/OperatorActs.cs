@@ -1,8 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// The operator of a seed. It founds a cluster, and does one drawn act after the other, while clients work and faults

@@ -4,8 +4,9 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary><c>recover</c>, from some of the nodes, after the others are lost.</summary>
 internal sealed class RecoveryActs(Site site, BackupActs backups)

@@ -3,11 +3,13 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>Nodes start again: with wrong options, with other options, or with a newer release.</summary>
 internal sealed class RestartActs(Site site)

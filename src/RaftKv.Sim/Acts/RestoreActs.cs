@@ -3,10 +3,12 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary><c>snapshot restore</c>, of any backup, on any machines.</summary>
 internal sealed class RestoreActs(Site site, BackupActs backups)

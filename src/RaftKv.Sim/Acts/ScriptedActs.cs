@@ -2,10 +2,12 @@ using System.Text;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// Carries out what a user has done in the page of <c>play</c>. Each action is an incident, so <c>minimize</c> removes

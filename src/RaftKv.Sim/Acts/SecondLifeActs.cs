@@ -4,9 +4,10 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// The operator founds a cluster twice with equal options, or restores one file twice, and one member misses the second

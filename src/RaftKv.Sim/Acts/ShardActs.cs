@@ -2,8 +2,10 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary><c>client shards</c>: nodes join and leave, and shards move.</summary>
 internal sealed class ShardActs(Site site)

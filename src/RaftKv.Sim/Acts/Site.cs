@@ -3,13 +3,15 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>The operator's own machines, and the steps that all acts share.</summary>
 internal sealed class Site

@@ -1,9 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>
 /// Another cluster of the same name: one whose members have the addresses of our nodes, one that takes an address of

@@ -1,7 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>The steps that a restore and a recovery share: one cluster ends, and another takes its place.</summary>
 internal static class Succession

@@ -1,7 +1,8 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Acts;
 
 /// <summary>Lets the operator act at a bad time: while the logs have diverged, or while a member is starting.</summary>
 internal sealed class UnrestActs(Site site)

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 

@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
 using RaftKv.Wire;
 
 namespace RaftKv.Sim.Checks;

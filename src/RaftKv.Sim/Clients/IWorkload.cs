@@ -1,7 +1,7 @@
 using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// The clients of a seed, with the checks of what they saw. The constructor adds their hosts to the world.

@@ -3,7 +3,7 @@ using System.Reflection;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Counts the items in all collections and events that some objects of the product can reach. It needs no list of

@@ -4,7 +4,7 @@ using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>The state that a cluster must reach by itself when faults and clients have ended.</summary>
 internal static class Convergence

@@ -3,7 +3,7 @@ using RaftKv.Diagnostics;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Opens what a power loss would leave of a running server's disk, whenever its files have changed their names. A real

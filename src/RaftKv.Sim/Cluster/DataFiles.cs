@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>A <see cref="Subdirectory"/> as an operator changes it by hand. Each change is durable at once.</summary>
 /// <param name="volume">The disk.</param>

@@ -5,7 +5,7 @@ using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>The state that a server would read from some files at its next start.</summary>
 /// <param name="Log">Its term, its vote and its entries.</param>

@@ -7,7 +7,7 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>One of the clusters of a run. All have the same name, and each restore or recovery makes another.</summary>
 internal sealed class KnownCluster

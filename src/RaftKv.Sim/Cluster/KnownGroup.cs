@@ -5,7 +5,7 @@ using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// The history of one group of one cluster. Its replicas are held to Raft's properties after every turn, and each

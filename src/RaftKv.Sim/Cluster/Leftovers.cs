@@ -5,7 +5,7 @@ using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Finds what a node still holds when the cluster has converged, and no client is left to own it.</summary>
 internal static class Leftovers

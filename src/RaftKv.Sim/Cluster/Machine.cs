@@ -8,7 +8,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// A host that runs a node or an operator's command, one at a time. The node starts as in the real program. It starts

@@ -3,7 +3,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>A network on which each peer has a certificate.</summary>
 /// <param name="network">The network without certificates.</param>

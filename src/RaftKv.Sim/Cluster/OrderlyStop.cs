@@ -1,9 +1,10 @@
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Stops all nodes while they work, and lets their processes go on, as a program does that embeds a node. The end of a

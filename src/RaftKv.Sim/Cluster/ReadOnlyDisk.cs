@@ -1,7 +1,7 @@
 using RaftKv.Platform;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>A disk that answers at once, and ignores all changes.</summary>
 internal sealed class ReadOnlyDisk(IReadOnlyDictionary<string, SimFile> files) : IDisk

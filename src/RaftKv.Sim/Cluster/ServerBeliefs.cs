@@ -7,7 +7,7 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Compares what one running server believes about its disk and its users with the truth, after each command. It also

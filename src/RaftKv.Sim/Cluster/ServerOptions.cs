@@ -2,9 +2,10 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>The options of a server, from the settings of its seed.</summary>
 internal static class ServerOptions

@@ -2,10 +2,10 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Checks;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Compares what one server tells its operator, in its status and its metrics, with what it does.</summary>
 internal sealed class ServerReports

@@ -1,9 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Holds a repaired cluster to a time limit for each step towards rest, and to a quiet rest.</summary>
 internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfiguration configuration)

@@ -1,10 +1,11 @@
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Another store on the first nodes of a cluster, as a program may start one. It shares their logs and connections, so

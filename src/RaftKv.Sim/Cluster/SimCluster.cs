@@ -5,11 +5,12 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// The machines of a seed, and the cluster that they form. A restore or a recovery replaces that cluster with another

@@ -1,6 +1,6 @@
 using RaftKv.Platform;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>One of several directories on a disk. The names of its files have a prefix, except in the root.</summary>
 /// <param name="disk">The disk.</param>

@@ -1,7 +1,7 @@
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Runs a world while its operator waits. If the run fails meanwhile, an exception ends the wait.</summary>
 internal static class Waiting

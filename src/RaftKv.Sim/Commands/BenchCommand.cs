@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Commands;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Sim.Commands;
 

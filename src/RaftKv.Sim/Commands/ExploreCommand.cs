@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Search;
+using RaftKv.Sim.Seeds;
 using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;

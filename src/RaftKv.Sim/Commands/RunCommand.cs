@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Sim.Commands;
 

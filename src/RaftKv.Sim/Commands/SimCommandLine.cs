@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftKv.Sim.Seeds;
 using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;

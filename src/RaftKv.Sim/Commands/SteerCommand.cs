@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Sim.Commands;
 

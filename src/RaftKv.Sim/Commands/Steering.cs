@@ -1,3 +1,4 @@
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Commands;

@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

@@ -4,6 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

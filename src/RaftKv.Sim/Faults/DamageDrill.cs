@@ -1,4 +1,6 @@
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 

@@ -1,4 +1,6 @@
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

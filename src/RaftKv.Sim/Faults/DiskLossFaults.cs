@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 

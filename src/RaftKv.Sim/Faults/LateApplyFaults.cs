@@ -1,5 +1,7 @@
 using RaftKv.Diagnostics;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

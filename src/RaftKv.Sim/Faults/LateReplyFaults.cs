@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

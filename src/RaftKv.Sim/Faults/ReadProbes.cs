@@ -1,7 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;

@@ -1,4 +1,6 @@
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
 namespace RaftKv.Sim.Faults;
 

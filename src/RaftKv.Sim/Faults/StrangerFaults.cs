@@ -1,5 +1,7 @@
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 

@@ -1,8 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Consensus;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 using Operation = RaftKv.Wire.Protocol.Request.Types.Operation;
 using Protocol = RaftKv.Wire.Protocol;
 

@@ -1,3 +1,5 @@
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Play;

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 
 namespace RaftKv.Sim.Play;
 

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 

@@ -1,6 +1,7 @@
 using RaftKv.KeyValue;
-using RaftKv.Sim.Operator;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Acts;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Play;

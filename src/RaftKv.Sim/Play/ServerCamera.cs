@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Play;

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Search;

@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using RaftKv.Classes;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;

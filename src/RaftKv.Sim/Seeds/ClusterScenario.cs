@@ -1,9 +1,11 @@
 using RaftKv.Diagnostics;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>A cluster of RaftKv's libraries, with its clients, faults and checks.</summary>
 /// <param name="tested">The class that all seeds host; null: they test the store.</param>

@@ -1,6 +1,7 @@
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>The schedules of the <see cref="ClusterScenario"/>.</summary>
 internal static class ClusterSchedules

@@ -1,8 +1,9 @@
 using System.Text.RegularExpressions;
 using RaftKv.Consensus;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>Interprets the messages and log lines of RaftKv's servers and clients.</summary>
 internal sealed partial class ClusterVocabulary : Vocabulary
@@ -57,7 +58,7 @@ internal sealed partial class ClusterVocabulary : Vocabulary
             : base.DescribeSilent(incident);
 
     public override string Explain(string property) =>
-        PropertyText.Of(property) ?? Etcd.EtcdProperties.Explain(property) ?? base.Explain(property);
+        PropertyText.Of(property) ?? EtcdProperties.Explain(property) ?? base.Explain(property);
 
     [GeneratedRegex(@"\bn\d+->n\d+ ")]
     private static partial Regex Address();

@@ -2,7 +2,7 @@ using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Search;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>
 /// Runs a schedule of <c>explore</c> in a world, so that it can be replayed, reduced and drawn like any other. Each

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using RaftKv.Consensus;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>Chooses the trace lines that concern one group, and those that concern all.</summary>
 internal static partial class GroupLines

@@ -1,4 +1,4 @@
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>Says what a violated property demands, and how correct servers achieve it.</summary>
 internal static class PropertyText

@@ -1,6 +1,6 @@
 using RaftKv.Sim.Programs;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>
 /// Three nodes of RaftKv as its users run them, and the demo with four clients. The checker judges its history. The

@@ -1,8 +1,10 @@
 using System.Text.Json;
 using RaftKv.Consensus;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>Refuses edited settings with which a run would fail although no server has made a mistake.</summary>
 internal static class SettingRanges

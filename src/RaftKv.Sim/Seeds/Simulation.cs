@@ -1,12 +1,14 @@
+using RaftKv.Sim.Acts;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
-using RaftKv.Sim.Operator;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Seeds;
 
 /// <summary>
 /// Runs one seed: clients, faults, an operator's acts, and checks. First, the clients use the cluster while faults

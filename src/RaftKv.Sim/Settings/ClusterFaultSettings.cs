@@ -1,6 +1,6 @@
 using RaftKv.Diagnostics;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The faults that only a Raft cluster has. By default there are none.</summary>
 internal sealed record ClusterFaultSettings

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The steps that simplify the settings of a cluster, the most effective first.</summary>
 internal static class ClusterSimplifications

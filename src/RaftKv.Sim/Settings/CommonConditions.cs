@@ -1,8 +1,7 @@
-using RaftKv.Sim.Etcd;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>Draws the conditions that any kind of seed may have, after the kind has set its own.</summary>
 internal static class CommonConditions

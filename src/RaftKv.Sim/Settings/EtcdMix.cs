@@ -1,7 +1,7 @@
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>How often the etcd clients of a seed draw each kind of operation, in parts of the sum.</summary>
 internal sealed record EtcdMix

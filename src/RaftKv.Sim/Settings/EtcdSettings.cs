@@ -1,10 +1,11 @@
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>
 /// The etcd clients of a seed. <see cref="WorkloadSettings"/> has their number, their keys and their pauses.

@@ -1,10 +1,11 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Clients;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The clients of a seed that call every operation of the Clerk.</summary>
 internal sealed record OperationSettings

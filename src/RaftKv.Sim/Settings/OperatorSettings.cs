@@ -1,12 +1,11 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Etcd;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Acts;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Operator;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The operator of a seed.</summary>
 internal sealed record OperatorSettings

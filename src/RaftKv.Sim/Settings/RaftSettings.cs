@@ -1,4 +1,4 @@
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The servers' options for the consensus algorithm.</summary>
 internal sealed record RaftSettings

@@ -1,10 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <content>The random choice of a configuration.</content>
 internal sealed partial record SeedConfiguration

@@ -1,10 +1,7 @@
 using System.Text.Json.Serialization;
 using RaftKv.Consensus;
-using RaftKv.Sim.Etcd;
-using RaftKv.Sim.Operator;
-using RaftKv.Sim.Workload;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>
 /// The settings that a seed draws before its world starts. They follow swarm testing (Groce et al., ISSTA 2012): each

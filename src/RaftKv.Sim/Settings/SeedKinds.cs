@@ -1,11 +1,8 @@
 using RaftKv.Diagnostics;
-using RaftKv.Sim.Etcd;
-using RaftKv.Sim.Operator;
-using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>
 /// Divides the seeds of a sweep among the parts of the product. Some kinds set all options and faults that stress one

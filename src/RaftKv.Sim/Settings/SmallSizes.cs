@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>Draws the <see cref="Sizes"/> of a seed. Each one keeps its default in some seeds.</summary>
 internal static class SmallSizes

@@ -1,8 +1,8 @@
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>A seed whose servers keep history as etcd does, and whose clients raise and disarm alarms.</summary>
 internal sealed record SpaceSettings

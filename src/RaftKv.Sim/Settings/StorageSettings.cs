@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The servers' options for logs, snapshots and the store.</summary>
 internal sealed record StorageSettings

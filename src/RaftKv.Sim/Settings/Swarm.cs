@@ -1,9 +1,8 @@
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>
 /// Draws the settings that sweeps and benchmarks begin with. The order of the choices determines the settings of every

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>What a user can do to a cluster in the page of <c>play</c>. Schedule files store these names.</summary>
 internal enum UserActionKind

@@ -1,7 +1,7 @@
 using RaftKv.Sim.World;
-using static RaftKv.Sim.Swarm;
+using static RaftKv.Sim.Settings.Swarm;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The plain mix: the percentage of each kind of operation. The rest are Puts.</summary>
 internal sealed record WorkloadMix

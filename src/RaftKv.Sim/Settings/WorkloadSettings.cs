@@ -1,6 +1,4 @@
-using RaftKv.Sim.Workload;
-
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Settings;
 
 /// <summary>The clients of a cluster, and their operations.</summary>
 internal sealed record WorkloadSettings

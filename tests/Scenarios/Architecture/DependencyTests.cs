@@ -6,6 +6,7 @@ using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Architecture;
@@ -39,13 +40,22 @@ public sealed class DependencyTests
     public void The_table_of_the_simulator_names_exactly_what_each_folder_uses_and_has_no_circle()
     {
         var written = ReadTable("folder of the simulator");
-        var used = SimulatorFolders.Uses();
+        // The engine has namespaces of the same names, so a folder stands for the list of its types.
+        var types = typeof(Simulation).Assembly.GetTypes().Where(type => !type.IsNested)
+            .Where(type => type.Namespace?.Split('.') is ["RaftKv", "Sim", _, ..])
+            .ToLookup(type => type.Namespace!.Split('.')[2], type => type.FullName);
+        var simulator = Types.InAssembly(typeof(Simulation).Assembly);
 
-        Assert.Equal(written.Keys.Order(), used.Keys.Order());
+        Assert.Equal(written.Keys.Order(), types.Select(folder => folder.Key).Order());
         foreach (var (row, (folder, allowed)) in written.Index())
         {
-            Assert.Empty(used[folder].Where(use => !allowed.Contains(use.Folder)).Select(use => use.Reason));
-            Assert.Empty(allowed.Except(used[folder].Select(use => use.Folder)).Select(idle => $"{folder}: {idle}"));
+            Assert.Empty(
+                from other in written.Keys
+                where other != folder
+                let users = simulator.That().ResideInNamespace($"RaftKv.Sim.{folder}")
+                    .And().HaveDependencyOnAny([.. types[other]]).GetTypes().ToArray()
+                where users.Length > 0 != allowed.Contains(other)
+                select users is [var user, ..] ? $"{user} uses {other}" : $"{folder} does not use {other}");
             Assert.Empty(allowed.Except(written.Keys.Take(row)));
         }
     }

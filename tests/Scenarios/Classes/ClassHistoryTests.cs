@@ -2,7 +2,8 @@ using RaftKv.Classes;
 using RaftKv.KeyValue;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;

@@ -2,8 +2,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Scenarios.Rigs;
-using RaftKv.Sim;
-using RaftKv.Sim.World;
+using RaftKv.Sim.Cluster;
 using Xunit;
 
 namespace RaftKv.Scenarios.Client;

@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using Xunit;
 using static RaftKv.Scenarios.Consensus.TestServer;
 

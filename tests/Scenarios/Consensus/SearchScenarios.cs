@@ -1,6 +1,7 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Search;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Consensus;

@@ -1,4 +1,4 @@
-using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Documents;

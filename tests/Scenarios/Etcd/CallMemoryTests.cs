@@ -4,7 +4,8 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.KeyValue;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Sim;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 using static Google.Protobuf.ByteString;

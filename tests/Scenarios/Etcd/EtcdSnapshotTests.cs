@@ -7,7 +7,7 @@ using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
 using RaftKv.Fuzz.Targets;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.EtcdNode;
 using Row = (string Bucket, byte[] Key, byte[] Value);

@@ -4,6 +4,9 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

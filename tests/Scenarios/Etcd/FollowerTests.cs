@@ -2,6 +2,9 @@ using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

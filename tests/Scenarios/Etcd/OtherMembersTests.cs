@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Scenarios.Rigs;
-using RaftKv.Sim.Etcd;
-using RaftKv.Sim.World;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;

@@ -4,7 +4,11 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
 using RaftKv.Sim;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Scenarios.Rpc;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;

@@ -5,7 +5,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.Hosting;
 using RaftKv.KeyValue;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;
 

@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Server;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;

@@ -8,7 +8,7 @@ using RaftKv.Platform;
 using RaftKv.Scenarios.Catalogue;
 using RaftKv.Server;
 using RaftKv.Sharding;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;

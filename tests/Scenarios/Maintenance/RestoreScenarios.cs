@@ -2,7 +2,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Sharding;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;
 

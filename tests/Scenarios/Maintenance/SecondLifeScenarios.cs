@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;
 

@@ -1,8 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
-using RaftKv.Sim;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
 
 namespace RaftKv.Scenarios.Rigs;
 

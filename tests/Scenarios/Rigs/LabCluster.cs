@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Scenarios.Rigs;

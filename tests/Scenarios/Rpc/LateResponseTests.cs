@@ -2,8 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
-using RaftKv.Sim;
-using RaftKv.Sim.World;
+using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
 using Xunit;
 

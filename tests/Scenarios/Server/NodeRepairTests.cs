@@ -1,6 +1,7 @@
-using RaftKv.Sim;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

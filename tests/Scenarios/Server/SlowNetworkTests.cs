@@ -1,6 +1,6 @@
 using RaftKv.Maintenance;
 using RaftKv.Server;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;

@@ -3,8 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Sharding;
-using RaftKv.Sim;
-using RaftKv.Sim.World;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Debugging;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;

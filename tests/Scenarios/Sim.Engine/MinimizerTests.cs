@@ -2,6 +2,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;

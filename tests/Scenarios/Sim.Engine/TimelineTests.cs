@@ -5,6 +5,8 @@ using RaftKv.Sim;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;

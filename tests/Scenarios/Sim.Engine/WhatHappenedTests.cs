@@ -7,6 +7,8 @@ using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -71,7 +73,7 @@ public sealed class WhatHappenedTests : IDisposable
     {
         var scenario = new Scripted(run =>
         {
-            var history = new RaftKv.Sim.Workload.CheckedHistory(run);
+            var history = new RaftKv.Sim.Checks.CheckedHistory(run);
             var put = new ClerkOperation(1, KvRequest.Put("x", "1"u8.ToArray()));
             var get = new ClerkOperation(1, KvRequest.Get("x"));
             var writer = history.ObserverOf(1, null!);

@@ -8,8 +8,10 @@ using RaftKv.Linearizability;
 using RaftKv.Scenarios.KeyValue;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Minimizing;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 using Xunit;
 

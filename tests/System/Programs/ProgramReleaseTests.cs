@@ -1,6 +1,7 @@
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;

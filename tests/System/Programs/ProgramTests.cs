@@ -3,6 +3,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 using Xunit;
 

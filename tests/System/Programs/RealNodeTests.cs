@@ -1,5 +1,6 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;

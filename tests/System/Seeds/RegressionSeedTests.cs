@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using PuppeteerSharp;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;

@@ -1,6 +1,5 @@
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Workload;
 
 namespace RaftKv.Sim.Checks;
 

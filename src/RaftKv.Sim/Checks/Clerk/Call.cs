@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>One request of a Clerk, from its call to its end.</summary>
 /// <param name="Name">The client and its number of the call, such as "c1.7".</param>

@@ -2,7 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// Requests and answers as text with all their fields. The checks compare these texts, so a failure shows exactly what

@@ -2,7 +2,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Passes every request of one Clerk to the checks, also the requests within locks and watches.</summary>
 /// <param name="world">The world.</param>

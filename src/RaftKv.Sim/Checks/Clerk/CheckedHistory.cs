@@ -1,7 +1,7 @@
 using RaftKv.Diagnostics;
 using RaftKv.Linearizability;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// The history of a store's Clerks. Unlike the model, the checker sees no log: it searches for an order of the

@@ -1,8 +1,8 @@
 using RaftKv.KeyValue;
-using RaftKv.Sim.Checks;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Compares the answers that the Clerks of one store get with the model of each shard.</summary>
 internal sealed class CheckedStore

@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// The users of the Clerks. Each request is written as the calls of etcd that touch the same keys, and must be denied

@@ -4,7 +4,7 @@ using RaftKv.Linearizability;
 using RaftKv.Linearizability.Models;
 using KvItem = RaftKv.Linearizability.Models.KvItem;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Converts requests and results to the types of the checker's model.</summary>
 internal static class HistoryNotation

@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Records the operations of one Clerk in virtual time.</summary>
 internal sealed class HistoryObserver(

@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Describes operations and violated histories, for the trace and for failure messages.</summary>
 internal static partial class HistoryText

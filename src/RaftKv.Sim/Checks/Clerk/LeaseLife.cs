@@ -1,6 +1,6 @@
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>One lease in true time, from its grant to its end.</summary>
 internal sealed class LeaseLife(long id, TimeSpan ttl)

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Runs one valid request of a Clerk on the model, and says whether an answer is right.</summary>
 internal sealed class RequestModel

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>The manual's rules for requests that hold in any state: limits, options, and the shard of a key.</summary>
 internal static class RequestRules

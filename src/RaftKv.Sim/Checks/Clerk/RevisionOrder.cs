@@ -2,7 +2,7 @@ using RaftKv.Client;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// Checks that revisions never go back. If an operation begins after an answer, its revision is at least that of the

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Compares the metrics of a server that has applied the whole log with the model.</summary>
 internal static class ServerMetrics

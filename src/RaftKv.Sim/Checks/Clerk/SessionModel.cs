@@ -1,6 +1,6 @@
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// The sessions of the model. They decide whether a write runs, is a retry, or comes too late. A full server chooses

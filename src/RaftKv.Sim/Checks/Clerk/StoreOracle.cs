@@ -1,10 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Checks;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// The model of one group's store. It runs the committed commands in their order, and never reads the state of a

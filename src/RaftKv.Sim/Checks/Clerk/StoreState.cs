@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Sim.Oracle;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// A state of the model as a Clerk sees it: the keys of the model of etcd, with leases that end in the time of the log.

@@ -2,7 +2,7 @@ using System.IO.Hashing;
 using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>The rules on which all releases must agree. Servers of one release would share a mistake in them.</summary>
 internal static class StoredFormats

@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// Looks at the watches that wait in the servers. Under faults, a client cannot tell a server that has forgotten its

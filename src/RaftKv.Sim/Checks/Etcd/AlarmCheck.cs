@@ -3,7 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// Compares each call with the alarms that were raised while it ran. The model has no alarms. It does not get the calls

@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The model gives the same answer as the cluster.</summary>
 /// <param name="rules">The model.</param>

@@ -6,7 +6,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>Requests and responses as text for traces and failures, without the fields that are zero.</summary>
 internal static class CallText

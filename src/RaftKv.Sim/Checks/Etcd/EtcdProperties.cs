@@ -1,4 +1,4 @@
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The promises of the etcd API that a seed checks.</summary>
 internal static class EtcdProperties

@@ -1,8 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>Turns the calls of a run into what must have happened, and what may have happened.</summary>
 internal sealed class Evidence

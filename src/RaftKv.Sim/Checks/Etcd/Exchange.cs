@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>One call as its client saw it. The checks know nothing else about the cluster's data.</summary>
 /// <param name="name">The client and the number of the call, such as <c>c1.7</c>.</param>

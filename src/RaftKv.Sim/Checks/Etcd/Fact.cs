@@ -1,6 +1,6 @@
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>Something that a client has learnt from an answer. It must be true at an instant of the call.</summary>
 /// <param name="call">The call.</param>

@@ -1,4 +1,4 @@
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>A broken promise.</summary>
 /// <param name="Ticks">When the wrong answer arrived.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>A state of the model in the order that the search tries, with the states before it.</summary>
 /// <param name="State">The state.</param>

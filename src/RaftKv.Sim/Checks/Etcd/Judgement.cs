@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The verdict on the calls of a run.</summary>
 /// <param name="First">The earliest broken promise; null if there is none.</param>

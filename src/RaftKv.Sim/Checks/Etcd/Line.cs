@@ -4,7 +4,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>A request for a lock or an election. Each caller has the key <c>NAME/LEASE</c>.</summary>
 /// <param name="Name">The name of the lock or the election.</param>

@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// A call of Lock or Campaign that succeeds has the first key of the line. One that fails has lost its lease or its

@@ -2,7 +2,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>Checks the answers that the model does not give: about members, hashes, and observed elections.</summary>
 /// <param name="keys">The last state of the model, which knows all revisions.</param>

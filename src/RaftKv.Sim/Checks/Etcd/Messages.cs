@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>What many requests or responses have in common.</summary>
 internal static class Messages

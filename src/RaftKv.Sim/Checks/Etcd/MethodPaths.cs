@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The gRPC methods of etcd, by the types of their requests.</summary>
 internal static class MethodPaths

@@ -4,7 +4,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// Searches for an order of all calls in which the model gives their answers, as Wing and Gong do. Three rules leave

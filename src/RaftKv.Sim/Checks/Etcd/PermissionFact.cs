@@ -1,6 +1,6 @@
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The users and roles, as the member may know them, forbid a request or permit it.</summary>
 /// <param name="call">The call.</param>

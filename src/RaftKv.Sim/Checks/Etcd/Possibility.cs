@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>A write that happens once or never, at any time after its call began.</summary>
 /// <param name="FromTicks">When the call began.</param>

@@ -4,7 +4,7 @@ using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// The state of the model after a restore. Its keys are those of the judged order at the backup's revision. That order

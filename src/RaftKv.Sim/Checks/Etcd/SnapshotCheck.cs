@@ -8,7 +8,7 @@ using RaftKv.KeyValue;
 using RaftKv.Sim.Oracle;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// Compares a snapshot with the model at its revision: the rows as etcd reads them, and the store that RaftKv makes of

@@ -6,7 +6,7 @@ using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>A snapshot of etcd in memory. Its reads never wait, so its methods need no loop.</summary>
 internal sealed class SnapshotImage(byte[] bytes) : IDiskFile

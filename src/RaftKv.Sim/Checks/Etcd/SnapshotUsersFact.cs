@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// A snapshot has the users and roles of its revision. No watch reports their changes, so the snapshot may be the only

@@ -4,9 +4,10 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// Notes what no client sees when it happens: the leader's own compactions, and the moments at which alarms change. It

@@ -1,8 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>The model of etcd with the limits of a seed, for requests that were permitted.</summary>
 internal sealed class StoreRules(SeedConfiguration configuration)

@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Checks.Etcd;
 
 /// <summary>
 /// Compares one stream of watches with the changes of the model. A watch that resumes another one is a watch with a

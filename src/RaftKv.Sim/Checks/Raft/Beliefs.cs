@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Checks;
 

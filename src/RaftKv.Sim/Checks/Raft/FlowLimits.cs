@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Server;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Holds what one server sends, and what its log keeps, to the limits in its options.</summary>
 internal sealed class FlowLimits(KvServer server)

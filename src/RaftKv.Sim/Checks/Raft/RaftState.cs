@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Describes a server for the picture of a run.</summary>
 internal static class RaftState

@@ -1,10 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Server;
-using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Checks;
 
 /// <summary>Reports what one incarnation of a server does to the checks and to the trace.</summary>
 /// <param name="checks">The checks over all servers.</param>

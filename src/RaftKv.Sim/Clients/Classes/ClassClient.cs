@@ -2,10 +2,12 @@ using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>A host whose Clerk calls a replicated class at random times, so that calls overlap.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes the Clerk on its loop.")]

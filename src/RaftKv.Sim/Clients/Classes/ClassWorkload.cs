@@ -1,8 +1,10 @@
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>Lets the servers of a seed host a class, and its clients call it.</summary>
 internal sealed class ClassWorkload : IWorkload

@@ -1,7 +1,7 @@
 using RaftKv.Classes;
 using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// The class that some seeds of the store's sweep host. Its answers depend on what a snapshot could lose: the order of

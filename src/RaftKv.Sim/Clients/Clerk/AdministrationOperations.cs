@@ -2,8 +2,10 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>The operations of a Clerk that concern the servers of one store.</summary>
 /// <param name="cluster">The servers.</param>

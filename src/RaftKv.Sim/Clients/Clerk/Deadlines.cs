@@ -1,7 +1,9 @@
 using RaftKv.Consensus;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Says what is late in the first group. Under faults nothing is: it only has to happen in the end. But a watch that

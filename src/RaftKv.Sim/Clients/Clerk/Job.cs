@@ -1,8 +1,9 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>One operation of a client. It is an incident, and may make several calls.</summary>
 /// <param name="Client">The client.</param>

@@ -2,8 +2,9 @@ using System.Text;
 using RaftKv.Client;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>Reads and writes keys, through every method that the Clerk has for that.</summary>
 internal static class KeyOperations

@@ -1,7 +1,7 @@
 using RaftKv.KeyValue;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>Grants, renews, reads and revokes leases. The clients of a store share them.</summary>
 internal sealed class LeaseOperations

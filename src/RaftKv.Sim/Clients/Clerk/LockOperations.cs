@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Takes locks and holds them for some time. The model says who is first in line, and when the owner's lease ends.

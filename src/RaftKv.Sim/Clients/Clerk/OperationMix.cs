@@ -1,10 +1,13 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Oracle;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
-using Weights = (int Weight, System.Func<RaftKv.Sim.Workload.Job, System.Threading.Tasks.Task> Run)[];
+using Weights = (int Weight, System.Func<RaftKv.Sim.Clients.Job, System.Threading.Tasks.Task> Run)[];
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// The operations that the clients of one store draw, with their weights. The plain mix has many writes on a few keys,

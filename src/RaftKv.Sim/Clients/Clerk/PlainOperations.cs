@@ -2,8 +2,10 @@ using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Reads and writes a few keys in ways that the checker knows. Every written value is unique, so that a read identifies

@@ -1,9 +1,11 @@
 using System.Text;
 using System.Text.Unicode;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Draws the arguments of one operation. It looks at the model, so that compares often hold, and revisions and leases

@@ -3,8 +3,10 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Moves shards. Each change must write a map that follows from the one before it. <see cref="Convergence"/> demands in

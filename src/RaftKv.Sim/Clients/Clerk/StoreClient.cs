@@ -3,10 +3,12 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>A host with a Clerk. It begins operations at random times, so they overlap.</summary>
 internal sealed class StoreClient : RepeatingFaults

@@ -2,9 +2,10 @@ using System.Buffers;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Compares a store without a cluster with the model. Its limits are tight, and its leases and sessions end within a

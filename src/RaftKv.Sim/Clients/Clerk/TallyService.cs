@@ -4,11 +4,12 @@ using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// A state machine and a service of a user, on the nodes of the cluster. A command is a number, and its result is the

@@ -2,9 +2,12 @@ using RaftKv.Client;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>Gives each host a certificate, and stores the <see cref="ClerkUsers"/> while the clients begin.</summary>
 internal static class UserSetup

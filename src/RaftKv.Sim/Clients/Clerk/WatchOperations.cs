@@ -1,7 +1,8 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim.Workload;
+namespace RaftKv.Sim.Clients;
 
 /// <summary>Watches ranges, one step at a time or as a stream.</summary>
 /// <param name="deadlines">Says what is late; null: nothing is in this store.</param>

@@ -1,11 +1,12 @@
 using Google.Protobuf;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Changes members, alarms and users as root. Under faults, a refusal of such a call may be right. In a calm cluster,

@@ -1,7 +1,8 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Ends what the other clients have left when the faults are over: locks, leases and watches.</summary>
 internal sealed class Closing(EtcdClient client, ScenarioRun run)

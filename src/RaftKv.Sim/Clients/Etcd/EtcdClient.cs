@@ -1,7 +1,8 @@
 using Google.Protobuf;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>A client process. Use it on its host's loop.</summary>
 internal sealed class EtcdClient(SimNode host, Notes notes)

@@ -4,11 +4,13 @@ using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Oracle;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Provokes refusals and the events that end waiting calls, because random calls seldom meet them. It runs after the

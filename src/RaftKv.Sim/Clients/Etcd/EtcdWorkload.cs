@@ -2,10 +2,12 @@ using System.Text;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Clients of the etcd API on all members. When the faults have ended, another client ends their locks and leases, and

@@ -2,9 +2,11 @@ using Google.Protobuf;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Makes each call for keys, leases, locks and elections as a user who lacks exactly one permission for it. The guest

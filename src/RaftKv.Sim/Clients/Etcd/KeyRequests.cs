@@ -1,11 +1,12 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.World;
 using static Google.Protobuf.ByteString;
 using static RaftKv.Etcd.Protocol.Compare.Types;
 using static RaftKv.Etcd.Protocol.RangeRequest.Types;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Draws the requests of the service KV, with every option. A few of them are malformed.</summary>
 internal sealed class KeyRequests(Operation operation)

@@ -1,6 +1,6 @@
 using RaftKv.Etcd.Protocol;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The calls of the service Lease.</summary>
 internal sealed class LeaseOperations(Operation operation)

@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The calls of the services Lock and Election. Both use the same names, as they may in etcd.</summary>
 internal sealed class LockOperations(Operation operation)

@@ -1,7 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The calls of the services Cluster and Maintenance.</summary>
 internal sealed class MemberOperations(Operation operation, SimCluster cluster)

@@ -7,10 +7,12 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Founds a cluster with a snapshot, as <c>snapshot restore</c> and <c>raftkv etcd</c> do. Each member loses power

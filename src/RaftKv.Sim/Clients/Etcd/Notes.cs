@@ -1,8 +1,10 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The shared state of a seed's clients, so that their requests meet the same keys and leases.</summary>
 internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space, SeedConfiguration configuration)

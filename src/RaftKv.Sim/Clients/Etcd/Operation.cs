@@ -1,8 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// One incident of a client: a call, or a few that belong together. It has its own random choices, so it stays the same

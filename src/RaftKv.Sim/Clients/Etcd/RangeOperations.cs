@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The calls Range and RangeStream. The checks see the merged responses of a stream as one.</summary>
 internal static class RangeOperations

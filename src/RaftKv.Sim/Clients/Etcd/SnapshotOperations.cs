@@ -1,6 +1,6 @@
 using RaftKv.Etcd.Protocol;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Saves a snapshot, while the caller goes on with other operations.</summary>
 internal sealed class SnapshotOperations(Operation operation)

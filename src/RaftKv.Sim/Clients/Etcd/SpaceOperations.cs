@@ -1,8 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Settings;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Fills the store, raises alarms, and gets out of them as etcd's manual says.</summary>
 /// <param name="client">The client.</param>

@@ -1,10 +1,11 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The calls of the service Auth. They change the users while other clients log in and use the keys.</summary>
 internal sealed class UserOperations(Operation operation)

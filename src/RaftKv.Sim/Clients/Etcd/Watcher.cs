@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Protocol;
 using static RaftKv.Etcd.Protocol.WatchCreateRequest.Types;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// A client with a few watches on one stream. It creates and cancels watches, asks for progress, and may read slowly.

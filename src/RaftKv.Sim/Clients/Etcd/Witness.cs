@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// A client that watches all keys from the first revision on. It tells the search which calls with an unknown outcome

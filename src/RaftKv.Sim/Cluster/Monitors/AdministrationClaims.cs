@@ -4,7 +4,7 @@ using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Compares each answer to an administrator with the server's state, and with its audit log.</summary>
 internal sealed class AdministrationClaims(NodeMonitor monitor)

@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Requires that each line in a node's log is true and needed, and that no important one is missing.</summary>
 internal sealed class LogClaims(NodeMonitor monitor)

@@ -3,7 +3,7 @@ using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Follows one process of a node from outside: what it logs, and what passes its port.</summary>
 internal sealed class NodeMonitor

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Compares what a node at rest believes about its peers with the peers themselves.</summary>
 internal static class PeerBeliefs

@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Sim.Faults;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Holds both ends of an accepted connection to the protocol. Retries would hide most breaches.</summary>
 internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap

@@ -1,7 +1,7 @@
 using RaftKv.Platform;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>Sees the frames of one connection, as its process does.</summary>
 internal interface IFrameTap

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
 using RaftKv.Sim.Play;
+using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Sim.Commands;
 

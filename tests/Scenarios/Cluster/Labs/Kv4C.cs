@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Sim;
+using RaftKv.Sim.Settings;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;

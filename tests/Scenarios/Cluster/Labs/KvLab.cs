@@ -6,9 +6,9 @@ using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Platform;
 using RaftKv.Server;
-using RaftKv.Sim;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

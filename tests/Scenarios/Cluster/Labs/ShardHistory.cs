@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Scenarios.Labs;

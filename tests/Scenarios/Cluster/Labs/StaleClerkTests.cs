@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sharding;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
 

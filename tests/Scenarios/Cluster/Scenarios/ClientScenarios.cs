@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Labs;
-using RaftKv.Sim;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;

@@ -3,7 +3,8 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
-using RaftKv.Sim.Etcd;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.UsersLab;
 

@@ -1,5 +1,5 @@
 using RaftKv.Scenarios.Operations;
-using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;

@@ -7,7 +7,6 @@ using RaftKv.Platform;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Scenarios.Replicas;
 using RaftKv.Server;
-using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;

@@ -1,6 +1,8 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Play;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

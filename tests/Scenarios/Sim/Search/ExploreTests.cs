@@ -3,6 +3,7 @@ using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Search;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim.Search;

@@ -1,4 +1,6 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Scenarios;

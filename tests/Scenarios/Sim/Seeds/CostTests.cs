@@ -1,5 +1,6 @@
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;

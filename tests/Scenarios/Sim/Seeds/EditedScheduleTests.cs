@@ -3,6 +3,8 @@ using System.Text.Json.Nodes;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim;
 using RaftKv.Sim.Play;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;

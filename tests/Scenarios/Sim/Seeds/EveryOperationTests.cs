@@ -5,8 +5,10 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Sharding;
 using RaftKv.Sim;
+using RaftKv.Sim.Clients;
 using RaftKv.Sim.Minimizing;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Faults;
-using RaftKv.Sim.Workload;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 

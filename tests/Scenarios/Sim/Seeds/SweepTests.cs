@@ -2,6 +2,7 @@ using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;

@@ -2,6 +2,8 @@ using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Play;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;

@@ -1,9 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The client's end of a call. It records the call for the checks and in the trace.</summary>
 internal sealed class ClientCall

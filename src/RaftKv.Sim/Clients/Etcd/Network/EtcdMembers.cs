@@ -5,10 +5,13 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Role = RaftKv.Consensus.Role;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// Serves the etcd API on every server of a cluster. It also checks that a call which requires a leader does not

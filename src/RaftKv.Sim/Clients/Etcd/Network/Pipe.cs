@@ -1,6 +1,6 @@
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>
 /// One direction of a call, on a link of the simulated network. As with TCP, messages arrive once and in order, or the

@@ -5,7 +5,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.Platform;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Takes the place of PBKDF2. It costs simulated time instead of CPU time, and hides nothing.</summary>
 internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPasswordHasher

@@ -5,7 +5,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>The server's end of a call. It takes the place of Kestrel.</summary>
 /// <param name="client">The other end.</param>

@@ -1,4 +1,4 @@
-namespace RaftKv.Sim.Etcd;
+namespace RaftKv.Sim.Clients.Etcd;
 
 /// <summary>Wakes whoever waits for a condition to change. Each waiter continues on its own loop.</summary>
 internal sealed class Signal
