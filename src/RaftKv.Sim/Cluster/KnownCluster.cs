@@ -128,7 +128,8 @@ internal sealed class KnownCluster
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
         var version = entry.Data.Span[0];
-        var needed = version > EtcdCommand ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
+        // Since etcd's rules, each version of the protocol has brought one version of commands.
+        var needed = ProtocolVersions.WithEtcdRules + version - EtcdCommand;
         if (version >= EtcdCommand
             ? Nodes.Exists(node => node.Protocol < needed && IsVoter(node))
             : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)

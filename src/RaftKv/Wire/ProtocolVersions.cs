@@ -27,8 +27,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers can apply the commands of version 7.</summary>
     public const int WithAllKeys = 5;
 
+    /// <summary>The first version whose servers read the optional parts of commands and snapshots.</summary>
+    public const int WithParts = 6;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithAllKeys);
+    public static ProtocolVersions Supported { get; } = new(1, WithParts);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

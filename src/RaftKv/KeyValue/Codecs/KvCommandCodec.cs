@@ -9,6 +9,7 @@ namespace RaftKv.KeyValue;
 /// Version 3, of the first release, has no quota among the limits. Version 6 has the fields of version 5, then a flag
 /// for <see cref="KvLimits.HasEtcdRules"/> and the ranges of <see cref="KvRequest.Forbidden"/>, of which it needs one,
 /// unless it is an Alarm. Version 7 has the fields of version 6, for a request that needs <see cref="AllKeysRules"/>.
+/// Version 8 has the parts of <see cref="CommandPartsCodec"/>, and then a whole command of version 4 to 7.
 /// Decoding accepts exactly what encoding produces.
 /// </summary>
 internal static class KvCommandCodec
@@ -18,7 +19,8 @@ internal static class KvCommandCodec
     private const int WithHistory = 5;
     private const int WithEtcdRules = 6;
     private const int WithAllKeys = 7;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithAllKeys);
+    private const int WithParts = 8;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithParts);
 
     /// <summary>Encodes a command. It must have passed <see cref="KvLimits.Problem(KvCommand)"/>.</summary>
     public static byte[] Encode(KvCommand command)
@@ -45,6 +47,7 @@ internal static class KvCommandCodec
         {
             TimeMs = head.TimeMs,
             Limits = limits,
+            Parts = head.Parts,
             IsOfFirstRelease = head.Version == FirstRelease,
         };
     }
@@ -63,6 +66,13 @@ internal static class KvCommandCodec
     private static Head ReadHead(ref SpanReader reader)
     {
         var version = reader.Version(_versions);
+        var parts = CommandParts.None;
+        if (version == WithParts)
+        {
+            parts = CommandPartsCodec.Read(ref reader);
+            version = (int)reader.Number("version after the parts", WithoutHistory, WithAllKeys);
+        }
+
         var timeMs = reader.Varint("time");
         if (timeMs > KvCommand.LatestTimeMs)
             throw reader.Malformed("time", $"is {timeMs} ms");
@@ -71,7 +81,7 @@ internal static class KvCommandCodec
         var pending = reader.Varint("first unacknowledged request");
         if (pending >= requestId)
             throw reader.Malformed("first unacknowledged request", "lies below request 1");
-        return new Head(version, (long)timeMs, new(client), new(requestId), new(requestId - pending));
+        return new Head(version, parts, (long)timeMs, new(client), new(requestId), new(requestId - pending));
     }
 
     private static KvLimits ReadEnd(ref SpanReader reader, int version, ref KvRequest request)
@@ -109,6 +119,12 @@ internal static class KvCommandCodec
 
     private static void Write(ref SpanWriter writer, KvCommand command)
     {
+        if (command.Parts != CommandParts.None)
+        {
+            writer.Byte(WithParts);
+            CommandPartsCodec.Write(ref writer, command.Parts);
+        }
+
         var version = VersionOf(command.Request, command.IsOfFirstRelease, command.Limits.HasEtcdRules);
         writer.Byte((byte)version);
         writer.Varint((ulong)command.TimeMs);
@@ -124,5 +140,5 @@ internal static class KvCommandCodec
     }
 
     private readonly record struct Head(
-        int Version, long TimeMs, ClientId Client, RequestId Request, RequestId FirstUnacknowledged);
+        int Version, CommandParts Parts, long TimeMs, ClientId Client, RequestId Request, RequestId FirstUnacknowledged);
 }

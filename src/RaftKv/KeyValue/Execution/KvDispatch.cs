@@ -22,6 +22,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
     {
         _session = null;
         _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
+        _state.Format.Record(command.Parts.Protocol);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)
@@ -58,6 +59,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
         // Remember rejections, too. Otherwise a late duplicate could be applied after the client was told that its
         // write was rejected.
         var refusal = _state.Alarms.RefusalOf(command.Request)
+            ?? (command.Parts.HasNoRoom ? KvRefusal.NoRoom : null)
             ?? (command.Request.MayFind ? FindingProblem(session, command.Limits) : null);
         var result = refusal is not null
             ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }

@@ -69,6 +69,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     public KvAlarms Alarms { get; } = new();
 
+    public RecordedFormat Format { get; } = new();
+
     public ClassState Class { get; } = new(options);
 
     public ClientSessions Sessions { get; set; } = new();
@@ -110,7 +112,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         get
         {
             var hash = Class.AddTo(HashMixer.Mix(HashMixer.Mix(EntriesDigest, (ulong)Revision), Sessions.Digest));
-            var history = HashMixer.Mix((ulong)BeganAt, (ulong)OldestRevision);
+            var history = Format.AddTo(HashMixer.Mix((ulong)BeganAt, (ulong)OldestRevision));
             return HasHistory ? Alarms.AddTo(HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest))) : hash;
         }
     }

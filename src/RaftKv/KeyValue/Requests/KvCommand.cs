@@ -59,6 +59,9 @@ public sealed record KvCommand(
     /// </summary>
     internal bool IsOfFirstRelease { get; init; }
 
+    /// <summary>What the leader has added, if all members can read it.</summary>
+    internal CommandParts Parts { get; init; } = CommandParts.None;
+
     /// <summary>The span of the request here; <see langword="null"/> if it is not traced.</summary>
     internal Activity? Trace { get; init; }
 

@@ -14,7 +14,8 @@ namespace RaftKv.KeyValue;
 /// number of its records, and the leases (id, time to live, end). Each entry has its revisions, version and lease, and
 /// the records of the history come before the hash. Version 7, which is used only while an alarm is raised, has the
 /// alarms (kind, member) after the leases. Version 8, which is used when a hosted class has run a command, has a flag
-/// for the alarms before them, and the <see cref="ClassState"/> after them. Numbers are encoded as in
+/// for the alarms before them, and the <see cref="ClassState"/> after them. Version 9 has the
+/// <see cref="SnapshotParts"/>, and then a whole snapshot of version 5 to 8. Numbers are encoded as in
 /// <see cref="KvCommandCodec"/>. Equal states have equal bytes. Reading accepts only what writing produces, and checks
 /// the hash.
 /// </summary>
@@ -36,7 +37,8 @@ internal static class KvSnapshot
     private const byte WithHistory = 6;
     private const byte WithAlarms = 7;
     private const byte WithClass = 8;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithClass);
+    private const byte WithParts = 9;
+    private static readonly FormatVersions _versions = new(FirstRelease, WithParts);
 
     private const byte EndOfChanges = 0;
     private const byte ChangedKey = 1;
@@ -48,6 +50,12 @@ internal static class KvSnapshot
     /// <param name="destination">Where to write.</param>
     public static void WriteHeader(KvState state, long entries, long records, IBufferWriter<byte> destination)
     {
+        if (SnapshotParts.AreIn(state))
+        {
+            destination.Write([WithParts]);
+            SnapshotParts.Write(state, destination);
+        }
+
         var leases = state.HasHistory ? state.Leases.Count : 0;
         var alarms = state.Alarms.Raised.Count;
         var hasClass = state.Class.IsUsed;
@@ -124,6 +132,12 @@ internal static class KvSnapshot
         ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, SortedSet<long>? ended = null)
     {
         var version = reader.Version(_versions);
+        if (version == WithParts)
+        {
+            SnapshotParts.Read(ref reader, state);
+            version = (int)reader.Number("version after the parts", WithoutHistory, WithClass);
+        }
+
         var former = state.Revision;
         state.Revision = reader.Number("revision", former);
         var entries = ended is null
@@ -247,7 +261,7 @@ internal static class KvSnapshot
         destination.Write(bytes);
     }
 
-    private static void WriteVarint(IBufferWriter<byte> destination, ulong value)
+    public static void WriteVarint(IBufferWriter<byte> destination, ulong value)
     {
         var writer = Begin(destination, SpanWriter.MaxVarintBytes);
         writer.Varint(value);

@@ -15,6 +15,9 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft)
     /// <summary>Whether commands may need <see cref="KeyValue.AllKeysRules"/>.</summary>
     public bool AllowAllKeys => AllHave(ProtocolVersions.WithAllKeys);
 
+    /// <summary>Whether commands may have <see cref="KeyValue.CommandParts"/>.</summary>
+    public bool AllowParts => AllHave(ProtocolVersions.WithParts);
+
     /// <summary>Whether a configuration may have notes. All members have read those that it has already.</summary>
     public bool AllowNotes => raft.Configuration.HasNotes || AllHave(ProtocolVersions.WithNotes);
 

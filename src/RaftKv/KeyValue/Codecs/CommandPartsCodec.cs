@@ -1,0 +1,46 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Encodes <see cref="CommandParts"/>: a varint with a flag for each part that differs from its default, then the
+/// fields of those parts, in the order of their flags.
+/// </summary>
+internal static class CommandPartsCodec
+{
+    /// <summary>Logs contain these numbers: never change or reuse one.</summary>
+    [Flags]
+    private enum Part : long
+    {
+        None = 0,
+        Protocol = 1 << 0,
+        NoRoom = 1 << 1,
+    }
+
+    public static void Write(ref SpanWriter writer, CommandParts parts)
+    {
+        var flags = FlagsOf(parts);
+        writer.Varint((ulong)flags);
+        if (flags.HasFlag(Part.Protocol))
+            writer.Varint((ulong)parts.Protocol);
+    }
+
+    public static CommandParts Read(ref SpanReader reader)
+    {
+        var flags = (Part)reader.Number("parts", least: 1);
+        var parts = new CommandParts
+        {
+            Protocol = flags.HasFlag(Part.Protocol) ? (int)reader.Number("protocol", 1, int.MaxValue) : 0,
+            HasNoRoom = flags.HasFlag(Part.NoRoom),
+        };
+        return FlagsOf(parts) == flags ? parts : throw reader.Malformed("parts", "are unknown or empty");
+    }
+
+    private static Part FlagsOf(CommandParts parts)
+    {
+        var flags = Part.None;
+        if (parts.Protocol > 0)
+            flags |= Part.Protocol;
+        if (parts.HasNoRoom)
+            flags |= Part.NoRoom;
+        return flags;
+    }
+}

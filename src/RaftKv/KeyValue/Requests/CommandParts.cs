@@ -1,0 +1,17 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// What the leader adds to a command, beside its time and limits. Clients cannot send any of it. A command with a part
+/// has version 8, which releases before 0.4.0 cannot read.
+/// </summary>
+internal sealed record CommandParts
+{
+    /// <summary>No part, so the command keeps its older version.</summary>
+    public static CommandParts None { get; } = new();
+
+    /// <summary>The protocol version that all members have, for the store to record; 0: none.</summary>
+    public int Protocol { get; init; }
+
+    /// <summary>Whether the leader has found no room for the write. The replicas then refuse it.</summary>
+    public bool HasNoRoom { get; init; }
+}

@@ -1,0 +1,46 @@
+using System.Buffers;
+
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Encodes the optional parts of a state: a varint with a flag for each part that the state has, then the fields of
+/// those parts, in the order of their flags. Only a command with <see cref="CommandParts"/> may give a state a part,
+/// because releases before 0.4.0 cannot read its snapshots then. A state never loses a part.
+/// </summary>
+internal static class SnapshotParts
+{
+    /// <summary>Snapshots contain these numbers: never change or reuse one.</summary>
+    [Flags]
+    private enum Part : long
+    {
+        None = 0,
+        Protocol = 1 << 0,
+    }
+
+    public static bool AreIn(KvState state) => FlagsOf(state) != Part.None;
+
+    public static void Write(KvState state, IBufferWriter<byte> destination)
+    {
+        var flags = FlagsOf(state);
+        KvSnapshot.WriteVarint(destination, (ulong)flags);
+        if (flags.HasFlag(Part.Protocol))
+            KvSnapshot.WriteVarint(destination, (ulong)state.Format.Protocol);
+    }
+
+    public static void Read(ref SpanReader reader, KvState state)
+    {
+        var flags = (Part)reader.Number("parts", least: 1);
+        if (flags.HasFlag(Part.Protocol))
+            state.Format.Record((int)reader.Number("protocol", 1, int.MaxValue));
+        if (FlagsOf(state) != flags)
+            throw reader.Malformed("parts", "are unknown or empty");
+    }
+
+    private static Part FlagsOf(KvState state)
+    {
+        var flags = Part.None;
+        if (state.Format.Protocol > 0)
+            flags |= Part.Protocol;
+        return flags;
+    }
+}
