@@ -11,10 +11,6 @@ internal static class AllKeysGate
     private static readonly KvRequest _lowKeys =
         KvRequest.Scan(new KvScan { To = InternalKeys.All.First, Limit = 1 });
 
-    /// <summary>The answer to a request that must wait.</summary>
-    public static KvReply Closed { get; } =
-        new(KvStatus.Busy, "not every member is known to have all keys and lease ids; upgrade all nodes");
-
     /// <summary>Fits a request of the etcd API to the members.</summary>
     /// <returns>The request to propose; <see langword="null"/> if it must wait.</returns>
     public static KvRequest? Pass(KvRequest request, KvServer leader)

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -13,17 +12,14 @@ namespace RaftKv.Server;
 /// </summary>
 public sealed class KvServer : IDisposable
 {
-    private static readonly KvReply _noHistory = new(KvResult.Refused(KvStatus.Busy, KvReason.NoHistory));
-
     private readonly GroupId _group;
     private KvOptions _options;
     private readonly TimeSpan _electionTimeout;
     private readonly ClusterClock _clock;
     private readonly RequestsInProgress _requests;
     private readonly Referral _referral;
-    private readonly LeaderChores _chores;
-    private readonly SpaceGuard _space;
-    private readonly MethodGate _methods;
+    private readonly KvReader _reader;
+    private readonly KvProposer _proposer;
     private bool _isAlone;
 
     private KvServer(
@@ -38,12 +34,11 @@ public sealed class KvServer : IDisposable
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
         Turns = new TurnBudget(node.Loop);
         Memory = new MemoryGuard(this, options);
-        _space = new SpaceGuard(this, Memory, HistoryCounts);
+        _reader = new KvReader(this, _referral);
+        _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
-        _chores = new LeaderChores(this, options, electionTimeout / 3);
-        _methods = new MethodGate(this);
-        if (options.Class is not null)
-            machine.Applied += (_, command, _) => _methods.Applied(command.Request);
+        Chores = new LeaderChores(this, options, electionTimeout / 3);
+        Gates = new UpgradeGates(this, options);
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         if (group == GroupId.First)
@@ -83,6 +78,12 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Says which formats the members can apply.</summary>
     internal MemberVersions Versions => new(Node, Replica.Raft);
+
+    /// <summary>Fits commands to members of older releases.</summary>
+    internal UpgradeGates Gates { get; }
+
+    /// <summary>Makes the proposals that no client asks for.</summary>
+    internal LeaderChores Chores { get; }
 
     /// <summary>Says how much memory the members have left for the store.</summary>
     internal MemoryGuard Memory { get; }
@@ -224,7 +225,7 @@ public sealed class KvServer : IDisposable
     /// <summary>Stops at once. Requests in progress get the status "unknown".</summary>
     public void Dispose()
     {
-        _chores.Dispose();
+        Chores.Dispose();
         Replica.Dispose();
         Watches.WakeAll();
         StateMachine.Close();
@@ -232,61 +233,12 @@ public sealed class KvServer : IDisposable
             Node.Dispose();
     }
 
-    /// <summary>Executes a command whose permissions are checked.</summary>
-    internal ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client)
-    {
-        if (StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
-            return new(new KvReply(KvStatus.Rejected, unknown));
-        if (command.Operation == KvOperation.Watch)
-            return WatchAsync(command.Request, client);
-        if (Replica is { Raft.IsReplacingLeader: true, IsStopped: false }
-            && command.Consistency != ReadConsistency.Stale)
-            return ExecuteLaterAsync(command, client);
-        if (command.Consistency != ReadConsistency.Log && command.Request.IsReadOnly)
-            return ReadAsync(command, client);
-        if (Replica.Raft.Role != Role.Leader)
-            return new(_referral.To(Replica.Raft.Leader));
-        if ((command.Request.IsOfEtcd ? AllKeysGate.Pass(command.Request, this) : command.Request) is not { } passed)
-            return new(AllKeysGate.Closed);
-        if (!ReferenceEquals(passed, command.Request))
-            command = command with { Request = passed };
-        if (command.Request.Forbidden is not null && !AllHaveEtcdRules())
-            command = command with { Request = command.Request with { Forbidden = null } };
-        var limits = LimitsOf(command.Request);
-        if ((limits.Check.Of(command) ?? WhyForbidden?.Invoke(command.Request)
-            ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access)) is { } problem)
-            return new(new KvReply(problem.ToResult()));
-        // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
-        _chores.BeginHistory();
-        if (command.Request is { IsOfEtcd: true, Transaction: { } transaction } && !limits.HasEtcdRules
-            && (transaction.MayCompareOwnWrites([]) || transaction.ReadsPast))
-            return new(new KvReply(KvStatus.Busy, "not every member is known to have etcd's rules; upgrade all nodes"));
-        // While an alarm is raised, all members have applied one before.
-        if (command.Operation == KvOperation.Alarm && StateMachine.Alarms.Raised.Count == 0 && !AllHaveEtcdRules())
-            return new(new KvReply(KvStatus.Busy, "not every member is known to have alarms; upgrade all nodes"));
-        if (!_methods.Admits(command.Request))
-            return AskMembersFirstAsync(command, client);
-        return LacksHistory(command.Request) ? new(_noHistory) : _requests.RunAsync(command);
-    }
-
-    private async ValueTask<KvReply> AskMembersFirstAsync(KvCommand command, RpcReply? client) =>
-        await _methods.AskAsync(command.Request) is { } problem
-            ? new KvReply(KvStatus.Rejected, problem)
-            : await ExecuteAsync(command, client);
-
-    private async ValueTask<KvReply> ExecuteLaterAsync(KvCommand command, RpcReply? client)
-    {
-        await Replica.NextLeader.WaitAsync();
-        return await ExecuteAsync(command, client);
-    }
-
-    private KvLimits LimitsOf(KvRequest request) => request.IsOfEtcd
-        ? _options.Limits.ForEtcd(
-            request.Operation is KvOperation.Transaction or KvOperation.DeleteRange && AllHaveEtcdRules())
-        : _options.Limits;
-
-    /// <summary>Whether this server has met every member, and all can apply commands with etcd's rules.</summary>
-    internal bool AllHaveEtcdRules() => StateMachine.HasHistory && Versions.AllowEtcdRules;
+    /// <summary>
+    /// Executes a command whose permissions are checked: routes it, fits it to older members, and admits it to the log.
+    /// The first step that has an answer ends it.
+    /// </summary>
+    internal ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client) =>
+        Route(command, client) ?? Gates.Fit(ref command, client) ?? AdmitAsync(command);
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
     internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)
@@ -296,95 +248,41 @@ public sealed class KvServer : IDisposable
             await ProposeAsync(new KvCommand(alarm.ToRequest(isRaised: true), default, new(1), new(1)));
     }
 
-    /// <summary>Proposes a command as the leader.</summary>
-    internal async ValueTask<KvReply> ProposeAsync(KvCommand command)
+    /// <summary>Proposes a command as the leader, without a check.</summary>
+    internal ValueTask<KvReply> ProposeAsync(KvCommand command) => _proposer.ProposeAsync(command);
+
+    /// <summary>Answers a command that is not for this server's log; <see langword="null"/> if it is.</summary>
+    private ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
     {
-        command = LeaseIds.Assign(command);
-        command = command with { TimeMs = TimeMs, Limits = LimitsOf(command.Request) };
-        var memoryCost = Memory.CostOf(command.Request);
-        if (_space.Admit(command, memoryCost) is not { } admitted)
-            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
-        var bytes = KvCommandCodec.Encode(admitted);
-        // The options are checked against the size of a message, but etcd's requests can be larger.
-        if (KvProblem.IfAbove(Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
-            return new KvReply(tooLarge.ToResult());
-        Memory.PendingBytes += memoryCost;
-        var outcome = await Replica.ProposeCheckedAsync(bytes, command.Trace);
-        Memory.PendingBytes -= memoryCost;
-        if (outcome.Status != ProposalStatus.Applied)
-            return outcome.ToReply(_referral);
-        if (outcome.Result.Status == default)
-            throw new InvariantViolationException(
-                "every command has a result", $"{command.Operation} was applied without one");
-        Memory.WarnIfFull(outcome.Result);
-        return new KvReply(outcome.Result);
+        if (StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
+            return ValueTask.FromResult(new KvReply(KvStatus.Rejected, unknown));
+        if (command.Operation == KvOperation.Watch)
+            return _reader.WatchAsync(command.Request, client);
+        if (Replica is { Raft.IsReplacingLeader: true, IsStopped: false }
+            && command.Consistency != ReadConsistency.Stale)
+            return ExecuteAfterElectionAsync(command, client);
+        if (command.Consistency != ReadConsistency.Log && command.Request.IsReadOnly)
+            return _reader.ReadAsync(command, client);
+        if (Replica.Raft.Role != Role.Leader)
+            return ValueTask.FromResult(_referral.To(Replica.Raft.Leader));
+        if (WhyInvalid(command) is { } problem)
+            return ValueTask.FromResult(new KvReply(problem.ToResult()));
+        return null;
     }
 
-    private async ValueTask<KvReply> ReadAsync(KvCommand command, RpcReply? client)
-    {
-        var isStale = command.Consistency == ReadConsistency.Stale;
-        // A cluster that began with a restore was never empty.
-        if (isStale && Replica.Raft.IsBlank)
-            return _referral.To(Replica.Raft.Leader);
-        var outcome = isStale
-            ? await Replica.ReadStaleAsync()
-            : await Replica.ReadAsync(byLease: command.Consistency == ReadConsistency.Lease);
-        // During the wait a snapshot may have begun to replace the state, so ask the replica again.
-        while (outcome.Status == ReadStatus.Ready && (client is { } far ? far.WaitForTurn() : Turns.Wait()) is { } turn)
-            outcome = await turn ? await Replica.ReadStaleAsync() : outcome with { Status = ReadStatus.Busy };
-        if (client is { IsUnwanted: true })
-            return new KvReply(KvStatus.Busy, "the client has disconnected");
-        var reply = outcome.Status switch
-        {
-            ReadStatus.Ready when LacksHistory(command.Request) => _noHistory,
-            ReadStatus.Ready => new KvReply(StateMachine.Query(command.Request) with { IsStale = isStale }),
-            ReadStatus.Busy => new KvReply(KvStatus.Busy, "too many reads are waiting for this server"),
-            _ => _referral.To(outcome.Leader),
-        };
-        if (client is null)
-            Turns.Spend(reply.Result);
-        return reply;
-    }
+    private KvProblem? WhyInvalid(KvCommand command) =>
+        Gates.LimitsOf(command.Request).Check.Of(command)
+        ?? WhyForbidden?.Invoke(command.Request)
+        ?? InternalKeys.Problem(command.Request, StateMachine, Node.Access);
 
-    /// <summary>Answers when there are changes, or when the time is over.</summary>
-    private async ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client)
-    {
-        if (LimitsOf(request).Check.Of(request) is { } problem)
-            return new KvReply(problem.ToResult());
-        var deadline = Deadline.After(Node.Time, request.Time);
-        var revision = request.Revision;
-        var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
-        while (true)
-        {
-            // A snapshot may be replacing the state.
-            var ready = await Replica.ReadStaleAsync();
-            if (disconnected.IsCancellationRequested)
-                return new KvReply(KvStatus.Busy, "the client has disconnected");
-            // Without a leader, another server may know more.
-            if (ready.Status != ReadStatus.Ready || Replica.Raft.Leader == NodeId.None)
-                return _referral.To(ready.Leader);
-            var result = StateMachine.ReadEvents(request.Range!, revision);
-            if (result.Events is not { Changes.Count: 0 } events)
-                return new KvReply(result);
-            if (events.Revision < StateMachine.Revision)
-            {
-                revision = events.Revision + 1;
-                await Task.Yield();
-            }
-            else if (Node.Time.GetTimestamp() >= deadline)
-            {
-                return new KvReply(result);
-            }
-            else
-            {
-                _chores.LookSoon();
-                revision = await Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
-            }
-        }
-    }
+    /// <summary>Proposes a command, unless an earlier attempt of it is on its way through the log.</summary>
+    private ValueTask<KvReply> AdmitAsync(KvCommand command) => _requests.RunAsync(command);
 
-    /// <summary>Whether a request must wait until the store keeps history.</summary>
-    private bool LacksHistory(KvRequest request) => !StateMachine.HasHistory && request.NeedsHistory;
+    private async ValueTask<KvReply> ExecuteAfterElectionAsync(KvCommand command, RpcReply? client)
+    {
+        await Replica.NextLeader.WaitAsync();
+        return await ExecuteAsync(command, client);
+    }
 
     private ServerStatus Describe(ServerStatus status) => Memory.WithWarning(status) with
     {

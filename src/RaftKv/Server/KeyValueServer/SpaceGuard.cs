@@ -77,7 +77,7 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
     /// <summary>Returns what to propose for a write that overflows, so that the replicas refuse it.</summary>
     private KvCommand Refuse(KvCommand command, NodeId member)
     {
-        if (!server.AllHaveEtcdRules())
+        if (!server.Gates.AllowEtcdRules)
             return RefusedInPlaceOf(command);
         Raise(member);
         return command;

@@ -42,7 +42,7 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
             odd = [odd.Count > 1 ? raft.Id : NodeId.None];
         foreach (var member in odd)
         {
-            if (!server.Replica.IsStopped && raft.Role == Role.Leader && server.AllHaveEtcdRules())
+            if (!server.Replica.IsStopped && raft.Role == Role.Leader && server.Gates.AllowEtcdRules)
                 await server.RaiseAsync(KvAlarmKind.Corrupt, member);
         }
 

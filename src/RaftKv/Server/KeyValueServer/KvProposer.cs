@@ -1,0 +1,39 @@
+using RaftKv.Consensus;
+using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>Completes a command with what only the leader knows, and puts it into the log.</summary>
+internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral referral)
+{
+    /// <summary>Proposes a command as the leader.</summary>
+    public async ValueTask<KvReply> ProposeAsync(KvCommand command)
+    {
+        command = Stamp(command);
+        var memoryCost = server.Memory.CostOf(command.Request);
+        if (space.Admit(command, memoryCost) is not { } admitted)
+            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
+        var bytes = KvCommandCodec.Encode(admitted);
+        // The options are checked against the size of a message, but etcd's requests can be larger.
+        if (KvProblem.IfAbove(server.Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
+            return new KvReply(tooLarge.ToResult());
+        server.Memory.PendingBytes += memoryCost;
+        var outcome = await server.Replica.ProposeCheckedAsync(bytes, command.Trace);
+        server.Memory.PendingBytes -= memoryCost;
+        if (outcome.Status != ProposalStatus.Applied)
+            return outcome.ToReply(referral);
+        if (outcome.Result.Status == default)
+            throw new InvariantViolationException(
+                "every command has a result", $"{command.Operation} was applied without one");
+        server.Memory.WarnIfFull(outcome.Result);
+        return new KvReply(outcome.Result);
+    }
+
+    /// <summary>Adds all that replicas must not decide for themselves.</summary>
+    private KvCommand Stamp(KvCommand command) => LeaseIds.Assign(command) with
+    {
+        TimeMs = server.TimeMs,
+        Limits = server.Gates.LimitsOf(command.Request),
+    };
+}

@@ -1,0 +1,87 @@
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Keeps out of the log what an older member could not apply. A command gets an older form if there is one, and waits
+/// for the upgrade otherwise. <see cref="MemberVersions"/> says what the members have.
+/// </summary>
+internal sealed class UpgradeGates
+{
+    private readonly KvServer _server;
+    private readonly MethodGate _methods;
+
+    public UpgradeGates(KvServer server, KvOptions options)
+    {
+        _server = server;
+        _methods = new MethodGate(server);
+        if (options.Class is not null)
+            server.StateMachine.Applied += (_, command, _) => _methods.Applied(command.Request);
+    }
+
+    /// <summary>The answer to a request that must wait until the store keeps history.</summary>
+    public static KvReply NoHistory { get; } = new(KvResult.Refused(KvStatus.Busy, KvReason.NoHistory));
+
+    /// <summary>Whether all members can apply commands with etcd's rules, and alarms.</summary>
+    public bool AllowEtcdRules => _server.StateMachine.HasHistory && _server.Versions.AllowEtcdRules;
+
+    /// <summary>Gives a valid command a form that all members can apply.</summary>
+    /// <returns>The answer if the command cannot enter the log now; otherwise <see langword="null"/>.</returns>
+    public ValueTask<KvReply>? Fit(ref KvCommand command, RpcReply? client)
+    {
+        // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
+        _server.Chores.BeginHistory();
+        if (OlderFormOf(command.Request) is not { } request)
+            return ValueTask.FromResult(WaitFor("all keys and lease ids"));
+        if (WhyWaits(request) is { } wait)
+            return ValueTask.FromResult(wait);
+        if (!_methods.Admits(request))
+            return AskMembersFirstAsync(command, client);
+        if (!ReferenceEquals(request, command.Request))
+            command = command with { Request = request };
+        return null;
+    }
+
+    /// <summary>The limits of a request, with the rules that all members know.</summary>
+    public KvLimits LimitsOf(KvRequest request)
+    {
+        if (!request.IsOfEtcd)
+            return _server.Limits;
+        var hasEtcdRules = request.Operation is KvOperation.Transaction or KvOperation.DeleteRange && AllowEtcdRules;
+        return _server.Limits.ForEtcd(hasEtcdRules);
+    }
+
+    /// <summary>Whether a request must wait until the store keeps history.</summary>
+    public bool LacksHistory(KvRequest request) => !_server.StateMachine.HasHistory && request.NeedsHistory;
+
+    private static KvReply WaitFor(string feature) =>
+        new(KvStatus.Busy, $"not every member is known to have {feature}; upgrade all nodes");
+
+    private static bool NeedsEtcdRules(KvRequest request) =>
+        request is { IsOfEtcd: true, Transaction: { } transaction }
+        && (transaction.MayCompareOwnWrites([]) || transaction.ReadsPast);
+
+    /// <summary>Leaves out what older members lack; <see langword="null"/> if that could change the result.</summary>
+    private KvRequest? OlderFormOf(KvRequest request)
+    {
+        if (request.Forbidden is not null && !AllowEtcdRules)
+            request = request with { Forbidden = null };
+        return request.IsOfEtcd ? AllKeysGate.Pass(request, _server) : request;
+    }
+
+    private KvReply? WhyWaits(KvRequest request)
+    {
+        if (request.IsOfEtcd && !AllowEtcdRules && NeedsEtcdRules(request))
+            return WaitFor("etcd's rules");
+        // While an alarm is raised, all members have applied one before.
+        if (request.Operation == KvOperation.Alarm && _server.StateMachine.Alarms.Raised.Count == 0 && !AllowEtcdRules)
+            return WaitFor("alarms");
+        return LacksHistory(request) ? NoHistory : null;
+    }
+
+    private async ValueTask<KvReply> AskMembersFirstAsync(KvCommand command, RpcReply? client) =>
+        await _methods.AskAsync(command.Request) is { } problem
+            ? new KvReply(KvStatus.Rejected, problem)
+            : await _server.ExecuteAsync(command, client);
+}
