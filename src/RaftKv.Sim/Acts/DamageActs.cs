@@ -24,20 +24,21 @@ internal sealed class DamageActs(Site site)
         node.Stop();
         var intact = node.FilesIn(site.NewDirectory());
         node.Files.CopyTo(intact);
-        var hasWrongBytes = Harm(node, out var file);
+        var file = site.Pick(node.Files.DataNames);
+        var whenIntact = Inspect(node, file);
+        var hasWrongBytes = Harm(node, file);
         // For a snapshot, the command prints an error of the disk in place of the damage.
         var mayMeetError = site.HasFaults && site.Configuration.Faults.DiskErrorEvery > TimeSpan.Zero;
         var description = Inspect(node, file);
-        var isNamed = !hasWrongBytes || mayMeetError || description.Contains("damaged", StringComparison.Ordinal)
-            || description.Contains("cannot be read", StringComparison.Ordinal);
+        var isShown = !hasWrongBytes || mayMeetError || description != whenIntact;
         var replica = cluster.Groups[0].ReplicasOf(node.Id).SingleOrDefault();
         Site.Assign(node, cluster);
         var endFault = site.CommandFaults.Prepare(node, 30);
         var refusal = node.TryServe(cluster.Shards, joins: false, cluster.Nodes);
         endFault();
         Promise.Repair.Require(
-            isNamed || (refusal is null && replica is not { IsRepaired: true }),
-            $"`inspect` does not name the damage in {file} on {node.Address}: {description}");
+            isShown || (refusal is null && replica is not { IsRepaired: true }),
+            $"`inspect` does not show the damage in {file} on {node.Address}: {description}");
         if (refusal is null)
             return true;
         Promise.Repair.Require(!canRepair, $"{node.Address} does not repair itself: {refusal.Message}");
@@ -60,10 +61,8 @@ internal sealed class DamageActs(Site site)
     }
 
     /// <returns>Whether the file has wrong bytes now.</returns>
-    private bool Harm(Machine node, out string file)
+    private bool Harm(Machine node, string file)
     {
-        var data = node.Files.DataNames;
-        file = site.Pick(data);
         if (site.Configuration.MisplacesWrites && site.Choose.Choose("misplaced write", 3) > 0
             && MisplacedWrite.Strike(node.Files, file, site.Choose) is { } damage)
         {
@@ -74,7 +73,7 @@ internal sealed class DamageActs(Site site)
         var bytes = node.Files.Read(file);
         var used = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         var kind = site.Choose.Choose("damage", 6);
-        if (kind == 0 && data.Length > 1)
+        if (kind == 0 && node.Files.DataNames.Length > 1)
         {
             Announce(node, $"{file} is lost");
             node.Files.Delete(file);

@@ -90,10 +90,10 @@ internal sealed class DiskLossActs(Site site, MemberActs members, ShardActs shar
             // A node of a sharded store needs a moment to learn which shards it should have.
             Promise.Health.Require(
                 !report.IsHealthy || cluster.Shards > 0, $"{node.Address} is ready without the entries that it had");
-            if (!site.LastProblem.Contains("new id", StringComparison.Ordinal))
+            if (report.IsHealthy || site.Health.Status() is null)
                 return false;
             site.Situations.Reach(Situation.LostDataReported);
-            return site.Health.Status() is not null;
+            return true;
         });
 
         bool HasAll() => Enumerable.Range(0, had.Length).All(group => had[group].Value == 0

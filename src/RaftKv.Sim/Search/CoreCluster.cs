@@ -52,6 +52,8 @@ internal sealed class CoreCluster
 
     public ClusterChecks Checks { get; }
 
+    public FailoverTurns Turns { get; } = new();
+
     public CoreTrace? Trace { get; }
 
     /// <summary>The time of the next step, in milliseconds.</summary>

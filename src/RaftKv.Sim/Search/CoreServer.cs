@@ -128,13 +128,13 @@ internal sealed class CoreServer
         var round = Raft.Rounds.Last;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
         {
-            Duties.Step(Raft, now, input, effects, _calls, _conduct);
+            Duties.Step(Raft, now, input, effects, _calls, _conduct, _cluster.Turns);
             if (input.Kind == InputKind.Message && _cluster.Now % MsBetweenForgeries == 0)
                 Forgeries.Follow(Raft, input.Message);
         }
 
         _inbox.Clear();
-        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls, _conduct);
+        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls, _conduct, _cluster.Turns);
         _calls.TurnEnded(Raft, effects);
         if (Raft.Role == Role.Leader && Raft.Rounds.Last != round)
             Duties.RoundBegun(Raft, effects);

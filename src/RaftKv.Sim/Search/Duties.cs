@@ -13,21 +13,23 @@ internal static class Duties
 {
     private const long Timeout = CoreSettings.ElectionTimeoutTicks;
 
-    public static void Step(Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct)
+    public static void Step(
+        Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct, FailoverTurns turns)
     {
         var before = Standing.Of(raft);
         var round = raft.Rounds.Last;
         var messages = effects.Messages.Count;
         var reads = effects.Reads.Count;
         var deadline = raft.ElectionDeadline;
-        var wasLate = now > raft.Now && now - raft.NextDeadline >= Timeout / 2;
+        var lateness = now > raft.Now ? now - raft.NextDeadline : 0;
         var mayWrite = input.Kind == InputKind.Propose && MayWrite(raft);
         var choosesSuccessor = input.Kind == InputKind.Transfer && input.Target == NodeId.None
             && raft.Successor == NodeId.None;
         var notices = effects.Notices.Count;
         var bookkeeping = new Bookkeeping(raft, input, effects);
         raft.Step(now, input, effects);
-        bookkeeping.Check(input, wasLate);
+        var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
+        bookkeeping.Check(input, reportsPause);
         var hasBeaten = input.Kind == InputKind.TimePassed && raft.Role == Role.Leader && raft.Rounds.Last > round;
         calls.Stepped(raft, before, input, hasBeaten);
         conduct.Stepped(before, input, effects, messages, reads);
@@ -38,8 +40,7 @@ internal static class Duties
             Require(raft, !MustReply(raft, input.Message), "answer a member's request");
         if (input.Kind == InputKind.BatchEnd && raft.Role == Role.Leader)
             CheckWindows(raft);
-        var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
-        Require(raft, reportsPause == wasLate, "restart its time-outs exactly after a pause");
+        Require(raft, reportsPause ? lateness > 0 : lateness < Timeout, "restart its time-outs exactly after a pause");
         if (input.Kind == InputKind.Propose)
             Require(raft, mayWrite == IsAppended(effects), "take writes up to its limit, except during a transfer");
         else if (input.Kind == InputKind.ChangeMembership)
@@ -47,7 +48,7 @@ internal static class Duties
         else if (choosesSuccessor && raft.Successor != NodeId.None)
             Require(raft, !HasBetterSuccessor(raft), "choose the responding voter with the longest log");
         else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != deadline)
-            Require(raft, raft.IsReplacingLeader && IsInTurn(raft, input.Target), "take its turn in a fast failover");
+            Require(raft, turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
             Require(raft, message.Term < raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");
     }
@@ -124,14 +125,6 @@ internal static class Duties
         for (var index = raft.LastIndex; index > settled; index = index.Previous)
             backlog += raft.Log[index].Data.Length;
         return raft.Role == Role.Leader && raft.Successor == NodeId.None && backlog < raft.Options.MaxUncommittedBytes;
-    }
-
-    /// <summary>The voters stand in the order of their ids, so that they do not split the vote.</summary>
-    private static bool IsInTurn(Raft raft, NodeId gone)
-    {
-        var rank = raft.Configuration.Voters.Count(voter => voter != gone && voter < raft.Id);
-        return !Standing.Of(raft).IsNonVoter && raft.Options is { PreVote: true, CheckQuorum: true }
-            && raft.ElectionDeadline == raft.Now + (rank * (raft.Options.HeartbeatInterval.Ticks / 6));
     }
 
     private static bool Knows(Raft follower, in AppendEntries append)

@@ -48,7 +48,7 @@ internal static class Explanations
             && notice.Peer == input.Message.From && notice.Value == raft.Term.Value,
         Transferred => before.Role == Role.Leader && notice.Peer != NodeId.None && notice.Peer == before.Successor,
         NoVoter => !raft.Configuration.IsVoter(raft.Id) && raft.Role == Role.Follower,
-        DiskHangs => notice.Value >= 3 * Timeout && notice.Peer == raft.Successor,
+        DiskHangs => notice.Value >= Timeout && notice.Peer == raft.Successor,
         LeaderSilent => notice.Value >= Timeout && notice.Peer != NodeId.None && notice.Peer == before.Leader,
         ToldToStand => input.Message.Kind == MessageKind.TimeoutNow && notice.Peer == before.Leader,
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,

@@ -61,7 +61,8 @@ internal sealed class CheckedStore
     public void Rejected(Call call, KvRefusal? refusal, string message)
     {
         var (request, shard) = (call.Request, ShardOf(call.Request));
-        if (Users is not null && message.Contains("permission denied", StringComparison.Ordinal))
+        var isValid = Oracle.Limits.All(limits => RequestRules.IsValid(request, limits));
+        if (Users is not null && (refusal is null ? isValid : refusal.Reason == KvReason.PermissionDenied))
         {
             Users.Denied(call, Oracle);
             return;
@@ -74,8 +75,7 @@ internal sealed class CheckedStore
         // These reasons do not depend on the state.
         if (refusal is null or { Reason: >= KvReason.KeyTooLong })
         {
-            if (Oracle.Limits.All(limits => RequestRules.IsValid(request, limits))
-                && (shard is not null || RequestRules.ScansAllShards(request)))
+            if (isValid && (shard is not null || RequestRules.ScansAllShards(request)))
                 Oracle.Fail(StoreOracle.Property, $"{call} is valid, but is rejected: {message}");
         }
         else if (shard is null || (request.Operation == KvOperation.Watch && !IsCompacted(call, shard.Value, refusal)))

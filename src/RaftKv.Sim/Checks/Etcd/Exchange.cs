@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Checks.Etcd;
@@ -59,9 +60,12 @@ internal sealed class Exchange(string name, int member, string path)
     public IMessage? Response => HasEnded && Error is null && Responses.Count > 0 ? Responses[0].Message : null;
 
     /// <summary>Whether the client does not know what the call has done.</summary>
-    public bool IsUnknown => !HasEnded || Error?.Text.Contains("was applied", StringComparison.Ordinal) == true
-        || Error?.Text == EtcdError.NotForLearner.Text
+    public bool IsUnknown => !HasEnded || LacksResponse || Error?.Text == EtcdError.NotForLearner.Text
         || (GrpcStatus?)Error?.Code is GrpcStatus.Unavailable or GrpcStatus.Cancelled or GrpcStatus.DeadlineExceeded;
+
+    /// <summary>A member may have no memory for the response to a write that it has applied.</summary>
+    private bool LacksResponse =>
+        Error?.Code == (int)GrpcStatus.Unknown && Request is TxnRequest or DeleteRangeRequest;
 
     /// <summary>A request of somebody who is no client. Its outcome is unknown.</summary>
     public static Exchange Unobserved(string name, Timed request) => new(name, 0, MethodPaths.Of(request.Message))

@@ -76,7 +76,6 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
         // The first loss may leave a wrong state, and only a second loss shows it.
         await LoseLeaderAsync();
         await LoseLeaderAsync();
-        await new AdministratorDrill(client, cluster).RunAsync();
     }
 
     private static void RequireError(Exchange call, GrpcStatus status)

@@ -10,6 +10,7 @@ namespace RaftKv.Sim.Cluster;
 internal sealed class AdministrationClaims(NodeMonitor monitor)
 {
     private readonly List<LoggedLine> _audit = [];
+    private readonly HashSet<string> _requests = [];
     private int _linesAtLastAnswer;
     private int _openBackupReads;
     private long _lastBackupSeconds;
@@ -17,7 +18,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
     public void Audited(LoggedLine line)
     {
         var isRepeated = _audit is [.., var last] && $"{last}" == $"{line}" && _audit.Count < AuditLog.Burst;
-        var isWait = line["Outcome"] is nameof(KvStatus.Busy) && !line.Says("internal key");
+        var isWait = line["Outcome"] is nameof(KvStatus.Busy) && _requests.Contains($"{line["Request"]}");
         if (line["Outcome"] is nameof(KvStatus.NotLeader) || (isWait && isRepeated))
             monitor.Fail($"fills its audit log with a retry: {line}");
         _audit.Add(line);
@@ -25,6 +26,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
 
     public void Asked(AdministrationRequest request)
     {
+        _requests.Add($"{request}");
         if (request is SnapshotRequest { IsBackup: true })
             _openBackupReads++;
     }
@@ -45,9 +47,10 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
         // A client that waits repeats its request, and only the first one is logged, with the reason of that time.
         var waits = reply.Status == KvStatus.Busy;
         var lines = _audit.Skip(waits ? 0 : _linesAtLastAnswer);
-        var detail = waits ? "" : reply.Detail;
         _linesAtLastAnswer = _audit.Count;
-        var isLogged = lines.Any(line => line.Says($"{client}: {request}: {reply.Status} {detail}"));
+        var isLogged = lines.Any(line => $"{line["Client"]}".Contains(client, StringComparison.Ordinal)
+            && Equals(line["Request"], $"{request}")
+            && Equals(line["Outcome"], $"{reply.Status}") && (waits || Equals(line["Detail"], reply.Detail ?? "")));
         var isStep = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest
         {
             IsFirst: true,

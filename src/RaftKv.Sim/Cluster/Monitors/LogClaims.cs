@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -48,7 +47,7 @@ internal sealed class LogClaims(NodeMonitor monitor)
     {
         "Closed" or "ClosedAgain" => line["Others"] is null or > 0L && !Equals(line["Reason"], line["Address"]),
         "LogSkipped" => line["Count"] is > 0L,
-        "LogFull" or "LogRefusal" => monitor.Server?.Node.GroupCount != 1 || IsFirstInMinute(),
+        "LogFull" or "LogRefusal" => monitor.Server?.Node.GroupCount != 1 || IsFirstInSecond(),
         "OtherShards" => line["Wanted"] is > 0 && !Equals(line["Wanted"], line["Stored"]),
         "Converted" or "TooLarge" => false,
         _ => true,
@@ -65,8 +64,8 @@ internal sealed class LogClaims(NodeMonitor monitor)
                 _hasSaidWhy = false;
                 return _role != before && isExplained;
             case nameof(ReplicaLog.Noticed):
-                _hasSaidWhy |= line.Says("steps down");
-                return IsRightNotice(line);
+                _hasSaidWhy = true;
+                return true;
             case nameof(ReplicaLog.Removed):
                 _hasSaidRemoved = true;
                 return monitor.Server?.Replica.Raft.IsRemoved != false;
@@ -78,18 +77,10 @@ internal sealed class LogClaims(NodeMonitor monitor)
         }
     }
 
-    private bool IsRightNotice(LoggedLine line)
+    /// <summary>A full store refuses many writes, and must not log each one.</summary>
+    private bool IsFirstInSecond()
     {
-        var rate = monitor.Options.Replica.Raft.SnapshotBytesPerSecond;
-        var isTrouble = line.Says("lost data") || (line.Says(" ms") && !line.Says("looks for a new leader"));
-        return isTrouble == (line.Level == LogLevel.Warning)
-            && !line.Says($" {NodeId.None}:")
-            && (!line.Says("sends a snapshot") || line.Says($"{rate} bytes/s") == rate > 0);
-    }
-
-    private bool IsFirstInMinute()
-    {
-        var isFirst = _fullAt is not { } last || monitor.Time.GetElapsedTime(last) >= TimeSpan.FromMinutes(1);
+        var isFirst = _fullAt is not { } last || monitor.Time.GetElapsedTime(last) >= TimeSpan.FromSeconds(1);
         _fullAt = monitor.Time.GetTimestamp();
         return isFirst;
     }

@@ -1,10 +1,9 @@
 using RaftKv.Server;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Faults;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Damages copies of a server's disk, one file at a time. A start must refuse the copy, or find all that the disk has.

@@ -4,10 +4,9 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Faults;
+namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// Uses a cluster at rest whose links and disks take almost no time. Under faults, a heartbeat or a retry hides a
