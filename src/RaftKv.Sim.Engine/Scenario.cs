@@ -70,7 +70,9 @@ public abstract class Scenario
     internal virtual bool IsReplayed(ulong seed) => false;
 
     /// <summary>Whether a seed has a focus; null stands for any.</summary>
-    internal bool HasFocus(ulong seed, string? focus) => focus is null || FocusOf(ScheduleOf(seed).Settings) == focus;
+    internal bool HasFocus(ulong seed, string? focus) => focus is null || HasFocus(ScheduleOf(seed).Settings, focus);
+
+    internal virtual bool HasFocus(ScenarioSettings settings, string focus) => FocusOf(settings) == focus;
 
     /// <summary>The network of a run, before any fault.</summary>
     internal virtual NetworkOptions NetworkOf(ScenarioSettings settings) => new()

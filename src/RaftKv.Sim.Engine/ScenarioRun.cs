@@ -11,6 +11,7 @@ public sealed class ScenarioRun
     private readonly Schedule _schedule;
     private readonly List<RepeatedOperation> _operations = [];
     private readonly List<FaultInjector> _injectors = [];
+    private readonly List<string> _checks = [];
 
     internal ScenarioRun(Schedule schedule, bool recordsTrace, bool recordsIncidents, EscapeDetector? escapes)
     {
@@ -193,6 +194,21 @@ public sealed class ScenarioRun
             Fail("the scenario runs", $"no host has run. Call {nameof(RunWithFaults)}, or Start and RunFor");
     }
 
+    /// <summary>Records that a check judges this run, unless it has failed already.</summary>
+    internal void NoteCheck(string name)
+    {
+        if (World.Failure is null)
+            _checks.Add(name);
+    }
+
+    /// <summary>Records and runs a check, unless the run has failed already.</summary>
+    internal void Check(string name, Action check)
+    {
+        NoteCheck(name);
+        if (World.Failure is null)
+            check();
+    }
+
     internal SeedResult Result()
     {
         var failure = World.Failure;
@@ -206,6 +222,7 @@ public sealed class ScenarioRun
             Property = failure?.Property,
             Exception = failure?.Cause is { } cause and not InvariantViolationException ? $"{cause}" : null,
             FailedAtTicks = failure?.AtTicks,
+            Checks = string.Join("; ", _checks.Distinct()),
             TraceHash = World.Trace.Hash.Value,
             Trace = World.Trace.Lines,
             LaterLines = [.. World.Trace.CutLines.Where(line => line.Incident is not null)],

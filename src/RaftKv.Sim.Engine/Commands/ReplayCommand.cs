@@ -34,6 +34,8 @@ internal static class ReplayCommand
                 + $"{result.Messages} messages, {result.Operations} operations "
                 + $"({result.UnknownOperations} of unknown outcome){SweepReport.Elections(result.Elections)}"));
             output.WriteLine($"trace hash {result.TraceHash:x32}");
+            if (result.Checks.Length > 0)
+                output.WriteLine($"checked: {result.Checks}");
             if (result.Verdict == SeedVerdict.Passed)
                 ScheduleArgument.ExplainPass(schedule, output);
             if (parsed.GetValue(json))

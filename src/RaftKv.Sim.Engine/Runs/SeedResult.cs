@@ -54,6 +54,9 @@ internal sealed record SeedResult
     /// <summary>The names of the scenario's rare situations, and whether this run has reached each.</summary>
     public OrderedDictionary<string, bool> Situations { get; init; } = [];
 
+    /// <summary>The checks that have judged the run, separated by semicolons.</summary>
+    public string Checks { get; init; } = "";
+
     /// <summary>The properties of a <see cref="ProgramTest"/> whose condition was true at least once.</summary>
     public IReadOnlyList<string> ReachedProperties { get; init; } = [];
 

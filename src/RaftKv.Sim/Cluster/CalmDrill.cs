@@ -34,13 +34,14 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
 
     private IEnumerable<KvServer> Servers => cluster.ServersOf(cluster.Current.Groups[0]);
 
-    public void Run()
+    /// <returns>False if the cluster is not fit for it.</returns>
+    public bool TryRun()
     {
         if (cluster.Leader(world.Choose) is not { Server: { Replica.Raft: var raft } server } leader)
-            return;
+            return false;
         var members = raft.Configuration;
         if (members.Voters.Count < 3 || Followers(members, raft.Term) < members.Members.Count)
-            return;
+            return false;
         RemoveDelays();
         // A connection between two followers may have died unnoticed.
         var ofFollowers = cluster.Hosts.Where(host => host != leader.Host).SelectMany(host => host.Connections);
@@ -60,10 +61,10 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
         // Messages and flushes from before may still be slow.
         world.RunFor(timeout);
         if (Followers(members, raft.Term) < members.Members.Count || raft.Role != Role.Leader)
-            return;
+            return false;
         // A leader that has just taken over may get no replies on a connection that lost bytes during the faults.
         if (raft.Followers.Any(follower => !follower.IsRemoved && follower.Round == 0))
-            return;
+            return false;
 
         Require("a read", _host, () => clerk.GetAsync("k0").AsTask(), _moment);
         Require("a commit", leader.Host, () => server.ProposeAsync(_write).AsTask(), _moment);
@@ -72,6 +73,7 @@ internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan tim
             Transfer(leader, members);
         else
             HangLeader(leader, clerk);
+        return true;
     }
 
     private static async Task ReadAsync(Clerk clerk)

@@ -2,58 +2,93 @@ using System.Collections;
 using System.Reflection;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Cluster;
 
 /// <summary>
-/// Counts the items in all collections and events that some objects of the product can reach. It needs no list of
-/// them, so it also sees a leak in a field that no other check knows.
+/// Looks at all collections and events that a node can reach. At rest, only its data may have grown with the work of
+/// its clients. The census needs no list of fields, so it also sees a leak in one that no other check knows.
 /// </summary>
 internal sealed class Census
 {
     private const BindingFlags AllFields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
+    // A collection may have some items of its own, and some for each machine and each group.
+    private const int OwnItems = 6;
+    private const int ItemsPerPeer = 2;
+
+    /// <summary>The types and fields whose collections have another bound.</summary>
+    private static readonly HashSet<string> _boundedOtherwise =
+    [
+        // They follow the log and its files.
+        "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotStore._files",
+
+        // They follow the data.
+        "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention",
+
+        // They have a fixed limit, or their items expire.
+        "StateHashes", "TokenUses", "AcceptedConnections._all", "WaitingWatches._deadlines",
+
+        // They have an item for each method.
+        "EtcdServices._byPath", "MethodGate._passed",
+    ];
+
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Stack<(object Value, FieldInfo? Owner)> _open = [];
-    private readonly Dictionary<FieldInfo, int> _items = [];
-    private readonly Predicate<object> _isLeftOut;
+    private readonly List<(FieldInfo Owner, int Items)> _collections = [];
 
-    /// <param name="roots">The objects.</param>
-    /// <param name="isLeftOut">Whether an object may grow, and so may all that only it can reach.</param>
-    public Census(IEnumerable<object> roots, Predicate<object> isLeftOut)
+    private Census(params ReadOnlySpan<object?> roots)
     {
-        _isLeftOut = isLeftOut;
         foreach (var root in roots)
             Reach(root, null);
         while (_open.TryPop(out var next))
             Visit(next.Value, next.Owner);
     }
 
-    /// <summary>The names of the fields that have more items than in an earlier census, in order.</summary>
-    public IEnumerable<string> GrownSince(Census earlier) => _items
-        .Where(field => field.Value > earlier._items.GetValueOrDefault(field.Key))
-        .Select(field => $"{field.Key.DeclaringType!.Name}.{field.Key.Name}")
-        .Order(StringComparer.Ordinal);
+    /// <summary>Fails the run if a collection has more items than the machines and the groups explain.</summary>
+    public static void RequireNoLeak(SimWorld world, SimCluster cluster)
+    {
+        foreach (var machine in cluster.Machines.Where(each => each.Node is not null))
+        {
+            var most = OwnItems + (ItemsPerPeer * (cluster.Machines.Count + machine.Server!.Node.GroupCount));
+            foreach (var (owner, items) in new Census(machine.Node, machine.Services)._collections)
+            {
+                var type = owner.DeclaringType!.Name;
+                if (items > most && !_boundedOtherwise.Overlaps([type, $"{type}.{owner.Name}"]))
+                    world.Fail(Leftovers.Property, $"{machine.Address} has {items} items in {type}.{owner.Name}");
+            }
+        }
+    }
 
     private static bool IsOfProduct(Type type) =>
         type.Assembly == typeof(Raft).Assembly || type.Assembly == typeof(EtcdServices).Assembly;
 
+    /// <summary>Other checks hold these to their options, or to the oracle.</summary>
+    private static bool IsData(object part) => part is RaftLog or KvHistory or IKvStore;
+
     private void Reach(object? value, FieldInfo? owner)
     {
-        if (value is not (null or string) && !_isLeftOut(value) && _seen.Add(value))
+        if (value is not (null or string) && !IsData(value) && _seen.Add(value))
             _open.Push((value, owner));
     }
 
     private void Visit(object value, FieldInfo? owner)
     {
         var type = value.GetType();
-        if (IsOfProduct(type))
+        // The compiler wraps the items of a collection expression, which never grows.
+        if (value is IEnumerable constant && type.Name.StartsWith("<>z__", StringComparison.Ordinal))
+            Reach(constant.Cast<object?>().ToArray(), owner);
+        else if (IsOfProduct(type))
             ReachFields(value, null);
         else if (value is Delegate handlers)
             Count(handlers.GetInvocationList().Select(handler => handler.Target), owner!);
         else if (type.Name == typeof(PriorityQueue<,>).Name)
             Reach(type.GetProperty("UnorderedItems")!.GetValue(value), owner);
-        else if (value is IEnumerable items && !(type.GetElementType()?.IsValueType ?? false))
+        else if (value is object?[] table)
+            Array.ForEach(table, item => Reach(item, owner));
+        else if (value is IEnumerable items and not (Array or IEnumerable<byte>))
             Count(items.Cast<object?>(), owner!);
         else if (type is { IsValueType: true, IsGenericType: true })
             ReachFields(value, owner);
@@ -68,10 +103,8 @@ internal sealed class Census
 
     private void Count(IEnumerable<object?> items, FieldInfo owner)
     {
-        foreach (var item in items.OfType<object>())
-        {
-            _items[owner] = _items.GetValueOrDefault(owner) + 1;
-            Reach(item, owner);
-        }
+        var all = items.ToList();
+        _collections.Add((owner, all.Count));
+        all.ForEach(item => Reach(item, owner));
     }
 }

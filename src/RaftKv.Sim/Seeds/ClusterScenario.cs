@@ -13,9 +13,6 @@ namespace RaftKv.Sim.Seeds;
 internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimWorld, SimCluster>? watch = null)
     : Scenario<SeedConfiguration>
 {
-    /// <summary>One in this many seeds with plain Clerks hosts a class instead.</summary>
-    private const int SeedsPerClass = 16;
-
     public static ClusterScenario Instance { get; } = new();
 
     internal override string Name => tested?.Class.Name ?? "cluster";
@@ -41,9 +38,12 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         { Operator: not null } => "operator",
         { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",
-        { DrillsParts: true } => "parts",
         _ => "consensus",
     };
+
+    /// <summary>Seeds of each other focus may have the check for leaks.</summary>
+    internal override bool HasFocus(ScenarioSettings settings, string focus) =>
+        focus == "parts" ? ((SeedConfiguration)settings).ChecksLeaks : base.HasFocus(settings, focus);
 
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
@@ -65,20 +65,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             : network;
     }
 
-    protected override SeedConfiguration Draw(IDecisions choose)
-    {
-        var drawn = SeedKinds.Draw(choose);
-        while (tested is not null && FocusOf(drawn) != "consensus")
-            drawn = SeedKinds.Draw(choose);
-        var hostsClass = FocusOf(drawn) == "consensus"
-            && (tested is not null || choose.Choose("class", SeedsPerClass) == 0);
-        if (hostsClass)
-            drawn = drawn with { HostsClass = true };
-        // The checks of a class take a snapshot after each call, so its seeds would be the most expensive ones.
-        if (hostsClass && tested is null)
-            drawn = drawn with { Faults = drawn.Faults with { Duration = drawn.Faults.Duration / 2 } };
-        return tested is null ? CommonConditions.Draw(drawn, choose) : drawn;
-    }
+    protected override SeedConfiguration Draw(IDecisions choose) =>
+        tested is null ? SeedKinds.Draw(choose) : SeedKinds.DrawForClass(choose);
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
@@ -86,7 +74,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         {
             // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.
             if (settings.DrillsStore)
-                new StoreDrill(run.World, settings).Run();
+                run.Check("the store alone", new StoreDrill(run.World, settings).Run);
             if (run.World.Failure is not null)
                 return;
             var simulation = new Simulation(run, settings, tested);

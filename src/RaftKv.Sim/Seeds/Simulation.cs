@@ -42,8 +42,14 @@ internal sealed class Simulation
         _faults = new SeedFaults(run, _cluster, configuration, _workload);
         if (configuration.Operator is not null)
             _operator = new OperatorActs(new Site(_world, _cluster, configuration, _workload, _faults));
+        run.NoteCheck("Raft's invariants");
+        if (_workload is ClassWorkload)
+            run.NoteCheck("the replicated class");
+        if (configuration.Inspects)
+            run.NoteCheck("logs, status and metrics");
         if (configuration.ChecksState)
         {
+            run.NoteCheck("beliefs and bounds");
             ServerBeliefs.Watch(_world, _cluster, configuration.Inspects);
             _settling = new Settling(_world, _cluster, configuration);
         }
@@ -64,13 +70,12 @@ internal sealed class Simulation
     {
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
-            new DamageDrill(_world, machine, machine.Server).Run();
+            _run.Check("a damaged copy", new DamageDrill(_world, machine, machine.Server).Run);
         var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
             && !_configuration.ClusterFaults.ConnectsSlowly;
-        if (isPlain)
-            new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).Run();
-        if (_world.Failure is null)
-            new OrderlyStop(_world, _cluster, _configuration).Run();
+        if (isPlain && new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).TryRun())
+            _run.NoteCheck("latency without faults");
+        _run.Check("an orderly stop", new OrderlyStop(_world, _cluster, _configuration).Run);
     }
 
     public void Run()
@@ -82,7 +87,7 @@ internal sealed class Simulation
             new ScriptedActs(_world, _cluster, _configuration, _workload).Start(script);
         if (_operator is not null)
         {
-            _operator.Run();
+            _run.Check("the operator's procedures", _operator.Run);
         }
         else
         {
@@ -92,6 +97,7 @@ internal sealed class Simulation
         }
 
         _workload.Stop();
+        _run.NoteCheck("recovery");
         _settling?.RequireLeaders();
         var patience = Patience();
         if (!_world.RunUntil(() => _workload.IsDone, patience + _workload.LongestPause))
@@ -114,6 +120,8 @@ internal sealed class Simulation
             _operator?.RequireHealth();
         _workload.Judge();
         _settling?.RequireRest(_workload.ClerkHosts);
+        if (_configuration.ChecksLeaks)
+            _run.Check("leaks", () => Census.RequireNoLeak(_world, _cluster));
     }
 
     /// <summary>The time in which a repaired cluster must recover.</summary>

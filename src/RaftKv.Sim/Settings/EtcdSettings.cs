@@ -70,6 +70,9 @@ internal sealed record EtcdSettings
         var mix = EtcdMix.Draw(choose);
         var changesMembers = mix.Members > 0 && Often(choose, "etcd changes members")
             && cluster.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, LosesLinksForGood: false };
+        // All users are one value.
+        var hasShortValues = mix.Users == 0 && Often(choose, "short values");
+        var hasSpace = keys <= FewKeys && choose.Choose("etcd's history", 3) == 2;
         if (choose.Choose("harsh faults", 6) < 5)
             cluster = Milder(cluster, choose);
         var drawn = cluster with
@@ -87,6 +90,12 @@ internal sealed record EtcdSettings
                 ChangesMembers = changesMembers,
                 HasAllKeys = choose.Choose("all keys", 3) == 2,
                 EventMemoryBytes = Pick(choose, "event memory", 0, 0, 1, 1, 1_000),
+                HasPermissionGaps = Often(choose, "gaps"),
+                SendsBursts = true,
+                // A quota has room for short keys only.
+                HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
+                HashTime = cluster.ElectionTimeout / Pick(choose, "hash time", 4, 20),
+                HasDrills = !hasShortValues && choose.Choose("drills", 3) == 1,
             },
             Faults = cluster.Faults with { Duration = duration },
             // All clocks would skip the time of every lease and token.
@@ -112,16 +121,18 @@ internal sealed record EtcdSettings
                     MaxSessions = KvLimits.Default.MaxSessions,
                     // Each member has sessions, and renews them for as long as it runs.
                     SessionTimeout = TimeSpan.FromSeconds(Pick(choose, "session time-out", 600, 600, 600, 3)),
-                    // All users are one value.
-                    MaxValueBytes = mix.Users == 0 && Often(choose, "short values") ? 100 : 1 << 20,
+                    MaxValueBytes = hasShortValues ? 100 : 1 << 20,
                     MaxScanItems = Pick<int>(choose, "page", keys > FewKeys ? [30, 1000] : [1, 2, 5, 1000]),
                     MaxScanBytes = Pick(choose, "page bytes", 1 << 20, 1 << 20, keys > FewKeys ? 2000 : 20),
                 },
             },
         };
         if (keys <= FewKeys)
-            return SpaceSettings.Draw(
-                choose.Choose("theme", 7) switch { 0 => LongReads(drawn), 1 => LongWaits(drawn), _ => drawn }, choose);
+        {
+            drawn = choose.Choose("theme", 7) switch { 0 => LongReads(drawn), 1 => LongWaits(drawn), _ => drawn };
+            return hasSpace ? SpaceSettings.Draw(drawn, choose) : drawn;
+        }
+
         // Otherwise the snapshots of many keys, in tiny chunks, would be most of the run.
         return drawn with
         {
@@ -142,8 +153,8 @@ internal sealed record EtcdSettings
                 // With etcd's flags, the operator calls the members without a login.
                 Mix = drawn.Operator!.UsesEtcdFlags ? mix with { Users = 0 } : mix,
                 Window = Pick(choose, "window", 1, 3, 1000),
+                HasPermissionGaps = Often(choose, "gaps"),
             },
-            Operations = null,
             Workload = drawn.Workload with { ThinkTime = drawn.ElectionTimeout, ReadProbeEvery = default },
             Storage = drawn.Storage with { MaxHistoryBytes = 1 << 26 },
         };

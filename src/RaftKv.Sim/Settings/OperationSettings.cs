@@ -11,6 +11,7 @@ namespace RaftKv.Sim.Settings;
 internal sealed record OperationSettings
 {
     private const int ManyKeys = 2_100;
+    private const int KeysOfUsers = 13;
 
     public required int Keys { get; init; }
 
@@ -106,7 +107,7 @@ internal sealed record OperationSettings
         if (hasManyKeys)
             return WithManyKeys(drawn);
         if (others > 5 && Often(choose, "users"))
-            return WithUsers(drawn);
+            return WithUsers(drawn, choose);
         return others > 4 && drawn.Storage.Limits.MaxStoreBytes > 0 ? WithLittleMemory(drawn, choose) : drawn;
     }
 
@@ -217,13 +218,13 @@ internal sealed record OperationSettings
     };
 
     /// <summary>The users are one value, which needs room. The model's pages do not count it.</summary>
-    public static SeedConfiguration WithUsers(SeedConfiguration old) => old with
+    public static SeedConfiguration WithUsers(SeedConfiguration old, IDecisions choose) => old with
     {
-        Operations = old.Operations! with
+        Operations = DrawGaps(old.Operations!, choose) with
         {
             HasUsers = true,
-            Keys = 13,
-            Leases = Math.Max(3, old.Operations.Leases),
+            Keys = KeysOfUsers,
+            Leases = Math.Max(3, old.Operations!.Leases),
             ChangesMembers = false,
         },
         Workload = old.Workload with { Clerks = 3 },
@@ -234,6 +235,13 @@ internal sealed record OperationSettings
             Limits = KvLimits.Default with { SessionTimeout = old.Storage.Limits.SessionTimeout },
         },
     };
+
+    private static OperationSettings DrawGaps(OperationSettings old, IDecisions choose)
+    {
+        return choose.Choose("gaps", 3) > 0 ? old with { UnreadableKeys = TwoKeys(), UnwritableKeys = TwoKeys() } : old;
+
+        int TwoKeys() => (1 << choose.Choose("key", KeysOfUsers)) | (1 << choose.Choose("key", KeysOfUsers));
+    }
 
     /// <summary>Exceeds the default pages and nodes. Few operations and snapshots keep the run cheap.</summary>
     private static SeedConfiguration WithManyKeys(SeedConfiguration old) => old with

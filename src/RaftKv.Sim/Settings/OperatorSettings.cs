@@ -33,7 +33,15 @@ internal sealed record OperatorSettings
     public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
     {
         var shards = Pick(choose, "shards", 0, 0, 0, 0, 1, 2, 3);
+        var usesEtcdFlags = shards == 0 && choose.Choose("etcd's flags", 4) == 3;
+        // Neither etcd's clients nor users work with shards.
+        var hasEtcdClients = shards == 0 && choose.Choose("etcd's clients", 4) == 3;
+        var hasUsers = shards == 0 && !hasEtcdClients && !usesEtcdFlags && choose.Choose("users", 3) == 2;
+        var hasEveryOperation = hasUsers || (!hasEtcdClients && Often(choose, "every operation"));
         var newest = ProtocolVersions.Supported.Newest;
+        // The model of etcd describes no release before its rules.
+        var oldest = shards > 0 || hasEtcdClients || hasUsers ? ProtocolVersions.WithEtcdRules : 1;
+        var beginsOlder = !hasUsers && choose.Choose("old release", 3) == 2;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isFaultFree = Often(choose, "calm");
@@ -41,16 +49,18 @@ internal sealed record OperatorSettings
         {
             Operator = new OperatorSettings
             {
-                Acts = shards > 0 ? 4 : 6,
-                FirstProtocol = choose.Choose("old release", 4) < 3 ? newest
-                    : shards > 0 ? newest - 1 : 1 + choose.Choose("protocol", newest - 1),
+                UsesEtcdFlags = usesEtcdFlags,
+                ActsInUnrest = Often(choose, "unrest"),
+                Acts = shards > 0 || usesEtcdFlags ? 4 : 6,
+                FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
             },
-            Nodes = Pick(choose, "nodes", 3, 3, 3, 3, 3, 1),
+            // kubeadm begins with one member.
+            Nodes = usesEtcdFlags ? Pick(choose, "founders", 3, 3, 1) : Pick(choose, "nodes", 3, 3, 3, 3, 3, 1),
             Shards = shards,
             SideGroups = 0,
             ClusterFaults = isFaultFree ? new() : DrawFaults(electionTimeout, choose),
-            Operations = Often(choose, "every operation") ? DrawOperations(electionTimeout, choose) : null,
+            Operations = hasEveryOperation ? DrawOperations(electionTimeout, choose) : null,
             Faults = DrawFaults(cluster.Faults, isFaultFree, choose) with { TimeScale = electionTimeout },
             Workload = cluster.Workload with
             {
@@ -85,35 +95,10 @@ internal sealed record OperatorSettings
                 ValuesOnDisk = 0,
             },
         };
-        return shards == 0 && choose.Choose("etcd's flags", 4) == 3
-            ? drawn with
-            {
-                Operator = drawn.Operator with { UsesEtcdFlags = true, Acts = 4 },
-                // kubeadm begins with one member.
-                Nodes = Pick(choose, "founders", 3, 3, 1),
-            }
-            : drawn;
+        if (hasEtcdClients)
+            return EtcdSettings.DrawForOperator(drawn, choose);
+        return hasUsers ? OperationSettings.WithUsers(drawn, choose) : drawn;
     }
-
-    /// <summary>Gives some operators etcd's clients or users. Neither works with shards.</summary>
-    public static SeedConfiguration DrawClients(SeedConfiguration drawn, IDecisions choose)
-    {
-        if (drawn.Shards > 0 || drawn.Operator!.FirstProtocol < ProtocolVersions.Supported.Newest)
-            return drawn;
-        return choose.Choose("clients", 3) switch
-        {
-            0 => MayBeginOlder(EtcdSettings.DrawForOperator(drawn, choose), choose),
-            1 when !drawn.Operator.UsesEtcdFlags =>
-                OperationSettings.WithUsers(drawn with { Operations = DrawOperations(drawn.ElectionTimeout, choose) }),
-            _ => drawn,
-        };
-    }
-
-    /// <summary>Lets some clusters begin with the oldest release that the model of etcd describes.</summary>
-    private static SeedConfiguration MayBeginOlder(SeedConfiguration drawn, IDecisions choose) =>
-        Often(choose, "old release")
-            ? drawn with { Operator = drawn.Operator! with { FirstProtocol = ProtocolVersions.WithEtcdRules } }
-            : drawn;
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
     private static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()

@@ -10,6 +10,10 @@ namespace RaftKv.Sim.Settings;
 /// </summary>
 internal sealed partial record SeedConfiguration : ScenarioSettings
 {
+    /// <summary>The kind that has given the other settings their ranges; null: no sweep has drawn them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SeedKind? Kind { get; init; }
+
     public required int Nodes { get; init; }
 
     /// <summary>Other groups on the same servers; see <c>SideGroup</c>.</summary>
@@ -39,8 +43,9 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the run begins with requests to a store without a cluster.</summary>
     public bool DrillsStore { get; init; }
 
-    /// <summary>Whether the run ends with single parts of the product, each in surroundings of its own.</summary>
-    public bool DrillsParts { get; init; }
+    /// <summary>Whether the nodes at rest get a <see cref="Cluster.Census"/>.</summary>
+    [JsonPropertyName("drillsParts")]
+    public bool ChecksLeaks { get; init; }
 
     public required ClusterFaultSettings ClusterFaults { get; init; }
     public required WorkloadSettings Workload { get; init; }

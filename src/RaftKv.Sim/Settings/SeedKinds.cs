@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Settings.Swarm;
@@ -10,45 +11,50 @@ namespace RaftKv.Sim.Settings;
 /// </summary>
 internal static class SeedKinds
 {
-    /// <summary>Draws the configuration of a sweep's seed.</summary>
-    public static SeedConfiguration Draw(IDecisions choose)
+    /// <summary>The kinds that suit any state machine, each with its percentage of a sweep's seeds.</summary>
+    private static readonly (int Percent, Kind Kind)[] _plain =
+    [
+        (4, new(SeedKind.General, WithLongTurns)),
+        (8, new(SeedKind.Snapshots, (general, choose) => WithLongTurns(Snapshots(general, choose), choose))),
+        (5, new(SeedKind.ReadLeases, ReadLeases)),
+        (6, new(SeedKind.Members, Members)),
+        (6, new(SeedKind.Rivals, Rivals)),
+        (2, new(SeedKind.HeldReplies, (general, _) => Alone(general, nodes: 5).WithHeldReplies())),
+        (2, new(SeedKind.HangingDisk, HangingDisk)),
+        (1, new(SeedKind.Hours, (general, _) => Alone(general, nodes: 3).WithHours())),
+        (3, new(SeedKind.Refusals, Refusals)),
+        (2, new(SeedKind.SlowConnects, (general, _) => SlowConnects(general))),
+    ];
+
+    private static readonly (int Percent, Kind Kind)[] _all =
+    [
+        (21, new(SeedKind.Etcd, EtcdSettings.Draw)),
+        (25, new(SeedKind.Operations, OperationSettings.Draw)),
+        (15, new(SeedKind.Operator, OperatorSettings.Draw)),
+        .. _plain,
+    ];
+
+    /// <summary>Draws the settings of a sweep's seed.</summary>
+    public static SeedConfiguration Draw(IDecisions choose) =>
+        CommonConditions.Draw(Draw(Weighted(choose, "kind", _all), choose), choose);
+
+    /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
+    public static SeedConfiguration DrawForClass(IDecisions choose) =>
+        Draw(Weighted(choose, "kind", _plain), choose) with { HostsClass = true };
+
+    private static SeedConfiguration Draw(Kind kind, IDecisions choose)
     {
-        var drawn = SeedConfiguration.Draw(choose) with { GivesUpSoon = choose.Choose("gives up soon", 5) > 0 };
-        drawn = choose.Choose("kind", 100) switch
+        var general = SeedConfiguration.Draw(choose) with
         {
-            < 20 => EtcdSettings.Draw(drawn, choose),
-            < 44 => OperationSettings.Draw(drawn, choose),
-            < 48 => Parts(drawn),
-            < 63 => OperatorSettings.Draw(drawn, choose),
-            < 71 => WithLongTurns(Snapshots(Short(drawn), choose), choose),
-            < 76 => ReadLeases(Short(drawn), choose),
-            < 81 => Members(Short(drawn), choose),
-            < 87 => Rivals(Short(drawn), choose),
-            < 89 => Alone(Short(drawn), nodes: 5).WithHeldReplies(),
-            < 91 => HangingDisk(Short(drawn), choose),
-            < 92 => Alone(Short(drawn), nodes: 3).WithHours() with { GivesUpSoon = false },
-            < 95 => Refusals(Short(drawn), choose),
-            < 98 => WithLongTurns(Short(drawn), choose),
-            _ => Short(drawn) with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } },
+            Kind = kind.Name,
+            GivesUpSoon = kind.Name != SeedKind.Hours && choose.Choose("gives up soon", 5) > 0,
+            Sizes = SmallSizes.Draw(Sizes.Default, choose),
         };
-        drawn = drawn with
-        {
-            Sizes = SmallSizes.Draw(drawn.Sizes, choose),
-            ClusterFaults = drawn.ClusterFaults with
-            {
-                StrangerEvery = choose.Choose("strangers", 8) == 7 ? drawn.Faults.Duration / 20 : default,
-            },
-        };
-        return drawn.Operator is null ? drawn : OperatorSettings.DrawClients(drawn, choose);
+        return kind.Narrow(Short(general), choose);
     }
 
-    /// <summary>The drills take the time of a usual seed, so the cluster before them runs briefly.</summary>
-    private static SeedConfiguration Parts(SeedConfiguration drawn) => Alone(drawn, nodes: 3) with
-    {
-        DrillsParts = true,
-        Faults = drawn.Faults with { Duration = drawn.ElectionTimeout * 4 },
-        Workload = drawn.Workload with { Clerks = 1 },
-    };
+    private static SeedConfiguration SlowConnects(SeedConfiguration drawn) =>
+        drawn with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } };
 
     /// <summary>One hang, and the time to check that the cluster goes on.</summary>
     private static SeedConfiguration HangingDisk(SeedConfiguration drawn, IDecisions choose)
@@ -211,4 +217,8 @@ internal static class SeedKinds
             Raft = drawn.Raft with { MaxAppendBytes = 1, MaxInflightAppends = 1 },
             Workload = drawn.Workload with { ReadProbeEvery = drawn.ElectionTimeout / 4 },
         };
+
+    /// <param name="Name">The name.</param>
+    /// <param name="Narrow">Replaces those of the general settings for which this kind has ranges of its own.</param>
+    private sealed record Kind(SeedKind Name, Func<SeedConfiguration, IDecisions, SeedConfiguration> Narrow);
 }

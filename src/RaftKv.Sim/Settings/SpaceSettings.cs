@@ -28,11 +28,9 @@ internal sealed record SpaceSettings
     /// <summary>The servers that keep the default options of history and have no quota: bit n for server n.</summary>
     public int UnlikeServers { get; init; }
 
-    /// <summary>Adds these settings to every third seed.</summary>
+    /// <summary>Adds these settings to a seed with clients of the etcd API.</summary>
     public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
     {
-        if (choose.Choose("etcd's history", 3) < 2)
-            return drawn;
         var mode = choose.Choose("automatic compaction", 3);
         var space = new SpaceSettings
         {

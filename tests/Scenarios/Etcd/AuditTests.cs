@@ -77,6 +77,21 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
+    public void A_new_member_a_new_address_and_a_disarmed_alarm_are_logged()
+    {
+        Assert.Null(Ask("root", new MemberAddRequest { PeerURLs = { "http://absent:1" }, IsLearner = true }));
+        var added = _services[0].Identity.Of(new(_services.Count + 1));
+        Assert.Null(Ask("root", new MemberUpdateRequest { ID = added, PeerURLs = { "http://elsewhere:1" } }));
+        Assert.Null(Ask("root", new AlarmRequest { Action = AlarmAction.Deactivate, Alarm = AlarmType.Nospace }));
+
+        Assert.Collection(
+            _log.Lines.Where(line => line.StartsWith("host:1", StringComparison.Ordinal)),
+            line => Assert.Matches("Adding .*at absent.*: Ok", line),
+            line => Assert.Matches("to elsewhere.*: Ok", line),
+            line => Assert.Matches("Disarming .*: Ok", line));
+    }
+
+    [Fact]
     public void A_refused_change_of_the_users_is_logged_with_its_names_and_keys_but_without_passwords()
     {
         Ask("root", new AuthUserAddRequest { Name = "root", Password = "secret" });

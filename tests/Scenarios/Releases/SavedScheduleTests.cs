@@ -7,7 +7,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Releases;
 
-/// <summary>The schedules that release fdd79b6 saved, one for each focus. Nothing may rewrite these files.</summary>
+/// <summary>The schedules that releases saved, one for each focus. Nothing may rewrite these files.</summary>
 public sealed class SavedScheduleTests
 {
     public static TheoryData<string> Focuses => ["consensus", "etcd", "operations", "operator"];
@@ -37,6 +37,19 @@ public sealed class SavedScheduleTests
         var schedule = ScheduleFile.Read(PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
 
         AssertKept(saved, JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleFile.Json));
+    }
+
+    [Fact]
+    public void A_schedule_with_the_focus_parts_runs_its_cluster_and_the_check_for_leaks()
+    {
+        var schedule = ScheduleFile.Read(PathOf("../e9dd8e5/parts.json"), ClusterScenario.Instance).Schedule;
+
+        var result = (schedule with { Until = null }).Run();
+
+        Assert.Null(result.Violation);
+        Assert.True(ClusterScenario.Instance.HasFocus(schedule.Settings, "parts"));
+        Assert.NotEqual(0, result.Operations);
+        Assert.Contains("leaks", result.Checks, StringComparison.Ordinal);
     }
 
     internal static string PathOf(string file) =>

@@ -43,6 +43,7 @@ internal sealed class ClerkWorkload : IWorkload
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
         }
 
+        run.NoteCheck(_users is null ? "Clerks against the oracle" : "Clerks and permissions against the oracle");
         // The checker knows only the plain mix, and no requests that span shards.
         var hasHistory = configuration.Operations is null;
         var own = AddStore(cluster.Current.Groups, hasHistory && configuration.Shards == 0);
@@ -157,6 +158,8 @@ internal sealed class ClerkWorkload : IWorkload
 
     public void Judge()
     {
+        if (_histories.Count > 0)
+            _run.NoteCheck("linearizability");
         foreach (var mix in _mixes.Values)
             mix.Store.Judge();
         if (!Store.IsSharded && _cluster.Leader(_world.Choose) is { } leader && _cluster.Unsettled() is null)

@@ -96,9 +96,9 @@ internal sealed class EtcdWorkload : IWorkload
         if (_world.Failure is not null || JudgeHistory() is null)
             return;
         if (_notes.Settings.HasDrills)
-            Drill();
+            _run.Check("permissions and streams", Drill);
         if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
-            new MoveCheck(_run, snapshot).Run();
+            _run.Check("the import of an etcd snapshot", new MoveCheck(_run, snapshot).Run);
     }
 
     /// <summary>Judges the calls so far, because a restore is about to undo some of them.</summary>
@@ -144,6 +144,7 @@ internal sealed class EtcdWorkload : IWorkload
     /// <returns>The end of an order that explains the calls since the last restore; null if there is none.</returns>
     private Instant? JudgeHistory()
     {
+        _run.NoteCheck("the etcd API against the oracle");
         var calls = _notes.Calls.FindAll(call => call.CalledTicks > _notes.Members.ReplacedTicks);
         var judgement = AlarmCheck.Run(calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
             [.. AlarmCheck.WithoutRefusals(calls)], _witness.Changes, _notes.Configuration,

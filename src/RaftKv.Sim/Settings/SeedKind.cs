@@ -1,0 +1,21 @@
+namespace RaftKv.Sim.Settings;
+
+/// <summary>What a seed stresses. It is the first thing that a seed draws. Schedule files store these names.</summary>
+internal enum SeedKind
+{
+    Etcd,
+    Operations,
+    Operator,
+
+    // The other kinds have Clerks with the plain mix, or a replicated class.
+    General,
+    Snapshots,
+    ReadLeases,
+    Members,
+    Rivals,
+    HeldReplies,
+    HangingDisk,
+    Hours,
+    Refusals,
+    SlowConnects,
+}
