@@ -6,6 +6,7 @@ namespace RaftKv.Hosting.Disk;
 /// <summary>
 /// The places of a node's files. They share the data directory, unless that records a directory of the log. Both then
 /// have the same random mark, so that a node never takes a missing volume or another node's log for its own.
+/// <see cref="LogStage"/> tells its own log from earlier copies.
 /// </summary>
 /// <param name="Data">The data directory.</param>
 /// <param name="Log">The directory of the log.</param>
@@ -17,6 +18,12 @@ internal sealed record DataPaths(string Data, string Log)
     /// <summary>The file in the directory of the log with the mark.</summary>
     public const string MarkName = "owner";
 
+    /// <summary>Matches the names of the log's segments.</summary>
+    public const string SegmentPattern = "wal-*.log";
+
+    /// <summary>The stage of a recorded log, after <see cref="Open"/>.</summary>
+    public LogStage? Stage { get; private init; }
+
     /// <summary>Whether the log has a directory of its own.</summary>
     public bool IsSplit => Log != Data;
 
@@ -24,33 +31,28 @@ internal sealed record DataPaths(string Data, string Log)
     public static DataPaths Read(string directory) => new(directory, ReadRecord(directory)?.Log ?? directory);
 
     /// <summary>Reads a data directory's record.</summary>
-    /// <exception cref="IOException">The directory of the log is missing, empty or another node's.</exception>
+    /// <exception cref="IOException">The directory of the log is missing, outdated or another node's.</exception>
     public static DataPaths Open(string directory)
     {
         if (ReadRecord(directory) is not var (mark, log))
             return new DataPaths(directory, directory);
         RequireOwn(directory, log, mark);
-        return new DataPaths(directory, log);
+        return new DataPaths(directory, log) { Stage = new LogStage(FullPath(directory), log) };
     }
 
     /// <summary>Gives a node without data a directory for its log, or notes that the log was moved there.</summary>
     /// <exception cref="IOException">The node's log is elsewhere, or the directory has another log.</exception>
     public static void Assign(string directory, string log)
     {
-        directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-        log = Path.TrimEndingDirectorySeparator(Path.GetFullPath(log));
+        directory = FullPath(directory);
+        log = FullPath(log);
         try
         {
             var record = ReadRecord(directory);
-            if (log == (record?.Log ?? directory))
-                return;
-            if (record is not null)
-                RequireOwn(directory, log, record.Value.Mark);
-            var mark = record?.Mark ?? Claim(directory, log);
-            // A log inside the data directory moves with it.
-            var isInside = log.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
-            var stored = isInside ? Path.GetRelativePath(directory, log) : log;
-            PrivateFiles.Replace(Path.Combine(directory, RecordName), $"{mark}\n{stored}");
+            if (record is var (mark, former))
+                Follow(directory, log, mark, former);
+            else if (log != directory)
+                WriteRecord(directory, log, Claim(directory, log));
         }
         catch (UnauthorizedAccessException denied)
         {
@@ -59,7 +61,7 @@ internal sealed record DataPaths(string Data, string Log)
     }
 
     /// <summary>Whether a directory has segments of a log.</summary>
-    public static bool HasSegments(string directory) => Has(directory, "wal-*.log");
+    public static bool HasSegments(string directory) => Has(directory, SegmentPattern);
 
     /// <summary>The path of a file.</summary>
     public string Of(string name) => Path.Combine(BelongsToLog(name) ? Log : Data, name);
@@ -70,7 +72,7 @@ internal sealed record DataPaths(string Data, string Log)
         var names = Names(Data);
         if (IsSplit)
         {
-            var ofData = names.Where(name => !BelongsToLog(name) && name != RecordName);
+            var ofData = names.Where(name => !BelongsToLog(name) && name is not (RecordName or LogStage.NameInData));
             names = ofData.Concat(Names(Log).Where(BelongsToLog));
         }
 
@@ -105,16 +107,44 @@ internal sealed record DataPaths(string Data, string Log)
             : throw new IOException($"{record} is damaged. It must have a mark, and then the directory of the log.");
     }
 
+    private static void WriteRecord(string directory, string log, string mark)
+    {
+        // A log inside the data directory moves with it.
+        var isInside = log.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+        var stored = isInside ? Path.GetRelativePath(directory, log) : log;
+        PrivateFiles.Replace(Path.Combine(directory, RecordName), $"{mark}\n{stored}");
+    }
+
+    private static string FullPath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+
+    private static bool HasMark(string log, string mark) =>
+        Has(log, MarkName) && File.ReadAllText(Path.Combine(log, MarkName)) == mark;
+
+    /// <summary>Notes a move of either directory. The former place stays valid until the node writes.</summary>
+    private static void Follow(string directory, string log, string mark, string former)
+    {
+        var stage = new LogStage(directory, log);
+        if (log == former && stage.OtherUser is null)
+            return;
+        RequireOwn(directory, log, mark);
+        using var dataLock = FileDisk.Lock(directory);
+        using var logLock = log == directory ? null : FileDisk.Lock(log);
+        if (log != former && HasMark(former, mark) && new LogStage(directory, former).Fits)
+            DirectoryCopies.RequireWholeLog(log, former);
+        stage.TakeOver();
+        WriteRecord(directory, log, mark);
+    }
+
     private static void RequireOwn(string directory, string log, string mark)
     {
-        var markFile = Path.Combine(log, MarkName);
         var hasRun = Has(directory, LayoutFile.Name) && !Has(directory, NewStorage.Marker);
-        if (!File.Exists(markFile) || (hasRun && !HasSegments(log)))
+        if (!Has(log, MarkName) || (hasRun && !HasSegments(log)))
             throw new MissingStorageException(
                 $"--wal-dir {log} is missing or empty, but the node in {directory} has a log. Is the path right, and "
                 + "the volume mounted? If the log is lost, remove the member from the cluster and add it again.");
-        if (File.ReadAllText(markFile) != mark)
+        if (!HasMark(log, mark))
             throw new ForeignStorageException("--wal-dir", $"{log} has the log of another node than {directory}.");
+        new LogStage(directory, log).RequireFit();
     }
 
     /// <returns>The new mark.</returns>
@@ -132,6 +162,7 @@ internal sealed record DataPaths(string Data, string Log)
                 + "--data-dir right, and the volume mounted? For a new or restored member, give another directory.");
         PrivateFiles.CreateDirectory(directory);
         using var held = FileDisk.Lock(log);
+        new LogStage(directory, log).Clear();
         var mark = RandomNumberGenerator.GetHexString(32);
         PrivateFiles.Replace(Path.Combine(log, MarkName), mark);
         return mark;

@@ -18,6 +18,7 @@ internal sealed class FileDisk : IDisk, IDisposable
     private readonly FileStream? _logLock;
     private readonly DiskThread _thread;
     private int _scratchFiles;
+    private bool _hasWritten;
 
     /// <summary>Locks a directory, and that of its log. Creates it if it is absent.</summary>
     /// <exception cref="IOException">The directory cannot be used, or another process uses it.</exception>
@@ -29,9 +30,11 @@ internal sealed class FileDisk : IDisk, IDisposable
         {
             _paths = DataPaths.Open(directory);
             _logLock = _paths.IsSplit ? Lock(_paths.Log) : null;
+            DirectoryCopies.RequireSoleUser(_paths);
         }
         catch
         {
+            _logLock?.Dispose();
             _lock.Dispose();
             throw;
         }
@@ -77,7 +80,7 @@ internal sealed class FileDisk : IDisk, IDisposable
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         FileDiskFile? file = null;
-        await _thread.RunAsync(() => file = new FileDiskFile(_thread, PathOf(name)));
+        await _thread.RunAsync(() => file = new FileDiskFile(_thread, PathOf(name), BeforeWrite));
         return file!;
     }
 
@@ -99,8 +102,33 @@ internal sealed class FileDisk : IDisk, IDisposable
     public void Dispose()
     {
         _thread.Dispose();
+        EndStage();
         _logLock?.Dispose();
         _lock.Dispose();
+    }
+
+    /// <summary>A start that fails before it writes, as with half a copy of the log, outdates no other copy.</summary>
+    private void BeforeWrite()
+    {
+        if (!_hasWritten)
+            _paths.Stage?.Advance();
+        _hasWritten = true;
+    }
+
+    /// <summary>Outdates the copies that were made during this run.</summary>
+    private void EndStage()
+    {
+        try
+        {
+            if (_hasWritten && _paths.Stage is { Fits: true } stage)
+                stage.Advance();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The directories still fit each other, as after a crash.
+        }
+
+        _hasWritten = false;
     }
 
     private string PathOf(string name) =>

@@ -13,12 +13,14 @@ internal sealed class FileDiskFile : IDiskFile
     private readonly DiskThread _thread;
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
+    private readonly Action _beforeWrite;
     private long _unflushedBytes;
     private Exception? _writeFailure;
 
-    public FileDiskFile(DiskThread thread, string path)
+    public FileDiskFile(DiskThread thread, string path, Action beforeWrite)
     {
         _thread = thread;
+        _beforeWrite = beforeWrite;
         // Windows renames or deletes an open file only if its handle allows that.
         _file = PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete);
         _handle = _file.SafeFileHandle;
@@ -97,6 +99,7 @@ internal sealed class FileDiskFile : IDiskFile
     {
         try
         {
+            _beforeWrite();
             write();
         }
 #pragma warning disable CA1031 // The next flush reports the exception.

@@ -15,6 +15,9 @@ internal static partial class PrivateFiles
 
     private static uint? _inheritedMask;
 
+    /// <summary>What the user's umask allows; <see langword="null"/> if this process has not replaced it.</summary>
+    public static UnixFileMode? InheritedMode => (UnixFileMode?)(0b111_111_111 & ~_inheritedMask);
+
     /// <summary>
     /// Makes every new file of this process private, including logs and histories that libraries write.
     /// </summary>

@@ -23,7 +23,10 @@ internal static class DataDirectory
 
     /// <summary>File systems put these into a new volume, and a failed start leaves the lock.</summary>
     private static readonly string[] _noData =
-        ["lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName, DataPaths.RecordName];
+    [
+        "lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName, DataPaths.RecordName,
+        LogStage.NameInData, DataPaths.RecordName + TemporaryFiles.Suffix, LogStage.NameInData + TemporaryFiles.Suffix,
+    ];
 
     /// <summary>Whether an existing directory has neither data nor files of anybody else.</summary>
     public static bool IsEmpty(string path)

@@ -18,11 +18,15 @@ internal sealed class StoppedNode : IDisposable
     private readonly List<DirectoryInfo> _copies = [];
 
     /// <summary>Locks the node's directory.</summary>
+    /// <param name="options">The node's options.</param>
+    /// <param name="log">The new place of a separate log; <see langword="null"/>: the recorded one.</param>
     /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
     /// <exception cref="IOException">The node is running, or its directory cannot be used.</exception>
-    public StoppedNode(NodeOptions options)
+    public StoppedNode(NodeOptions options, string? log = null)
     {
         RequireData(nameof(NodeOptions.DataDirectory), options.DataDirectory);
+        if (!string.IsNullOrEmpty(log))
+            DataPaths.Assign(options.DataDirectory, log);
         (_options, _machine) = (options, new LocalMachine($"node{options.Id}", options.DataDirectory));
     }
 

@@ -29,7 +29,7 @@ public sealed class LogDirectoryTests : IDisposable
         Directory.Move(Log, _directory.File("moved"));
         DataPaths.Assign(Data, _directory.File("moved"));
         var paths = DataPaths.Open(Data);
-        Assert.Equal(["layout", Segment], paths.List());
+        Assert.Equal(["layout", FileDisk.LockFileName, Segment], paths.List());
         Assert.Equal(Path.Combine(_directory.File("moved"), Segment), paths.Of(Segment));
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
@@ -35,15 +36,20 @@ internal static class RecoverCommand
         {
             Description = "Go on although no survivor has some shards. They are empty in the new cluster.",
         };
+        var log = new Option<string?>("--wal-dir")
+        {
+            Description = "For `raftkv etcd`: the directory of the log, if you have copied or moved it.",
+            HelpName = "DIRECTORY",
+        };
         var bump = SnapshotCommand.RevisionBump();
         var command = new Command(
             "recover", "Make a new cluster from one node's data after a majority is lost for good.");
         var flags = new NodeFlags();
-        flags.AddTo(command, consent, from, withoutShards, bump);
+        flags.AddTo(command, consent, from, withoutShards, log, bump);
         command.SetAction(async (parsed, _) =>
         {
             var (options, output) = (flags.Load(parsed), parsed.InvocationConfiguration.Output);
-            using var node = new StoppedNode(options);
+            using var node = new StoppedNode(options, parsed.GetValue(log));
             foreach (var directory in parsed.GetValue(from) ?? [])
                 node.AddSurvivor(directory);
             var (advice, agrees) = ("", parsed.GetValue(consent));
@@ -57,12 +63,20 @@ internal static class RecoverCommand
                     throw new UsageException(
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
                         + "--from, or give --accept-missing-shards.");
-                advice = agrees ? NextSteps(options, found) : $"{HowToChoose(found)}{Environment.NewLine}{LastResort}";
+                advice = agrees ? NextSteps(options, found) : string.Join(Environment.NewLine, Advice(options, found));
             });
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
             return ExitCode.Good;
         });
         return command;
+    }
+
+    private static IEnumerable<string> Advice(NodeOptions options, StoreRecovery found)
+    {
+        yield return HowToChoose(found);
+        if (DataPaths.Read(options.DataDirectory) is { IsSplit: true } paths)
+            yield return $"This node's log is in {paths.Log}. Copy that, too: the two work only together.";
+        yield return LastResort;
     }
 
     private static string HowToChoose(StoreRecovery found) => found.Shards > 0
