@@ -86,7 +86,10 @@ public readonly record struct Input
     public NodeId Target { get; private init; }
 
     /// <summary>The changes, for <see cref="InputKind.ChangeMembership"/>. They are made together.</summary>
-    public IReadOnlyList<MemberChange>? Changes => _rest as IReadOnlyList<MemberChange>;
+    public IReadOnlyList<MemberChange>? Changes => (_rest as ChangeRequest)?.Changes;
+
+    /// <summary>The members without a connection, for <see cref="InputKind.ChangeMembership"/>.</summary>
+    internal NodeId[] Disconnected => (_rest as ChangeRequest)?.Disconnected ?? [];
 
     /// <summary>
     /// Whether to make the change even if no majority of its voters responds, for
@@ -149,7 +152,12 @@ public readonly record struct Input
     /// <summary>A change of membership. Its result is like that of a proposal.</summary>
     public static Input ChangeMembership(
         long proposalNumber, IReadOnlyList<MemberChange> changes, bool force = false) =>
-        new(InputKind.ChangeMembership, proposalNumber, force, changes);
+        ChangeMembership(proposalNumber, changes, force, disconnected: []);
+
+    /// <summary>A change of membership, for which members without a connection do not count as alive.</summary>
+    internal static Input ChangeMembership(
+        long proposalNumber, IReadOnlyList<MemberChange> changes, bool force, NodeId[] disconnected) =>
+        new(InputKind.ChangeMembership, proposalNumber, force, new ChangeRequest(changes, disconnected));
 
     /// <summary>A leadership transfer. The result repeats the number.</summary>
     public static Input Transfer(long proposalNumber, NodeId target) =>
@@ -187,6 +195,8 @@ public readonly record struct Input
     /// <summary>The piece in <paramref name="message"/> was stored, or was not the expected one.</summary>
     public static Input SnapshotStored(in Message message, long nextOffset, bool complete) =>
         new(InputKind.SnapshotStored, nextOffset, complete) { Message = message };
+
+    private sealed record ChangeRequest(IReadOnlyList<MemberChange> Changes, NodeId[] Disconnected);
 
     private sealed record PieceRead(SnapshotRead Request, InstallSnapshot Chunk);
 }

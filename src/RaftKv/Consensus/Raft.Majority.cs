@@ -7,16 +7,17 @@ namespace RaftKv.Consensus;
 public sealed partial class Raft
 {
     /// <summary>Checks that the voters that respond now are a majority before and after the change.</summary>
-    private (ProposalStatus Status, string? Reason) RequireMajorities(Configuration next)
+    private (ProposalStatus Status, string? Reason) RequireMajorities(Configuration next, NodeId[] disconnected)
     {
         // A joint configuration needs a majority of both the new and the current configuration.
         var after = ConfigurationChange.End(next);
         foreach (var (half, name) in ((Configuration, string)[])[(after, "new"), (Configuration, "current")])
         {
-            NodeId[] silent = [.. half.Voters.Where(voter => WhyAbsent(half, voter) is not null)];
+            NodeId[] silent = [.. half.Voters.Where(voter => WhyAbsent(half, voter, disconnected) is not null)];
             if (half.Reached(voter => silent.Contains(voter) ? 0 : 1) == 1)
                 continue;
-            var reasons = string.Join(" and ", silent.Select(voter => $"{voter.Name} {WhyAbsent(half, voter)}"));
+            var reasons = string.Join(
+                " and ", silent.Select(voter => $"{voter.Name} {WhyAbsent(half, voter, disconnected)}"));
             var them = silent.Length == 1 ? "it" : "them";
             // Soon after an election, a voter may not have had time to respond. Then the change must wait and is not
             // refused.
@@ -28,7 +29,7 @@ public sealed partial class Raft
     }
 
     /// <summary>Why a voter does not count as responsive; <see langword="null"/> if it does.</summary>
-    private string? WhyAbsent(Configuration half, NodeId voter)
+    private string? WhyAbsent(Configuration half, NodeId voter, NodeId[] disconnected)
     {
         // The leader's own new address may be wrong, too: then no other voter can reach it.
         if (voter == Id)
@@ -42,9 +43,10 @@ public sealed partial class Raft
         if (half.Find(voter)?.Address != Configuration.Find(voter)?.Address)
             return "has not answered at its new address";
         var silence = SilenceOf(follower);
-        return follower.Round > 0 && silence < _options.ElectionTimeout
-            ? null
-            : $"has not answered for {Seconds(silence)}";
+        if (follower.Round == 0 || silence >= _options.ElectionTimeout)
+            return $"has not answered for {Seconds(silence)}";
+        // A crash closes the connection long before the silence is noticed.
+        return disconnected.Contains(voter) ? "is not connected" : null;
     }
 
     private bool IsAwaited(NodeId voter) =>

@@ -17,7 +17,7 @@ public sealed partial class Raft
     /// </summary>
     private bool CanCampaign => _configurations.IsVoter(Id, CommitIndex);
 
-    private void OnChangeMembership(long number, IReadOnlyList<MemberChange> changes, bool force)
+    private void OnChangeMembership(long number, IReadOnlyList<MemberChange> changes, bool force, NodeId[] disconnected)
     {
         if (Role != Role.Leader)
         {
@@ -25,7 +25,7 @@ public sealed partial class Raft
             return;
         }
 
-        var (status, reason) = CheckChange(changes, force, out var next);
+        var (status, reason) = CheckChange(changes, force, disconnected, out var next);
         if (status == ProposalStatus.Appended)
             Append(EntryKind.Configuration, ConfigurationCodec.Encode(next));
         var index = status == ProposalStatus.Appended ? Log.LastIndex : LogIndex.Zero;
@@ -33,16 +33,16 @@ public sealed partial class Raft
     }
 
     private (ProposalStatus Status, string? Reason) CheckChange(
-        IReadOnlyList<MemberChange> changes, bool force, out Configuration next)
+        IReadOnlyList<MemberChange> changes, bool force, NodeId[] disconnected, out Configuration next)
     {
         next = Configuration;
         if (ReasonToWait() is { } wait)
             return (ProposalStatus.Busy, wait);
         if (ConfigurationChange.Begin(Configuration, changes, out next) is { } objection)
             return (ProposalStatus.Refused, objection);
-        if (LearnerBehind(next) is { } learner)
+        if (LearnerBehind(next, disconnected) is { } learner)
             return learner;
-        return force ? (ProposalStatus.Appended, null) : RequireMajorities(next);
+        return force ? (ProposalStatus.Appended, null) : RequireMajorities(next, disconnected);
     }
 
     private string? ReasonToWait()
@@ -58,15 +58,18 @@ public sealed partial class Raft
             : null;
     }
 
-    private (ProposalStatus Status, string Reason)? LearnerBehind(Configuration next)
+    private (ProposalStatus Status, string Reason)? LearnerBehind(Configuration next, NodeId[] disconnected)
     {
         foreach (var (id, _, role) in next.Members)
         {
-            if (role != MemberRole.IncomingVoter || Follower(id) is not { } learner
-                || learner.HasCaughtUp(_now, _options.ElectionTimeout.Ticks))
+            if (role != MemberRole.IncomingVoter || Follower(id) is not { } learner)
+                continue;
+            var hasCaughtUp = learner.HasCaughtUp(_now, _options.ElectionTimeout.Ticks);
+            if (hasCaughtUp && !disconnected.Contains(id))
                 continue;
             return SilenceOfLostLearner(id) is { } silence
                 ? (ProposalStatus.Refused, $"{id.Name} has not answered for {Seconds(silence)}")
+                : hasCaughtUp ? (ProposalStatus.Busy, $"{id.Name} is not connected")
                 : (ProposalStatus.Busy, $"{id.Name} has not caught up with the log yet");
         }
 

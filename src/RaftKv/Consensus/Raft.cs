@@ -170,7 +170,7 @@ public sealed partial class Raft
                 OnPropose(input.ProposalNumber, input.Command);
                 break;
             case InputKind.ChangeMembership:
-                OnChangeMembership(input.ProposalNumber, input.Changes!, input.Force);
+                OnChangeMembership(input.ProposalNumber, input.Changes!, input.Force, input.Disconnected);
                 break;
             case InputKind.Transfer:
                 OnTransfer(input.ProposalNumber, input.Target);

@@ -11,6 +11,12 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class LeaderChores : IDisposable
 {
+    /// <summary>The least time between two commands that only record the time.</summary>
+    private const long LeastCheckpointMs = 1_000;
+
+    /// <summary>The time in the log lags by at most this part of a lease's remaining time.</summary>
+    private const long CheckpointsInLease = 10;
+
     /// <summary>A lease may last longer than a timer can wait.</summary>
     private static readonly TimeSpan _longestSleep = TimeSpan.FromHours(1);
 
@@ -89,7 +95,7 @@ internal sealed class LeaderChores : IDisposable
             // No event says that a member has been upgraded.
             if (!machine.HasHistory)
                 return TimeSpan.Zero;
-            var leaseMs = Math.Min(machine.NextLeaseDueMs - _server.TimeMs, _longestSleep.TotalMilliseconds);
+            var leaseMs = Math.Min(NextLeaseCommandMs() - _server.TimeMs, _longestSleep.TotalMilliseconds);
             next = Sooner(next, TimeSpan.FromMilliseconds(leaseMs + 1));
             next = Sooner(next, _comparison.UntilNextLook);
         }
@@ -97,6 +103,20 @@ internal sealed class LeaderChores : IDisposable
         return Sooner(next, _longestSleep);
 
         static TimeSpan Sooner(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    }
+
+    /// <summary>
+    /// When the leases next need a command: to end one, or to record the time. A new leader goes on from the time in
+    /// the log, so it would add all the time since the last command to each lease.
+    /// </summary>
+    private long NextLeaseCommandMs()
+    {
+        var dueMs = _server.StateMachine.NextLeaseDueMs;
+        if (dueMs == long.MaxValue)
+            return dueMs;
+        var recordedMs = _server.StateMachine.TimeMs;
+        var intervalMs = Math.Max(LeastCheckpointMs, (dueMs - recordedMs) / CheckpointsInLease);
+        return Math.Min(dueMs, recordedMs + intervalMs);
     }
 
     private void DoNext()
@@ -108,7 +128,7 @@ internal sealed class LeaderChores : IDisposable
         var now = _server.TimeMs;
         if (!machine.HasHistory)
             BeginHistory();
-        else if (machine.NextLeaseDueMs < now)
+        else if (NextLeaseCommandMs() < now)
             Propose(KvRequest.ExpireLeases);
         else if (_retention.Due is > 0 and var revision)
             Propose(KvRequest.Compact(revision));

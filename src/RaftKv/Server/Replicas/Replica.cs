@@ -235,7 +235,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return Stopped<Configuration>();
         var number = _pending.Register(out var pending);
         Moments.Reach(Moment.MembersChange);
-        _inbox.Add(Input.ChangeMembership(number, changes, force));
+        var disconnected = _raft.Followers.Select(each => each.Id).Where(id => Notices.WhyUnreachable(id) is not null);
+        _inbox.Add(Input.ChangeMembership(number, changes, force, [.. disconnected]));
         var outcome = await pending;
         var configuration = outcome.Status == ProposalStatus.Applied ? _raft.Configuration : null;
         return new ProposalOutcome<Configuration>(outcome.Status, configuration, outcome.Leader, outcome.Reason);
