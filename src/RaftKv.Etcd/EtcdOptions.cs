@@ -71,6 +71,9 @@ public sealed record EtcdOptions
     /// <summary>Further end points, which serve only the pages.</summary>
     internal IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> MetricsListeners { get; init; } = [];
 
+    /// <summary>The permissions of Unix sockets; <see langword="null"/>: by the umask of the process.</summary>
+    internal UnixFileMode? SocketMode { get; init; }
+
     /// <summary>See <see cref="EtcdLimits.HasEtcdFlags"/>.</summary>
     internal bool HasEtcdFlags { get; init; }
 

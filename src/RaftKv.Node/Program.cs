@@ -11,6 +11,9 @@ if (args is ["bench", ..])
 // It applies to the whole process, so the program sets it and not the library.
 Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
+// Otherwise Kestrel resets a connection that the client closes in order while a stream, such as a watch, is open.
+AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.FinOnError", true);
+
 PrivateFiles.ForWholeProcess();
 using var traces = TraceExport.Start(Console.Error);
 return await NodeCommandLine.RunAsync(args, Console.Out, Console.Error);

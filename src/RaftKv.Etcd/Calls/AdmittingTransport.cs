@@ -13,7 +13,9 @@ namespace RaftKv.Etcd.Calls;
 /// accepted, so a burst of them cannot use up the file handles.
 /// </summary>
 /// <param name="admit">Gets each new connection. It may close this one or another.</param>
-internal sealed class AdmittingTransport(Action<ConnectionContext> admit) : IConnectionListenerFactory
+/// <param name="socketMode">See <see cref="EtcdOptions.SocketMode"/>.</param>
+internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFileMode? socketMode = null)
+    : IConnectionListenerFactory
 {
     // The connection of a client that has vanished ends a minute after its last packet.
     private const int IdleSeconds = 30;
@@ -29,7 +31,10 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit) : ICon
     {
         if (endpoint is UnixDomainSocketEndPoint)
             DeleteStaleSocket($"{endpoint}");
-        return new Listener(await _sockets.BindAsync(endpoint, cancellationToken), admit);
+        var listener = await _sockets.BindAsync(endpoint, cancellationToken);
+        if (endpoint is UnixDomainSocketEndPoint && socketMode is { } mode && !OperatingSystem.IsWindows())
+            File.SetUnixFileMode($"{endpoint}", mode);
+        return new Listener(listener, admit);
     }
 
     /// <summary>A killed process leaves its socket file. A file with content is no socket, and stays.</summary>

@@ -23,14 +23,17 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
+    private readonly IHttpResponseFeature _response;
     private readonly PipeWriter _writer;
+    private bool _hasMessage;
 
     public GrpcCall(IFeatureCollection features, CancellationToken aborted)
         : base(features, Timeout(features.GetRequiredFeature<IHttpRequestFeature>().Headers["grpc-timeout"]), aborted)
     {
         _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
         _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
-        features.GetRequiredFeature<IHttpResponseFeature>().Headers.ContentType = "application/grpc";
+        _response = features.GetRequiredFeature<IHttpResponseFeature>();
+        _response.Headers.ContentType = "application/grpc";
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
     }
 
@@ -72,14 +75,16 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
     public override ValueTask EndAsync(EtcdException? failure)
     {
+        // gRPC's "Trailers-Only". Separate headers would announce an empty body, after which nginx reads no trailers.
+        var end = _hasMessage || _response.HasStarted ? _trailers : _response.Headers;
         if (failure is null)
         {
-            _trailers["grpc-status"] = "0";
+            end["grpc-status"] = "0";
             return default;
         }
 
-        _trailers["grpc-status"] = ((int)failure.Status).ToString(CultureInfo.InvariantCulture);
-        _trailers["grpc-message"] = Escape(failure.Message);
+        end["grpc-status"] = ((int)failure.Status).ToString(CultureInfo.InvariantCulture);
+        end["grpc-message"] = Escape(failure.Message);
         return default;
     }
 
@@ -176,6 +181,7 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
     private void WritePrefix(int length)
     {
+        _hasMessage = true;
         var prefix = _writer.GetSpan(PrefixBytes);
         prefix[0] = 0;
         BinaryPrimitives.WriteInt32BigEndian(prefix[1..], length);

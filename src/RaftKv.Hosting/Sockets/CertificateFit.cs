@@ -23,7 +23,9 @@ internal static class CertificateFit
     /// <summary>Why members with the same CA file refuse the certificate; <see langword="null"/> if it fits.</summary>
     public static string? AsMember(Certificates certificates)
     {
-        if (!Permits(certificates.Own!.TargetCertificate, ClientAuth))
+        if (certificates.ForDialing is { } dialing && AsMember(dialing) is { } reason)
+            return $"goes with {dialing.Options.CertFile}, which {reason}";
+        if (certificates.ForDialing is null && !Permits(certificates.Own!.TargetCertificate, ClientAuth))
             return "lacks the extended key usage clientAuth, which a node needs to dial other members";
         return certificates.HasTrustedIssuer ? null : "does not come from CaFile, or lacks its intermediate CA";
     }
@@ -72,7 +74,7 @@ internal static class CertificateFit
             return $"a certificate in {file} has expired";
         return certificates.Own!.TargetCertificate.NotBefore.ToUniversalTime() > DateTime.UtcNow
             ? $"the certificate in {certificates.Options.CertFile} is not valid yet"
-            : null;
+            : certificates.ForDialing is { } dialing ? WhyInvalidNow(dialing) : null;
     }
 
     private static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions

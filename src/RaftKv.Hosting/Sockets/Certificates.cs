@@ -22,6 +22,9 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
     /// <summary>For a node: whether its certificate comes from a CA in its own files.</summary>
     public bool HasTrustedIssuer { get; private init; }
 
+    /// <summary>The same with <see cref="TlsOptions.DialCertFile"/>; <see langword="null"/> without one.</summary>
+    public Certificates? ForDialing { get; private init; }
+
     /// <exception cref="CryptographicException">A text has no valid certificate or key.</exception>
     /// <exception cref="ArgumentException">The texts do not fit together; the message says why.</exception>
     public static Certificates Parse(TlsOptions options, string[] texts, bool isNode)
@@ -32,14 +35,27 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
             throw new ArgumentException(
                 $"{options.CaFile} and {options.ClientCaFile} have the same CA ({shared.Subject}), so every client "
                 + "could act as a member of the cluster. Nodes and clients need CAs of their own. If these have a "
-                + "common root, leave the root out of the files.");
+                + "common root, leave the root out of the files."
+                + (options.DialCertFile.Length > 0 ? " Or name the members with --peer-cert-allowed-cn." : ""));
         if (texts[1].Length == 0)
             return new Certificates(null, anchors) { Options = options };
         var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
         sent.ImportFromPem(texts[1]);
         var context = SslStreamCertificateContext.Create(own, sent, offline: true);
         var certificates = new Certificates(context, anchors) { Options = options };
-        return isNode ? certificates.CheckNode(options, own, sent) : certificates;
+        return isNode ? certificates.CheckNode(options, own, sent).WithDialing(texts) : certificates;
+    }
+
+    private Certificates WithDialing(string[] texts)
+    {
+        if (Options.DialCertFile.Length == 0)
+            return this;
+        var files = Options with { CertFile = Options.DialCertFile, KeyFile = Options.DialKeyFile, DialCertFile = "" };
+        var dialing = Parse(files, [texts[0], texts[4], texts[5], texts[3]], isNode: true);
+        if (dialing.Own is null)
+            throw new ArgumentException($"{files.CertFile} is empty.");
+        var first = dialing.FirstExpiry?.At < FirstExpiry?.At ? dialing.FirstExpiry : FirstExpiry;
+        return this with { ForDialing = dialing, FirstExpiry = first };
     }
 
     /// <summary>Checks that a node would not take its own certificate for that of a client.</summary>

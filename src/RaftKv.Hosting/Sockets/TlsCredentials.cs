@@ -85,7 +85,10 @@ internal sealed partial class TlsCredentials
         exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
 
     private string[] ReadFiles() =>
-        Array.ConvertAll([_options.CaFile, _options.CertFile, _options.KeyFile, _options.ClientCaFile], Read);
+    [
+        Read(_options.CaFile), Read(_options.CertFile), Read(_options.KeyFile), Read(_options.ClientCaFile),
+        Read(_options.DialCertFile), Read(_options.DialKeyFile),
+    ];
 
     private static string Read(string file) => file.Length == 0 ? "" : File.ReadAllText(file);
 

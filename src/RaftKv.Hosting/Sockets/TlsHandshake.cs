@@ -56,7 +56,7 @@ internal sealed class TlsHandshake(Certificates certificates)
     public SslClientAuthenticationOptions ClientOptions(string host) => new()
     {
         TargetHost = host,
-        ClientCertificateContext = certificates.Own,
+        ClientCertificateContext = (certificates.ForDialing ?? certificates).Own,
         CertificateChainPolicy = certificates.Anchors.CreatePolicy(),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             Accept(certificate, chain, errors, isServer: true),
@@ -86,9 +86,10 @@ internal sealed class TlsHandshake(Certificates certificates)
         // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
         var verdict = certificates.Anchors.Judge(certificate, chain);
         var isForAnotherHost = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None;
+        var mustBeMember = isServer || certificates.ForDialing is not null;
         var problem = isForAnotherHost
             ? "it is for another host name or address"
-            : verdict.Problem ?? (isServer && !verdict.IsMember ? "it is the certificate of a client" : null);
+            : verdict.Problem ?? (mustBeMember && !verdict.IsMember ? "it is the certificate of a client" : null);
         if (!isServer && !HasAllowedName(certificate))
             problem ??= "its name is not among the allowed ones";
         if (problem is not null)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Client;
+using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Terminals;
 
@@ -59,6 +60,8 @@ internal static class NodeCommandLine
         catch (Exception exception) when (exception is ClerkException or IOException or UnauthorizedAccessException)
         {
             await error.WriteLineAsync(EscapedText.ForConsole(exception.Message));
+            if (exception is ClerkUnavailableException && parsed.CommandResult.Command is AdministrationCommand)
+                await error.WriteLineAsync($"This command needs a majority. {ClusterStatus.WithoutMajority}");
             return ExitCode.Failed;
         }
         catch (OperationCanceledException)

@@ -24,7 +24,8 @@ internal static class WrongUsage
             return stray.Select(each => $"{each.Flag} is not an option of {name}.{each.Advice}")
                 .Append("If it is data, put `--` before it, and all options before that.");
         if (isParsed)
-            return [];
+            return parsed.Tokens.Where(token => SettingsText.IsDamaged(token.Value))
+                .Select(token => $"'{token.Value}' is not UTF-8.");
         var unknown = parsed.Tokens.Where(token => token.Type == TokenType.Argument && IsOption(token.Value)
             && (parsed.UnmatchedTokens.Contains(token.Value)
                 || Spelling.Similar(token.Value, Options(command)) is not null))

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Services;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
@@ -232,6 +233,7 @@ internal sealed class NodeHost : IDisposable
             CertificatesLogIn = _settings.CertificatesLogIn,
             TokenTtl = _settings.TokenTtl,
             ProgressInterval = _settings.ProgressInterval,
+            SocketMode = PrivateFiles.InheritedMode,
             HasEtcdFlags = true,
             Removed = () =>
             {

@@ -14,11 +14,11 @@ internal static class NodeLogging
 {
     private const string ConsoleLine = "{Timestamp:HH:mm:ss.fff} {Level:u3} {Message:lj}{NewLine}{Exception}";
 
-    private const string FileLine =
-        "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
-
     private static readonly string[] _consoles =
-        ["default", "stdout", "stderr", "systemd/journal", "/dev/stdout", "/dev/stderr"];
+    [
+        "default", "stdout", "stderr", "systemd/journal", "/dev/stdout", "/dev/stderr", "/dev/fd/1", "/dev/fd/2",
+        "/proc/self/fd/1", "/proc/self/fd/2",
+    ];
 
     /// <summary>Opens the log. Disposing it writes buffered messages.</summary>
     /// <param name="options">Where to write, and how much.</param>
@@ -29,42 +29,39 @@ internal static class NodeLogging
         NodeOptions options, ILoggerProvider another, IReadOnlyList<string>? outputs = null)
     {
         outputs ??= ["default"];
-        var culture = CultureInfo.InvariantCulture;
         var configuration = new LoggerConfiguration()
             .MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel))
             .Enrich.With(new Escaping());
-        if (outputs.Any(_consoles.Contains))
-            configuration.WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: culture);
         foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
         {
             RequireAppendable(file);
-            AddFile(file, RollingInterval.Infinite);
+            configuration.WriteTo.Sink(new LogFile(file, RollingInterval.Infinite, options));
         }
 
         if (options.LogDirectory.Length > 0)
         {
             RequireWritable(options.LogDirectory, $"node{options.Id}.probe");
-            AddFile(Path.Combine(options.LogDirectory, $"node{options.Id}-.log"), RollingInterval.Day);
+            var path = Path.Combine(options.LogDirectory, $"node{options.Id}-.log");
+            configuration.WriteTo.Sink(new LogFile(path, RollingInterval.Day, options));
         }
 
+        var console = OpenConsole();
+        var usesConsole = outputs.Any(_consoles.Contains);
+        configuration.WriteTo.Conditional(_ => usesConsole, sinks => sinks.Sink(console));
         return LoggerFactory.Create(builder => builder
             .SetMinimumLevel(options.LogLevel)
             .AddProvider(another)
             .AddSerilog(configuration.CreateLogger(), dispose: true));
+    }
 
-        void AddFile(string path, RollingInterval interval)
-        {
-            // Serilog drops messages that it cannot write to a file. Report that on standard error.
-            SelfLog.Enable(problem => Console.Error.WriteLine(problem.Split('\n')[0]));
-            configuration.WriteTo.File(
-                path,
-                outputTemplate: FileLine,
-                formatProvider: culture,
-                rollingInterval: interval,
-                rollOnFileSizeLimit: true,
-                fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,
-                retainedFileCountLimit: options.LogFilesKept);
-        }
+    /// <summary>The console also reports each line that Serilog cannot write to a file.</summary>
+    private static ConsoleQueue OpenConsole()
+    {
+        var output = new LoggerConfiguration().MinimumLevel.Verbose()
+            .WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: CultureInfo.InvariantCulture).CreateLogger();
+        var console = new ConsoleQueue(output.Write);
+        SelfLog.Enable(problem => console.Warn(problem.Split('\n')[0]));
+        return console;
     }
 
     private static void RequireAppendable(string file)

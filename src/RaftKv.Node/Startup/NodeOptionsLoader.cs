@@ -74,6 +74,8 @@ internal static class NodeOptionsLoader
             .Select(setting => $"{setting.Option} is not an option ({setting.Origin})."
                 + Spelling.Advice(setting.Option, names))
             .Distinct().ToList();
+        problems.AddRange(settings.Where(setting => SettingsText.IsDamaged(setting.Value))
+            .Select(setting => $"{setting.Option} is not UTF-8 ({setting.Origin})."));
         var options = new NodeOptions();
         foreach (var option in All)
         {

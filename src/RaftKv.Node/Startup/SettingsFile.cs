@@ -40,17 +40,9 @@ internal static class SettingsFile
     private static IEnumerable<IConfigurationSection> Leaves(IConfigurationSection section) =>
         section.GetChildren().Any() ? section.GetChildren().SelectMany(Leaves) : [section];
 
-    /// <summary>Refuses other encodings. Their letters would silently become others, also in paths.</summary>
     private static string Text(string file)
     {
-        using var reader = File.OpenText(file);
-        var letters = new char[MaxCharacters + 1];
-        var text = new string(letters, 0, reader.ReadBlock(letters));
-        if (text.Length > MaxCharacters)
-            throw new FormatException($"the file has more than {MaxCharacters} characters. Is it the right one?");
-        if (text.AsSpan().IndexOfAny('\uFFFD', '\0') is >= 0 and var wrong)
-            throw new FormatException(
-                $"line {text.AsSpan(0, wrong).Count('\n') + 1} is not UTF-8. Save the file as UTF-8.");
+        var text = SettingsText.Read(file, MaxCharacters);
         return string.IsNullOrWhiteSpace(text)
             ? throw new FormatException("the file is empty. It must have a JSON object with options.")
             : text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');

@@ -7,12 +7,21 @@ namespace RaftKv.Maintenance;
 /// <summary>Decides from the answers of its servers whether a cluster works, for <c>client status</c>.</summary>
 internal class ClusterStatus
 {
+    /// <summary>The advice for a cluster without a majority.</summary>
+    public const string WithoutMajority =
+        "Check the addresses, and start the nodes that are down: that loses nothing. If a majority is lost for good, "
+        + "`raftkv recover` makes a new cluster from the data of a node that has survived.";
+
     private static readonly TimeSpan _stuck = TimeSpan.FromSeconds(1);
 
     private readonly List<ServerAnswer> _answers = [];
 
     /// <summary>Whether every server refused the client.</summary>
     public bool AllRefuse => _answers.TrueForAll(answer => answer.Failure is ClerkRefusedException);
+
+    /// <summary>Whether a majority of the voters has answered, and has read its data.</summary>
+    public bool HasMajority =>
+        Members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) >= 1;
 
     protected IReadOnlyList<ServerAnswer> Answers => _answers;
 
@@ -59,7 +68,6 @@ internal class ClusterStatus
     /// <summary>Why the cluster does not work; <see langword="null"/> if it works.</summary>
     public string? Problem()
     {
-        var members = Members;
         var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => server.Id).Distinct()
             .ToArray();
         if (EndpointCluster.Conflict(_answers) is { } clusters)
@@ -67,7 +75,7 @@ internal class ClusterStatus
                 + EndpointCluster.Remedy(_answers);
         if (Unhealthy() is [_, ..] unhealthy)
             return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
-        if (members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) < 1)
+        if (!HasMajority)
             return "No majority of the voters has answered.";
         if (Difference() is { } difference)
             return difference;

@@ -25,6 +25,15 @@ public sealed record TlsOptions
     /// </summary>
     public string ClientCaFile { get; init; } = "";
 
+    /// <summary>
+    /// For nodes: another certificate for the connections that they open; empty: <see cref="CertFile"/>. With it, the
+    /// node accepts only members, and <see cref="ClientCaFile"/> says who is none.
+    /// </summary>
+    internal string DialCertFile { get; init; } = "";
+
+    /// <summary>The private key of <see cref="DialCertFile"/>.</summary>
+    internal string DialKeyFile { get; init; } = "";
+
     /// <summary>Whether a server refuses peers without a certificate, even without a CA of the clients.</summary>
     internal bool RequiresCertificate { get; init; }
 

@@ -230,6 +230,21 @@ public sealed class EtcdFlagTests : IDisposable
     public void No_certificate_logs_in_that_nobody_has_verified() =>
         Assert.False(Translate($"{Clients} --auto-tls --client-cert-auth").CertificatesLogIn);
 
+    [Fact]
+    public void A_path_in_Latin_1_is_refused_in_a_file_a_flag_and_a_variable()
+    {
+        var file = _directory.File("etcd.yaml");
+        File.WriteAllText(file, "name: a\ndata-dir: données", System.Text.Encoding.Latin1);
+
+        Assert.Contains("line 2 is not UTF-8", Refusal($"--config-file={file}"));
+        // The runtime has replaced the byte before the program sees it.
+        Assert.Contains("--wal-dir is not UTF-8", Refusal("--wal-dir=donn\uFFFDes"));
+        Assert.Contains("ETCD_DATA_DIR is not UTF-8", Refusal("", "ETCD_DATA_DIR=donn\uFFFDes"));
+    }
+
+    private static string Refusal(string flags, params string[] variables) =>
+        Assert.Throws<UsageException>(() => Translate(flags, variables)).Message;
+
     private static EtcdSettings Translate(string flags, params string[] variables) => new(EtcdArguments.Parse(
         flags.Split(' ', StringSplitOptions.RemoveEmptyEntries),
         variables.Select(variable => variable.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1])));

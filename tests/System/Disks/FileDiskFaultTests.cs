@@ -119,15 +119,16 @@ public sealed class FileDiskFaultTests : IDisposable
     private static Task LogAsync(string folder)
     {
         var console = new StringWriter();
-        Console.SetError(console);
+        Console.SetOut(console);
         using var logging = NodeLogging.Create(
             new NodeOptions { Id = 1, LogDirectory = folder }, new RecentEvents());
         var log = logging.CreateLogger("test");
         log.Log(LogLevel.Information, default, "first", null, static (text, _) => text);
         DiskFaultLibrary.SetHere("write ENOSPC");
         log.Log(LogLevel.Information, default, "second", null, static (text, _) => text);
-        Assert.Contains("No space left on device", console.ToString(), StringComparison.Ordinal);
         DiskFaultLibrary.SetHere();
+        logging.Dispose();
+        Assert.Contains("No space left on device", console.ToString(), StringComparison.Ordinal);
         return Task.CompletedTask;
     }
 }

@@ -39,6 +39,32 @@ public sealed class AdviceTests : IDisposable
         Assert.Contains("Stop all old nodes first", await RunAsync(ExitCode.Good, ["recover", .. Node]));
     }
 
+    [Fact]
+    public async Task Without_a_majority_status_and_save_name_recover()
+    {
+        string[] node = [.. Node, "--member", $"2=127.0.0.1:{_port + 1}"];
+        string[] client = ["--endpoints", Address, "--timeout", "2"];
+        await RunAsync(ExitCode.Good, ["init", .. node]);
+        using var alone = new ProgramProcess(["serve", .. node]);
+        await alone.PrintsAsync("serves at");
+
+        var status = await RunAsync(ExitCode.Failed, ["client", .. client, "status"]);
+        var save = await RunAsync(ExitCode.Failed, ["snapshot", "save", _directory.File("backup"), .. client]);
+
+        Assert.All([status, save], advice => Assert.Matches("lost for good.*`raftkv recover`", advice));
+    }
+
+    [Theory]
+    [InlineData("init --id 1 --member 1=127.0.0.1:1 --data-directory")]
+    [InlineData("certs")]
+    public async Task A_path_that_is_not_UTF_8_is_refused(string command)
+    {
+        var advice = await RunAsync(ExitCode.Usage, [.. command.Split(' '), _directory.File("donn\uFFFDes")]);
+
+        Assert.Contains("is not UTF-8", advice);
+        Assert.Empty(Directory.GetFileSystemEntries(_directory.Path));
+    }
+
     [Theory]
     [InlineData("ca.crt", "node.key", "are not a certificate and its private key")]
     [InlineData("absent.crt", "node.key", "Could not find file")]

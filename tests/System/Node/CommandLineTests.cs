@@ -149,7 +149,7 @@ public sealed class CommandLineTests
 
             """,
             output);
-        Assert.Equal("No majority of the voters has answered.\n", error);
+        Assert.StartsWith("No majority of the voters has answered.\n", error);
     }
 
     [Theory]

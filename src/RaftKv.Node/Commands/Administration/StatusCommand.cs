@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -24,6 +25,8 @@ internal static class StatusCommand
             if (report.Problem() is not { } problem)
                 return ExitCode.Good;
             await parsed.InvocationConfiguration.Error.WriteLineAsync(problem);
+            if (!report.HasMajority)
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(ClusterStatus.WithoutMajority);
             return ExitCode.Failed;
         });
         return command;

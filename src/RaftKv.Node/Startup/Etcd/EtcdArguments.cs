@@ -132,8 +132,12 @@ internal sealed class EtcdArguments
         }
     }
 
-    private void Set(EtcdFlag flag, string value, string origin) =>
-        _given[flag] = GoValues.Expected(flag.Type, value) is { } expected
-            ? throw new UsageException($"{origin} must be {expected}, but is '{value}'.")
-            : (value, origin);
+    private void Set(EtcdFlag flag, string value, string origin)
+    {
+        if (SettingsText.IsDamaged(value))
+            throw new UsageException($"{origin} is not UTF-8.");
+        if (GoValues.Expected(flag.Type, value) is { } expected)
+            throw new UsageException($"{origin} must be {expected}, but is '{value}'.");
+        _given[flag] = (value, origin);
+    }
 }

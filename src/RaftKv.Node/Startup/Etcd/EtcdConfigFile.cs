@@ -98,11 +98,7 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
     {
         try
         {
-            using var reader = File.OpenText(file);
-            var letters = new char[MaxCharacters + 1];
-            var text = new string(letters, 0, reader.ReadBlock(letters));
-            if (text.Length > MaxCharacters)
-                throw new UsageException($"{file} has more than {MaxCharacters} characters.");
+            var text = SettingsText.Read(file, MaxCharacters);
             return new YamlTree(text, key => warn($"{Origin(key.Value, key.Start.Line)} replaces an earlier line."))
                 .Read();
         }
@@ -111,7 +107,8 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
             throw new UsageException($"Line {problem.Start.Line} of {file} is not valid YAML: {problem.Message}");
         }
         catch (Exception failure) when (
-            failure is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException)
+            failure is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException
+                or FormatException)
         {
             throw new UsageException($"--config-file {file} cannot be read: {failure.Message}");
         }

@@ -39,6 +39,9 @@ internal static class EtcdFlags
         .. Used("client-cert-auth?=false", "The name in a client's certificate is its user."),
         .. Used("peer-cert-file peer-key-file", "The certificate for other members at https URLs, and its key."),
         .. Used("peer-trusted-ca-file", "The CA of the members. It may be that of the clients."),
+        .. Used(
+            "peer-client-cert-file peer-client-key-file",
+            "Another certificate for dialing members, and its key. Needs a CA for peers only, or allowed names."),
         .. Used("peer-client-cert-auth?=false", "With TLS, members always show their certificates."),
         .. Used("auto-tls?=false", "Without --cert-file, make a certificate. Clients cannot verify it."),
         .. Used("peer-auto-tls?=false", "Without --peer-cert-file, make a certificate, and trust every peer."),
@@ -74,7 +77,7 @@ internal static class EtcdFlags
             "Each start checks the data, and `raftkv client status` compares the members."),
         .. Logged(
             "experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?",
-            "Leases keep their time through elections anyway."),
+            "The log always has the time of each lease, to within a tenth of its TTL or a second."),
         .. Logged("auth-token bcrypt-cost#", "RaftKv has its own tokens and password hashes."),
         .. Logged(
             "enable-grpc-gateway? client-cert-file client-key-file cors",
@@ -82,7 +85,6 @@ internal static class EtcdFlags
         .. Logged(
             "+peer-skip-client-san-verification?",
             "A member's certificate must name the host in its peer URL, not the address from which it dials."),
-        .. Logged("peer-client-cert-file peer-client-key-file", "A member dials with --peer-cert-file."),
         .. Logged("self-signed-cert-validity#", "Automatic certificates are valid for 100 years."),
         .. Logged("force-new-cluster?", "The members stay as they are. If a majority is lost, run `raftkv recover`."),
         .. Logged("enable-v2? experimental-enable-v2v3", "There is no v2 API, as in etcd 3.6."),

@@ -21,12 +21,13 @@ internal static class EtcdTls
         var authority = flags.Given("peer-trusted-ca-file");
         if (authority is null)
             flags.Warn("Without --peer-trusted-ca-file, only the certificates in --peer-cert-file are trusted.");
-        return Restrict(flags, allowed with
+        var options = Restrict(flags, allowed with
         {
             CaFile = authority ?? own.CertFile,
             RequiresCertificate = true,
             HasMemberAt = members.Any,
         });
+        return WithDialingFiles(flags, options);
     }
 
     /// <summary>The rules for clients. As in etcd, a CA alone makes their certificates necessary.</summary>
@@ -50,6 +51,28 @@ internal static class EtcdTls
             RequiresCertificate = authority is not null,
             AsksForCertificate = authority is not null,
         });
+    }
+
+    /// <summary>
+    /// A certificate for dialing looks like a client's: it need not name a host or allow <c>serverAuth</c>. So the
+    /// allowed names, or else the authority, must tell who is a member.
+    /// </summary>
+    private static TlsOptions WithDialingFiles(EtcdArguments flags, TlsOptions options)
+    {
+        const string who = "--peer-client-cert-file needs";
+        if ((flags.Given("peer-client-cert-file") ?? flags.Given("peer-client-key-file")) is null)
+            return options;
+        var certificate = Required(flags, "peer-client-cert-file", "--peer-client-key-file needs");
+        if (certificate == options.CertFile)
+            return options;
+        return options with
+        {
+            DialCertFile = certificate,
+            DialKeyFile = Required(flags, "peer-client-key-file", who),
+            CaFile = Required(flags, "peer-trusted-ca-file", who),
+            ClientCaFile = options.HasAllowedNames ? "" : flags.Given("trusted-ca-file") ?? "",
+            HasMemberAt = null,
+        };
     }
 
     /// <summary>As in etcd, given files win over an automatic certificate.</summary>

@@ -1,0 +1,131 @@
+using RaftKv.Server;
+using Serilog.Core;
+using Serilog.Events;
+using Serilog.Parsing;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// Writes to the console on a thread of its own, so that a node goes on when nobody reads its output. A full queue
+/// drops its oldest line, audit lines last. The next line that gets through says how many are missing.
+/// </summary>
+internal sealed class ConsoleQueue : ILogEventSink, IDisposable
+{
+    /// <summary>The most lines that wait.</summary>
+    public const int Capacity = 4096;
+
+    /// <summary>How long the end of the process waits for the console.</summary>
+    private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly ScalarValue _auditCategory = new(AuditLog.Category);
+
+    private readonly object _gate = new();
+    private readonly Action<LogEvent> _write;
+    private readonly Thread _thread;
+    private readonly Queue<(long Number, LogEvent Line)> _ordinary = [];
+    private readonly Queue<(long Number, LogEvent Line)> _audit = [];
+
+    /// <summary>Completes when all lines are written; <see langword="null"/> if they are.</summary>
+    private TaskCompletionSource? _written;
+    private long _lines;
+    private long _dropped;
+    private long _droppedAudit;
+    private bool _hasJustWarned;
+    private bool _isClosed;
+
+    /// <param name="write">Writes a line. It may block for ever.</param>
+    public ConsoleQueue(Action<LogEvent> write)
+    {
+        _write = write;
+        _thread = new Thread(Run) { Name = "console", IsBackground = true };
+        _thread.Start();
+    }
+
+    /// <summary>Reports a failure of the log, unless it is the console's own, which would repeat for ever.</summary>
+    public void Warn(string text)
+    {
+        if (Thread.CurrentThread != _thread)
+            Emit(Warning(text));
+    }
+
+    /// <inheritdoc/>
+    public void Emit(LogEvent logEvent)
+    {
+        var isAudit = _auditCategory.Equals(logEvent.Properties.GetValueOrDefault(Constants.SourceContextPropertyName));
+        lock (_gate)
+        {
+            if (_isClosed)
+                return;
+            (isAudit ? _audit : _ordinary).Enqueue((++_lines, logEvent));
+            if (_audit.Count + _ordinary.Count > Capacity)
+                DropOldest();
+            _written ??= new();
+            Monitor.Pulse(_gate);
+        }
+
+        // The process may end right after it has said why.
+        if (logEvent.Level == LogEventLevel.Fatal)
+            _written?.Task.Wait(_flushTimeout);
+    }
+
+    /// <summary>Waits a short time for the last lines.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            Monitor.Pulse(_gate);
+        }
+
+        _written?.Task.Wait(_flushTimeout);
+    }
+
+    private static LogEvent Warning(string text) =>
+        new(DateTimeOffset.Now, LogEventLevel.Warning, null, new MessageTemplate(text, [new TextToken(text)]), []);
+
+    private void DropOldest()
+    {
+        _dropped++;
+        if (_ordinary.TryDequeue(out _))
+            return;
+        _audit.Dequeue();
+        _droppedAudit++;
+    }
+
+    private void Run()
+    {
+        while (Take() is { } line)
+            _write(line);
+    }
+
+    private LogEvent? Take()
+    {
+        lock (_gate)
+        {
+            while (_audit.Count + _ordinary.Count == 0)
+            {
+                _written?.SetResult();
+                _written = null;
+                if (_isClosed)
+                    return null;
+                Monitor.Wait(_gate);
+            }
+
+            // Under a steady flood, every other line is still a real one.
+            _hasJustWarned = _dropped > 0 && !_hasJustWarned;
+            if (_hasJustWarned)
+                return TakeWarning();
+            var isAuditNext = _ordinary.Count == 0
+                || (_audit.Count > 0 && _audit.Peek().Number < _ordinary.Peek().Number);
+            return (isAuditNext ? _audit : _ordinary).Dequeue().Line;
+        }
+    }
+
+    private LogEvent TakeWarning()
+    {
+        var text = $"The console was not read, and has lost {_dropped} lines, {_droppedAudit} of them audit lines";
+        _dropped = 0;
+        _droppedAudit = 0;
+        return Warning(text);
+    }
+}
