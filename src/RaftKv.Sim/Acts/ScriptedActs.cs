@@ -6,6 +6,7 @@ using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim.Acts;
 
@@ -30,6 +31,8 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
 
     public void Start(IReadOnlyList<UserAction> script)
     {
+        if (settings.ConnectsAtOnce)
+            world.Network.Rules.Add(DelayAllButHandshakes);
         // The user's client joins other clients only when it is needed. Its host would change their past.
         if (settings.Workload.Clerks == 0)
             Client();
@@ -40,6 +43,14 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
             else
                 world.After(action.At, () => Begin(IncidentAt(position), action));
         }
+    }
+
+    private RuleAction DelayAllButHandshakes(in Transmission transmission)
+    {
+        var bytes = transmission.Frames;
+        var isHandshake = new FrameReader(Frame.DefaultMaxBodyBytes).TryRead(ref bytes, out var frame)
+            && frame.Kind is FrameKind.Hello or FrameKind.HelloReply;
+        return isHandshake ? RuleAction.Pass : RuleAction.DeliverAfter(settings.Faults.Latency);
     }
 
     private void Begin(Incident incident, UserAction action)
@@ -95,7 +106,7 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
                 host.Resume();
                 return true;
             case UserActionKind.TimeOut when server.Server?.Replica.Raft is { Role: not Role.Leader } raft:
-                Say($"the election timer of {host} ends early");
+                Say($"we end the election timeout of {host} early");
                 host.Time.Skip(new TimeSpan(Math.Max(0, raft.ElectionDeadline - host.Time.GetTimestamp())));
                 return true;
             default:

@@ -45,6 +45,7 @@ internal static class SimCommandLine
             "Simulates RaftKv clusters under random faults, and checks that they stay correct.",
             error => ServerProgram.Find(error, RealCluster.Project) is { } server ? RealCluster.Of(server) : null);
         root.Add(PlayCommand.Create());
+        root.Add(LessonsCommand.Create());
         root.Add(ExploreCommand.Create());
         root.Add(CoverageCommand.Create());
         root.Add(SteerCommand.Create());

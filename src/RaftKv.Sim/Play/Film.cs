@@ -14,8 +14,8 @@ internal sealed class Film
     /// <summary>The restarts of each server's election timer.</summary>
     public OrderedDictionary<string, List<ElectionTimer>> Timers { get; } = [];
 
-    /// <summary>When each client has started.</summary>
-    public OrderedDictionary<string, TimeSpan> Clients { get; } = [];
+    /// <summary>The states of each client, from its start on.</summary>
+    public OrderedDictionary<string, List<ClientFrame>> Clients { get; } = [];
 
     /// <summary>The entries of all logs, by <see cref="EntryText.IdOf"/>.</summary>
     public OrderedDictionary<string, EntryText> Entries { get; } = [];
@@ -29,6 +29,12 @@ internal sealed class Film
     /// <summary>The result of the whole run.</summary>
     [JsonIgnore]
     public SeedResult Result { get; set; } = null!;
+
+    /// <summary>The state of a server at a moment; null if it does not exist then.</summary>
+    public ServerFrame? FrameOf(string server, TimeSpan now) =>
+        Servers.GetValueOrDefault(server)?.FindLast(frame => frame.At <= now);
+
+    public EntryText EntryOf(ServerFrame log, long index) => Entries[EntryText.IdOf(index, log.TermAt(index)!.Value)];
 }
 
 /// <summary>Whether the process of a server runs.</summary>
@@ -54,6 +60,12 @@ internal sealed record ServerFrame(TimeSpan At, ServerCondition Condition)
     public string? VotedFor { get; init; }
     public string? Leader { get; init; }
 
+    /// <summary>The votes that a candidate has received, with its own.</summary>
+    public int Votes { get; init; }
+
+    /// <summary>What a leader knows about the others.</summary>
+    public IReadOnlyList<FollowerView> Followers { get; init; } = [];
+
     /// <summary>The index of the first of <see cref="Terms"/>.</summary>
     public long First { get; init; } = 1;
 
@@ -63,6 +75,7 @@ internal sealed record ServerFrame(TimeSpan At, ServerCondition Condition)
     public long Last => First + Terms.Count - 1;
     public long Durable { get; init; }
     public long Commit { get; init; }
+    public long Applied { get; init; }
 
     /// <summary>The last index that its snapshot covers.</summary>
     public long Snapshot { get; init; }
@@ -73,6 +86,12 @@ internal sealed record ServerFrame(TimeSpan At, ServerCondition Condition)
     /// <summary>The term of an entry; null if the frame does not have it.</summary>
     public long? TermAt(long index) => index >= First && index <= Last ? Terms[(int)(index - First)] : null;
 }
+
+/// <summary>A leader's nextIndex and matchIndex for another server.</summary>
+internal readonly record struct FollowerView(string Name, long Next, long Match);
+
+/// <summary>The last call of a client from a moment on. It has no outcome while the client waits.</summary>
+internal sealed record ClientFrame(TimeSpan At, string? Call = null, string? Outcome = null);
 
 /// <summary>An election timer that begins at one time and ends at another.</summary>
 internal sealed record ElectionTimer(TimeSpan At, TimeSpan Ends);
@@ -85,10 +104,9 @@ internal sealed record CutLinks(TimeSpan At, IReadOnlyList<string> Down);
 /// <param name="Due">When it arrives, or would have arrived.</param>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
-/// <param name="Kind">The name of its colour.</param>
-/// <param name="Text">Its content.</param>
+/// <param name="Content">What it says.</param>
 /// <param name="IsLost">Whether the receiver never gets it.</param>
-internal sealed record Flight(TimeSpan At, TimeSpan Due, string From, string To, string Kind, string Text, bool IsLost);
+internal sealed record Flight(TimeSpan At, TimeSpan Due, string From, string To, MessageText Content, bool IsLost);
 
 /// <summary>What a sentence is about. The page gives each topic a colour.</summary>
 internal enum Topic
@@ -98,6 +116,9 @@ internal enum Topic
     Snapshot,
     Client,
     Fault,
+
+    /// <summary>Only about entries that the page folds away.</summary>
+    Internal,
 }
 
 /// <summary>Says what happens at a moment, and why.</summary>

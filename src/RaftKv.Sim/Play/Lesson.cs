@@ -5,19 +5,30 @@ using RaftKv.Sim.Settings;
 namespace RaftKv.Sim.Play;
 
 /// <summary>
-/// A short story about Raft, from a file in <c>Lessons/</c>. Its steps wait for sentences of the film instead of times,
-/// so a lesson stays true when the timing of the servers changes.
+/// A short story about Raft, from a file in <c>Lessons/</c>. Its steps wait for <see cref="Facts"/> instead of times,
+/// and each text lists the facts that it claims. So a lesson stays true when the timing of the servers changes.
 /// </summary>
 internal sealed record Lesson
 {
-    private const int SeedsToTry = 50;
+    private const int SeedsToTry = 100;
     private const string Resources = "RaftKv.Sim.Lessons.";
 
-    /// <summary>How long a step waits for its sentence.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
-
-    /// <summary>The page counts in microseconds, and an action follows everything that it has shown.</summary>
-    private static readonly TimeSpan _instant = TimeSpan.FromMicroseconds(1);
+    private static readonly Step[] _prologue =
+    [
+        new()
+        {
+            WaitMs = 200,
+            Until = new() { ["n1"] = ["Follower"] },
+            Do = [new() { Kind = UserActionKind.TimeOut, Host = "n1" }],
+        },
+        new()
+        {
+            Until = new() { ["n1"] = ["Leader", "term 1", "all committed"] },
+            Do = [new() { Kind = UserActionKind.Write, Key = "x", Value = "1" }],
+        },
+        new() { Until = new() { ["c1"] = ["answer: ok"] } },
+        new() { WaitMs = 200, Shows = new() { ["n1"] = ["all committed"] } },
+    ];
 
     /// <summary>All lessons, in the order of their files.</summary>
     public static IReadOnlyList<Lesson> All => field ??= [.. Files.Select(Read)];
@@ -34,17 +45,29 @@ internal sealed record Lesson
 
     public required string Title { get; init; }
 
+    /// <summary>Where the extended version of the Raft paper has this subject.</summary>
+    public required string Paper { get; init; }
+
     public required IReadOnlyList<Step> Steps { get; init; }
 
     /// <summary>Something to try at the end.</summary>
     public required string Exercise { get; init; }
 
-    /// <summary>Words of a sentence that would confuse the story; null: any run will do.</summary>
-    public string? Without { get; init; }
+    public required string Answer { get; init; }
+
+    /// <summary>Steps that do the exercise and claim its answer. Only tests run them.</summary>
+    public required IReadOnlyList<Step> Solution { get; init; }
+
+    /// <summary>The number of the text at which the exercise begins; null: the last one.</summary>
+    public int? ExerciseFrom { get; init; }
+
+    /// <summary>Whether n1 is elected and commits <c>x = 1</c> before the first step.</summary>
+    public bool HasPrologue { get; init; } = true;
 
     public int Servers { get; init; } = Playground.Settings.Nodes;
 
-    public int SnapshotEveryEntries { get; init; } = Playground.Settings.Storage.SnapshotEveryEntries;
+    /// <summary>The servers take a snapshot so many entries after the prologue; null: as in free play.</summary>
+    public int? SnapshotAfter { get; init; }
 
     public int MaxAppendBytes { get; init; } = Playground.Settings.Raft.MaxAppendBytes;
 
@@ -55,18 +78,20 @@ internal sealed record Lesson
         var settings = Playground.Settings with
         {
             Nodes = Servers,
-            Storage = Playground.Settings.Storage with { SnapshotEveryEntries = SnapshotEveryEntries },
+            Storage = Playground.Settings.Storage with { SnapshotEveryEntries = EntriesPerSnapshot() },
             Raft = Playground.Settings.Raft with { MaxAppendBytes = MaxAppendBytes },
         };
-        var missed = new SortedSet<string>(StringComparer.Ordinal);
+        var problems = new SortedSet<string>(StringComparer.Ordinal);
         for (var seed = 1UL; seed <= SeedsToTry; seed++)
         {
-            if (TryPerform(new Schedule(ClusterScenario.Instance, seed, settings), missed) is { } performance)
+            var rehearsal = new Rehearsal(new Schedule(ClusterScenario.Instance, seed, settings));
+            if (rehearsal.Run(HasPrologue ? _prologue.Concat(Steps) : Steps) is { } performance)
                 return performance;
+            problems.Add(rehearsal.Problem!);
         }
 
         throw new InvalidDataException(
-            $"No seed tells the lesson '{Name}'. Its steps wait in vain for: {string.Join("; ", missed)}.");
+            $"No seed tells the lesson '{Name}'. The picture does not show: {string.Join("; ", problems)}.");
     }
 
     private static Lesson Read(string resource)
@@ -75,66 +100,39 @@ internal sealed record Lesson
         return JsonSerializer.Deserialize<Lesson>(file, ScheduleFile.Json)!;
     }
 
-    private Performance? TryPerform(Schedule schedule, SortedSet<string> missed)
+    private int EntriesPerSnapshot()
     {
-        var captions = new List<Caption>();
-        var now = TimeSpan.Zero;
-        var film = FilmRecorder.Record(schedule);
-        foreach (var step in Steps)
-        {
-            var failedAt = new TimeSpan(film.Result.FailedAtTicks ?? long.MaxValue);
-            var cue = step.After is null ? now : CueOf(step.After, film, now);
-            if (failedAt <= (cue ?? now + _patience))
-                break;
-            if (cue is null)
-            {
-                missed.Add(step.After!);
-                return null;
-            }
-
-            now = RoundedDown(cue.Value) + _instant + TimeSpan.FromMilliseconds(step.WaitMs);
-            if (step.Text is not null)
-                captions.Add(new Caption(now, step.Text));
-            if (step.Do.Count == 0)
-                continue;
-            var actions = step.Do.Select(action => action with { At = now });
-            schedule = schedule.With([.. schedule.Actions, .. actions], now + (_patience * 2));
-            film = FilmRecorder.Record(schedule);
-        }
-
-        if (Without is not null && CueOf(Without, film, TimeSpan.Zero) < now && film.Result.Violation is null)
-            return null;
-        // A failure may come after the last step, and a shorter run would hide it.
-        var end = film.Result.Violation is null ? now + _patience : schedule.Settings.Faults.Duration;
-        return new Performance(schedule.With(schedule.Actions, end), captions);
+        if (SnapshotAfter is not { } entries)
+            return Playground.Settings.Storage.SnapshotEveryEntries;
+        // The number of the store's internal entries differs between releases.
+        var prologue = (this with { Steps = [], SnapshotAfter = null }).Perform().Schedule;
+        var leader = FilmRecorder.Record(prologue).FrameOf("n1", prologue.Settings.Faults.Duration)!;
+        return (int)leader.Last + entries;
     }
 
-    private static TimeSpan? CueOf(string words, Film film, TimeSpan from) => film.Sentences
-        .Find(each => each.At >= from && each.At < from + _patience
-            && words.Split('|').Any(choice => each.Text.Contains(choice, StringComparison.Ordinal)))?.At;
-
-    private static TimeSpan RoundedDown(TimeSpan time) => new(time.Ticks / _instant.Ticks * _instant.Ticks);
-
-    /// <summary>A step of a lesson.</summary>
+    /// <summary>A step of a lesson. Its parts happen in the order in which they stand here.</summary>
     internal sealed record Step
     {
-        /// <summary>
-        /// Words of the sentence that the step waits for; null: it follows the step before it. Words after a | name
-        /// what a server with a planted bug does instead.
-        /// </summary>
-        public string? After { get; init; }
+        /// <summary>The least time since the step before it.</summary>
+        public int WaitMs { get; init; } = 1;
 
-        /// <summary>A further delay. A few milliseconds let new messages leave their sender in the picture.</summary>
-        public int WaitMs { get; init; }
+        /// <summary>The <see cref="Facts"/> that the step waits for.</summary>
+        public Dictionary<string, string[]> Until { get; init; } = [];
+
+        /// <summary>Further facts that must hold then, because the text claims them.</summary>
+        public Dictionary<string, string[]> Shows { get; init; } = [];
 
         public IReadOnlyList<UserAction> Do { get; init; } = [];
+
+        /// <summary>The server whose variables stand beside the text; null: the leader.</summary>
+        public string? Chooses { get; init; }
 
         /// <summary>The page stops to show this text; null: it goes on. It begins at the first text.</summary>
         public string? Text { get; init; }
     }
 
     /// <summary>The text of a step, with its time.</summary>
-    internal sealed record Caption(TimeSpan At, string Text);
+    internal sealed record Caption(TimeSpan At, string Text, string? Chooses);
 
     /// <summary>A lesson as an ordinary schedule.</summary>
     internal sealed record Performance(Schedule Schedule, IReadOnlyList<Caption> Captions);

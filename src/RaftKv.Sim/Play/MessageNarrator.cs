@@ -32,17 +32,18 @@ internal sealed class MessageNarrator(SimCluster cluster, Narrator narrator)
         var (topic, text) = message.Kind switch
         {
             MessageKind.VoteReply when message.VoteReply.Granted =>
-                (Topic.Vote, $"votes for {to}: it has no other vote in term {term}, and its own log is not newer."),
-            MessageKind.VoteReply => (Topic.Vote, $"refuses its vote to {to}: {WhyNoVote(sender, message)}."),
+                (Topic.Vote, $"votes for {to}: it has voted for nobody else in term {term}, and the log of {to} is at "
+                    + "least as up-to-date as its own."),
+            MessageKind.VoteReply => (Topic.Vote, $"denies its vote to {to}: {WhyNoVote(sender, message)}."),
             MessageKind.PreVoteReply when !message.PreVoteReply.Granted =>
                 (Topic.Vote, $"would not vote for {to}: {(sender.IsBlank ? "it is no member" : "it is ahead")}."),
             MessageKind.AppendReply when message.Number == Message.NoNumber =>
-                (Topic.Vote, $"refuses a message of {to}: it is of an earlier term than {term}."),
+                (Topic.Vote, $"rejects AppendEntries from {to}: its own term, {term}, is higher."),
             MessageKind.AppendReply when !message.AppendReply.Accepted =>
-                (Topic.Append, $"refuses entries of {to}: it lacks the one before them. Their logs agree up to entry "
-                    + $"{message.AppendReply.Index} at best, so {to} goes back."),
+                (Topic.Append, $"rejects AppendEntries from {to}: it has no entry that matches prevLogIndex and "
+                    + "prevLogTerm."),
             MessageKind.InstallSnapshot =>
-                (Topic.Snapshot, $"sends its snapshot to {to}: it has deleted the entries that {to} needs."),
+                (Topic.Snapshot, $"sends its snapshot to {to}: it has discarded the entries that {to} needs."),
             MessageKind.TimeoutNow => (Topic.Vote, $"hands over: it tells {to} to stand for election at once."),
             _ => (Topic.Vote, null),
         };
@@ -55,5 +56,5 @@ internal sealed class MessageNarrator(SimCluster cluster, Narrator narrator)
         : voter.IsBlank ? "it is no member yet"
         : voter.VotedFor == voter.Id ? $"it has voted for itself in term {reply.Term}"
         : voter.VotedFor != NodeId.None ? $"it has voted for {voter.VotedFor} in term {reply.Term}"
-        : "its own log is newer";
+        : "its own log is more up-to-date";
 }

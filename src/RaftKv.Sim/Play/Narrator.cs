@@ -37,7 +37,7 @@ internal sealed class Narrator(SimWorld world, Film film)
         if (before.Role.Length == 0)
         {
             if (before.Last > 0)
-                Say(Topic.Fault, $"{raft.Id} runs again. It has read its term, its vote and its log from its disk.");
+                Say(Topic.Fault, $"{raft.Id} runs again. It has read currentTerm, votedFor and its log from its disk.");
             return;
         }
 
@@ -58,6 +58,8 @@ internal sealed class Narrator(SimWorld world, Film film)
         var text = (Enum.Parse<Role>(before.Role), raft.Role) switch
         {
             (_, Role.Leader) => $"is the leader of term {after.Term}: a majority has voted for it.",
+            (_, Role.Candidate) when raft.IsTransfer =>
+                $"stands for election in term {after.Term}: the leader has told it to. It votes for itself.",
             (Role.PreCandidate, Role.Candidate) =>
                 $"stands for election in term {after.Term}: a majority would vote for it.",
             (Role.Candidate, Role.Candidate) =>
@@ -65,13 +67,14 @@ internal sealed class Narrator(SimWorld world, Film film)
             (_, Role.Candidate) when raft.Options.PreVote =>
                 $"stands for election in term {after.Term}. It votes for itself, and asks the others.",
             (_, Role.Candidate) =>
-                $"stands for election in term {after.Term}: it has no word from a leader. It votes for itself.",
+                $"stands for election in term {after.Term}: its election timeout has ended. It votes for itself.",
             (_, Role.PreCandidate) => "has no word from a leader, and asks whether the others would vote for it.",
             (Role.Leader, _) when isNewTerm => $"steps down: it has heard of term {after.Term}, so its own is over.",
             (Role.Leader, _) when !raft.Configuration.IsVoter(raft.Id) => "steps down: it is no longer a voter.",
             (Role.Leader, _) => "steps down: no majority has answered it in time, or its disk hangs.",
             _ when after.Leader is { } leader => $"follows {leader}, the leader of term {after.Term}.",
-            (Role.Candidate, _) when !isNewTerm => $"gives up term {after.Term}: too many have refused their vote.",
+            (Role.Candidate, _) when !isNewTerm => $"can no longer win term {after.Term}, and waits for its timeout as "
+                + "a follower. In the paper, it waits as a candidate.",
             _ => null,
         };
         if (text is not null)
@@ -85,17 +88,17 @@ internal sealed class Narrator(SimWorld world, Film film)
             firstNew++;
         if (firstNew <= before.Last)
         {
-            Say(Topic.Append, $"{raft.Id} removes {Entries(before, firstNew, before.Last)}: the leader's log "
-                + "differs there, and it wins.");
+            Say(Topic.Append, $"{raft.Id} removes {Entries(before, firstNew, before.Last)}: its log conflicts with "
+                + "the leader's there.");
         }
 
         for (var index = firstNew; raft.Role == Role.Leader && index <= after.Last; index++)
-            ExplainAddition(raft, index, EntryOf(after, index));
+            ExplainAddition(raft, index, film.EntryOf(after, index));
 
         if (after.Snapshot > Math.Max(before.Snapshot, before.Commit))
         {
             Say(Topic.Snapshot, $"{raft.Id} installs the snapshot: it has the keys as they were after entry "
-                + $"{after.Snapshot}, and needs none of the entries before.");
+                + $"{after.Snapshot}, and needs none of the entries up to there.");
         }
         else if (after.Snapshot > before.Snapshot)
         {
@@ -104,8 +107,9 @@ internal sealed class Narrator(SimWorld world, Film film)
         }
         else if (raft.Role != Role.Leader && after.Durable > before.Durable && after.Durable >= after.First)
         {
-            var stored = Entries(after, Math.Max(before.Durable + 1, after.First), after.Durable);
-            Say(Topic.Append, $"{raft.Id} has {stored} on its disk. Only now does it tell the leader.");
+            var first = Math.Max(before.Durable + 1, after.First);
+            Say(TopicOf(after, first, after.Durable),
+                $"{raft.Id} has {Entries(after, first, after.Durable)} on its disk, so it may reply with success.");
         }
     }
 
@@ -113,36 +117,44 @@ internal sealed class Narrator(SimWorld world, Film film)
     {
         var isRetry = entry.Request is { } request && !_addedRequests.Add(request);
         var remark = isRetry ? " This is a retry of the client. A request takes effect at most once." : "";
-        Say(Topic.Append, $"{raft.Id} adds entry {index} to its log: {entry.Text}.{remark}");
+        var topic = entry.IsInternal ? Topic.Internal : Topic.Append;
+        Say(topic, $"{raft.Id} appends entry {index} to its log: {entry.Text}.{remark}");
     }
 
     private void ExplainCommit(Raft raft, ServerFrame before, ServerFrame after)
     {
-        if (NewlyCommitted(before, after) is not { } entries)
+        if (NewlyCommitted(before, after) is not var (topic, entries))
             return;
-        var holders = raft.Configuration.Members.Select(member => member.Id)
-            .Where(id => raft.Configuration.IsVoter(id) && raft.MatchIndex(id) >= raft.CommitIndex);
-        Say(Topic.Append, $"{raft.Id} commits {entries}: stored by a majority, {string.Join(' ', holders)}.");
+        // The commit of a joint configuration has already put the next one in force.
+        var members = raft.ConfigurationAt(new LogIndex(Math.Max(before.Last, after.Commit)));
+        var holders = members.Members.Select(member => member.Id)
+            .Where(id => members.IsVoter(id) && raft.MatchIndex(id) >= raft.CommitIndex);
+        var quorum = members.IsJoint ? "the old voters and a majority of the new" : "the voters";
+        Say(topic, $"{raft.Id} commits {entries}: stored by {EntryText.SetOf(holders)}, a majority of {quorum}.");
     }
 
     private void ExplainApplying(Raft raft, ServerFrame before, ServerFrame after)
     {
-        if (NewlyCommitted(before, after) is { } entries)
-            Say(Topic.Append, $"{raft.Id} applies {entries}: the leader has announced the commit.");
+        if (NewlyCommitted(before, after) is var (topic, entries))
+            Say(topic, $"{raft.Id} applies {entries}: it has learned of the commit from leaderCommit.");
     }
 
-    private string? NewlyCommitted(ServerFrame before, ServerFrame after)
+    private (Topic Topic, string Entries)? NewlyCommitted(ServerFrame before, ServerFrame after)
     {
         var first = Math.Max(before.Commit + 1, after.First);
-        return first <= after.Commit ? Entries(after, first, after.Commit) : null;
+        if (first > after.Commit)
+            return null;
+        return (TopicOf(after, first, after.Commit), Entries(after, first, after.Commit));
     }
 
     private string Entries(ServerFrame log, long first, long last) => first < last
         ? $"entries {first} to {last}"
-        : $"entry {last} ({EntryOf(log, last).Label})";
+        : $"entry {last} ({film.EntryOf(log, last).Label})";
 
-    private EntryText EntryOf(ServerFrame log, long index) =>
-        film.Entries[EntryText.IdOf(index, log.TermAt(index)!.Value)];
+    private Topic TopicOf(ServerFrame log, long first, long last) =>
+        Enumerable.Sequence(first, last, 1).All(index => film.EntryOf(log, index).IsInternal)
+            ? Topic.Internal
+            : Topic.Append;
 
     private void Say(Topic topic, string text) => Sentences.Add(new Sentence(world.Now, topic, text));
 }

@@ -16,6 +16,9 @@ internal sealed class PlayApi(Schedule opened)
 {
     private const int MostActions = 1000;
 
+    /// <summary>The name of free play with five servers, in place of a lesson's.</summary>
+    private const string FiveServers = "five-servers";
+
     private static readonly TimeSpan _longestRun = TimeSpan.FromMinutes(10);
 
     private static readonly JsonSerializerOptions _json = new()
@@ -30,9 +33,30 @@ internal sealed class PlayApi(Schedule opened)
 
     /// <summary>Returns a run with its film, as JSON.</summary>
     /// <exception cref="InvalidDataException">The request is wrong. The message is for the user.</exception>
-    public string Run(string requestJson)
+    public string Run(string requestJson) => Run(Parse(requestJson));
+
+    /// <summary>Like <see cref="Run(string)"/>, for a lesson as it is.</summary>
+    public string RunLesson(string name) => Run(new Request(name, Actions: null, TimeSpan.Zero));
+
+    /// <summary>Checks that the run of the command line is within the page's limits.</summary>
+    /// <exception cref="InvalidDataException">It is not. The message names the limit.</exception>
+    public void RequireShowable()
     {
-        var request = Parse(requestJson);
+        RequireLimits(opened);
+        FilmRecorder.Record(opened);
+    }
+
+    /// <summary>Returns the content of a run's schedule file.</summary>
+    /// <exception cref="InvalidDataException">The request is wrong. The message is for the user.</exception>
+    public string Save(string requestJson)
+    {
+        var schedule = ScheduleOf(Parse(requestJson));
+        var result = schedule.Run(TextWriter.Null);
+        return JsonSerializer.Serialize(ScheduleFile.Of(schedule, result, result.Trace), ScheduleFile.Json) + "\n";
+    }
+
+    private string Run(Request request)
+    {
         var schedule = ScheduleOf(request);
         var settings = schedule.Configuration;
         var film = FilmRecorder.Record(schedule);
@@ -41,7 +65,7 @@ internal sealed class PlayApi(Schedule opened)
         var run = new
         {
             Title = opened.IsOpenEnded ? "Free play" : $"Seed {opened.Seed}",
-            Lessons = Lesson.All.Select(lesson => new { lesson.Name, lesson.Title, lesson.Exercise }),
+            Lessons = Lesson.All.Select(each => new { each.Name, each.Title, each.Paper, each.Exercise, each.Answer }),
             Captions = request.Lesson is { } name ? PerformanceOf(name).Captions : [],
             schedule.Actions,
             settings.Faults.Duration,
@@ -61,13 +85,13 @@ internal sealed class PlayApi(Schedule opened)
         return JsonSerializer.Serialize(run, _json);
     }
 
-    /// <summary>Returns the content of a run's schedule file.</summary>
-    /// <exception cref="InvalidDataException">The request is wrong. The message is for the user.</exception>
-    public string Save(string requestJson)
+    private static void RequireLimits(Schedule schedule)
     {
-        var schedule = ScheduleOf(Parse(requestJson));
-        var result = schedule.Run(TextWriter.Null);
-        return JsonSerializer.Serialize(ScheduleFile.Of(schedule, result, result.Trace), ScheduleFile.Json) + "\n";
+        var duration = schedule.Settings.Faults.Duration;
+        if (schedule.IsOpenEnded && (duration <= TimeSpan.Zero || duration > _longestRun))
+            throw new InvalidDataException($"A run lasts from 0 to {Seconds.Duration(_longestRun)}.");
+        if (schedule.Configuration.Script?.Count > MostActions)
+            throw new InvalidDataException($"A run has at most {MostActions} actions.");
     }
 
     private static Request Parse(string json)
@@ -88,12 +112,8 @@ internal sealed class PlayApi(Schedule opened)
         if (request.Actions is not { } actions)
             return schedule;
         var duration = schedule.IsOpenEnded ? request.Duration : schedule.Settings.Faults.Duration;
-        if (schedule.IsOpenEnded && (duration <= TimeSpan.Zero || duration > _longestRun))
-            throw new InvalidDataException($"A run lasts from 0 to {Seconds.Duration(_longestRun)}.");
-        if (actions.Count > MostActions)
-            throw new InvalidDataException($"A run has at most {MostActions} actions. Go back, or begin a new one.");
-
         var changed = schedule.With(actions.Select(Present).ToArray(), duration);
+        RequireLimits(changed);
         var problems = actions.Select(action => Present(action).WhyImpossibleIn(changed.Configuration));
         return problems.FirstOrDefault(problem => problem is not null) is { } first
             ? throw new InvalidDataException(first)
@@ -104,6 +124,8 @@ internal sealed class PlayApi(Schedule opened)
 
     private Lesson.Performance PerformanceOf(string name)
     {
+        if (name == FiveServers)
+            return new Lesson.Performance(Playground.FiveServers, []);
         if (_performances.TryGetValue(name, out var known))
             return known;
         var lesson = Lesson.All.FirstOrDefault(each => each.Name == name)

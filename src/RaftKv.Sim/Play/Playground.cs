@@ -9,6 +9,8 @@ namespace RaftKv.Sim.Play;
 /// <summary>Makes the schedules of <c>play</c>: a cluster in which nothing happens, and a user's actions.</summary>
 internal static class Playground
 {
+    private const int SeedsToTry = 50;
+
     /// <summary>The page shows a run of this length before it asks for more.</summary>
     private static readonly TimeSpan _firstDuration = TimeSpan.FromSeconds(5);
 
@@ -20,6 +22,7 @@ internal static class Playground
     {
         Nodes = 3,
         GivesUpSoon = true,
+        ConnectsAtOnce = true,
         Script = [],
         Faults = new FaultSettings
         {
@@ -70,7 +73,31 @@ internal static class Playground
     };
 
     /// <summary>The run that <c>play</c> opens without an argument.</summary>
-    public static Schedule Empty { get; } = new(ClusterScenario.Instance, Seed: 3, Settings);
+    public static Schedule Empty => field ??= FreePlay(Settings.Nodes);
+
+    /// <summary>Free play with as many servers as the paper's examples have.</summary>
+    public static Schedule FiveServers => field ??= FreePlay(servers: 5);
+
+    /// <summary>Every user gets the same run, so its first two elections should be typical: no split votes.</summary>
+    private static Schedule FreePlay(int servers)
+    {
+        var first = new Schedule(ClusterScenario.Instance, Seed: 1, Settings with { Nodes = servers });
+        var candidates = Enumerable.Range(1, SeedsToTry).Select(seed => first with { Seed = (ulong)seed });
+        return candidates.FirstOrDefault(HasClearSuccessor, first);
+    }
+
+    /// <summary>A server draws one time-out for each term, so the next candidate is known in advance.</summary>
+    private static bool HasClearSuccessor(Schedule schedule)
+    {
+        var film = FilmRecorder.Record(schedule);
+        var timeouts = (
+            from name in film.Servers.Keys
+            where film.FrameOf(name, _firstDuration) is { Term: 1 } server
+                && server.Leader != name && server.VotedFor == server.Leader
+            let timer = film.Timers[name][^1]
+            select timer.Ends - timer.At).Order().ToList();
+        return timeouts.Count == film.Servers.Count - 1 && timeouts[1] - timeouts[0] > Settings.Raft.HeartbeatInterval;
+    }
 
     extension(Schedule schedule)
     {

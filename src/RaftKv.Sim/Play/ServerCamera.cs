@@ -19,6 +19,7 @@ internal sealed class ServerCamera
     private readonly List<ServerFrame> _frames;
     private readonly List<ElectionTimer> _timers = [];
     private Appearance _seen;
+    private HardState _durable;
     private long _deadline;
 
     public ServerCamera(SimWorld world, Machine machine, Film film, Narrator narrator)
@@ -50,19 +51,37 @@ internal sealed class ServerCamera
         }
 
         var raft = server.Replica.Raft;
+        _durable = raft.DurableHardState;
         ObserveTimer(raft);
+        ObserveState(server);
         _narrator.Observe(raft);
+    }
+
+    private void ObserveState(KvServer server)
+    {
+        var raft = server.Replica.Raft;
         var appearance = new Appearance(
             Condition, raft.Role, raft.Term, raft.VotedFor, raft.Leader, raft.LastIndex, raft.Log.LastTerm,
-            raft.DurableIndex, raft.CommitIndex, raft.Snapshot.Index, server.StateMachine.EntriesHash);
-        if (appearance == _seen)
-            return;
+            raft.DurableIndex, raft.CommitIndex, raft.AppliedIndex, raft.Snapshot.Index, VotesOf(raft),
+            server.StateMachine.EntriesHash);
         var before = _frames[^1];
+        if (appearance == _seen && FollowersOf(raft).SequenceEqual(before.Followers))
+            return;
         var hasSameKeys = appearance.KeysHash == _seen.KeysHash || server.Replica.IsStopped;
         _frames.Add(FrameOf(raft) with { Keys = hasSameKeys ? before.Keys : KeysOf(server) });
         _seen = appearance;
         _narrator.Changed(raft, before, _frames[^1]);
     }
+
+    private static string? NameOf(NodeId server) => server == NodeId.None ? null : $"{server}";
+
+    private static int VotesOf(Raft raft) => raft.Role == Role.Candidate
+        ? raft.Configuration.Members.Count(member => member.Id == raft.Id || raft.HasVoteOf(member.Id))
+        : 0;
+
+    private static IEnumerable<FollowerView> FollowersOf(Raft raft) => raft.Role == Role.Leader
+        ? raft.Followers.Select(each => new FollowerView($"{each.Id}", each.Next.Value, each.Match.Value))
+        : [];
 
     /// <summary>Shows what is certain to be on the disk.</summary>
     private void ObserveWithoutProcess()
@@ -76,9 +95,14 @@ internal sealed class ServerCamera
             At = _world.Now,
             Condition = Condition,
             Role = "",
+            Term = _durable.Term.Value,
+            VotedFor = NameOf(_durable.VotedFor),
             Leader = null,
+            Votes = 0,
+            Followers = [],
             Terms = [.. before.Terms.Take((int)(before.Durable - before.First + 1))],
             Commit = before.Snapshot,
+            Applied = before.Snapshot,
             Keys = [],
         });
     }
@@ -111,12 +135,15 @@ internal sealed class ServerCamera
             Role = $"{raft.Role}",
             Membership = $"{raft.Configuration.Find(raft.Id)?.Role}",
             Term = raft.Term.Value,
-            VotedFor = raft.VotedFor == NodeId.None ? null : $"{raft.VotedFor}",
-            Leader = raft.Leader == NodeId.None ? null : $"{raft.Leader}",
+            VotedFor = NameOf(raft.VotedFor),
+            Leader = NameOf(raft.Leader),
+            Votes = VotesOf(raft),
+            Followers = [.. FollowersOf(raft)],
             First = first,
             Terms = terms,
             Durable = raft.DurableIndex.Value,
             Commit = raft.CommitIndex.Value,
+            Applied = raft.AppliedIndex.Value,
             Snapshot = raft.Snapshot.Index.Value,
         };
     }
@@ -139,5 +166,5 @@ internal sealed class ServerCamera
     /// <summary>The numbers that change whenever a frame does. They are cheaper to compare than a frame.</summary>
     private readonly record struct Appearance(
         ServerCondition Condition, Role Role, Term Term, NodeId VotedFor, NodeId Leader, LogIndex Last, Term LastTerm,
-        LogIndex Durable, LogIndex Commit, LogIndex Snapshot, ulong KeysHash);
+        LogIndex Durable, LogIndex Commit, LogIndex Applied, LogIndex Snapshot, int Votes, ulong KeysHash);
 }

@@ -3,10 +3,11 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Play;
 
-/// <summary>Turns the lines of a trace about faults and clients into sentences.</summary>
-internal sealed partial class TraceNarrator
+/// <summary>Turns the lines of a trace about faults and clients into sentences and clients' frames.</summary>
+internal sealed partial class TraceNarrator(Film film)
 {
     private readonly HashSet<string> _openReads = [];
+    private readonly Dictionary<string, string> _calls = [];
 
     /// <returns>Null if the line is about something else.</returns>
     public Sentence? SentenceOf(TraceLine line)
@@ -25,32 +26,43 @@ internal sealed partial class TraceNarrator
                 (Topic.Fault, $"{Capitalized(line.Text)}."),
             // Servers also read for themselves.
             TraceKind.Read when _openReads.Count == 0 => (Topic.Client, null),
-            TraceKind.Read when line.Second == 1 => (Topic.Client, $"{host} may answer a read: a lease still holds."),
+            TraceKind.Read when line.Second == 1 => (Topic.Client,
+                $"{host} may answer a read without asking the others: it believes that there is no newer leader."),
             TraceKind.Read =>
-                (Topic.Client, $"{host} may answer a read: a majority has confirmed the leader since it arrived."),
-            TraceKind.Client => (Topic.Client, OfClient(host, line.Text)),
+                (Topic.Client, $"{host} may answer a read: since it arrived, the leader has heard from a majority."),
+            TraceKind.Client => (Topic.Client, OfClient(line)),
             _ => (Topic.Fault, null),
         };
         return text is null ? null : new Sentence(new TimeSpan(line.TimeTicks), topic, text);
     }
 
-    private string OfClient(string? client, string line)
+    private string OfClient(TraceLine line)
     {
-        var parts = Call().Match(line);
+        var client = line.Node ?? "";
+        var parts = Call().Match(line.Text);
+        var id = parts.Groups["call"].Value;
         var what = parts.Groups["what"].Value;
         var verb = parts.Groups["verb"].Value;
-        if (verb == "calls" && line.Contains("ReadIndex", StringComparison.Ordinal))
-            _openReads.Add(parts.Groups["call"].Value);
+        if (verb is not ("calls" or "done" or "fails" or "lost"))
+            return $"{client}: {line.Text}.";
+        if (verb == "calls" && line.Text.Contains("ReadIndex", StringComparison.Ordinal))
+            _openReads.Add(id);
         else
-            _openReads.Remove(parts.Groups["call"].Value);
-        return verb switch
+            _openReads.Remove(id);
+
+        if (verb == "calls")
+            _calls[id] = what;
+        var call = _calls.GetValueOrDefault(id, what);
+        var answer = what == call ? "ok" : ValueRead().Replace(what, "$1");
+        var (outcome, sentence) = verb switch
         {
-            "calls" => $"{client} asks: {what}.",
-            "done" => $"{client} has its answer: {what}.",
-            "fails" => $"{client} gives up, without any effect: {what}.",
-            "lost" => $"{client} gives up, and will never know the outcome: {what}.",
-            _ => $"{client}: {line}.",
+            "calls" => (null, $"{client} asks: {call}."),
+            "done" => ($"answer: {answer}", $"{client} has its answer to {call}: {answer}."),
+            "fails" => ("failed", $"{client} gives up, without any effect: {what}."),
+            _ => ("outcome unknown", $"{client} gives up, and will never know the outcome: {what}."),
         };
+        film.Clients.GetValueOrDefault(client)?.Add(new ClientFrame(new TimeSpan(line.TimeTicks), call, outcome));
+        return sentence;
     }
 
     /// <summary>The names of hosts, such as n1, keep their small letter.</summary>
@@ -60,4 +72,7 @@ internal sealed partial class TraceNarrator
     /// <summary>A line such as <c>done  c1.7 read "1" from x by ReadIndex, called at 1.2 s</c>.</summary>
     [GeneratedRegex(@"^(?<verb>\w+) +(?<call>[^\s:]+):? (?<what>.*?)( by ReadIndex)?(, called at [\d.]+ s)?\.?\z")]
     private static partial Regex Call();
+
+    [GeneratedRegex(@"^read ("".*""|nothing) from .*")]
+    private static partial Regex ValueRead();
 }

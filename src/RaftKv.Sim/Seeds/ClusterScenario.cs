@@ -60,6 +60,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     {
         var seed = (SeedConfiguration)settings;
         var network = base.NetworkOf(settings) with { TearsMessages = seed.TearsMessages };
+        if (seed.ConnectsAtOnce)
+            network = network with { Conditions = new LinkConditions() };
         return seed.GivesUpSoon
             ? network with { SilenceLeast = seed.ElectionTimeout / 4, SilenceMost = seed.ElectionTimeout }
             : network;

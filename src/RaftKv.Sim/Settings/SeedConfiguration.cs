@@ -28,6 +28,12 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// </summary>
     public bool GivesUpSoon { get; init; }
 
+    /// <summary>
+    /// Whether the connections of a scripted run open at once, and each message takes exactly the latency. The Raft
+    /// paper has no connections, and a handshake would triple the time of a first vote.
+    /// </summary>
+    public bool ConnectsAtOnce { get; init; }
+
     /// <summary>Whether a connection may end in the middle of a message.</summary>
     public bool TearsMessages { get; init; }
 

@@ -23,6 +23,8 @@ internal sealed class Ballot
 
     public bool HasAnswered(NodeId voter) => AnswerOf(voter) != 0;
 
+    public bool HasGranted(NodeId voter) => AnswerOf(voter) > 0;
+
     public void Clear() => _answers.Clear();
 
     public ElectionOutcome Record(Configuration configuration, NodeId voter, bool granted)

@@ -16,6 +16,9 @@ public sealed partial class Raft
     /// <summary>Whether a leader has told this server to start its last election.</summary>
     internal bool IsTransfer => _isTransfer;
 
+    /// <summary>Whether a server's vote in the last election has arrived here.</summary>
+    internal bool HasVoteOf(NodeId voter) => _ballot.HasGranted(voter);
+
     /// <summary>Sets the data of this server's first entry as a leader, if no leader has written one before.</summary>
     /// <param name="origin">The last index of the log before the first election.</param>
     /// <param name="data">The data. The core does not interpret it.</param>

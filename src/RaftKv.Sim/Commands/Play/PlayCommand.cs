@@ -41,7 +41,9 @@ internal static class PlayCommand
 
         try
         {
-            using var server = PlayServer.Listen(new PlayApi(schedule), port);
+            var api = new PlayApi(schedule);
+            api.RequireShowable();
+            using var server = PlayServer.Listen(api, port);
             using var interruption = new Interruption(server.Dispose);
             var address = lesson is null ? server.Address : $"{server.Address}#{lesson}";
             io.Output.WriteLine($"Open {address}");
@@ -50,6 +52,11 @@ internal static class PlayCommand
                 OpenBrowser(address);
             server.ServeAsync().GetAwaiter().GetResult();
             return ExitCode.Good;
+        }
+        catch (InvalidDataException refusal)
+        {
+            io.Error.WriteLine($"The page cannot show this run. {refusal.Message} Use replay or debug.");
+            return ExitCode.WrongUsage;
         }
         catch (HttpListenerException refusal)
         {

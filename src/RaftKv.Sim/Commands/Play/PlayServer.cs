@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using RaftKv.Sim.Play;
-using RaftKv.Sim.Timelines;
 
 namespace RaftKv.Sim.Commands;
 
@@ -104,12 +103,9 @@ internal sealed class PlayServer : IDisposable
             ".css" => "text/css",
             _ => "text/html",
         };
-        if (name is "page.css" or "page-shared.js")
-            return new(HttpStatusCode.OK, TimelinePage.Resource(name), type);
-        if (typeof(PlayServer).Assembly.GetManifestResourceStream($"RaftKv.Sim.Page.{name}") is not { } file)
-            return new(HttpStatusCode.NotFound, "There is no such file.");
-        using var reader = new StreamReader(file);
-        return new(HttpStatusCode.OK, reader.ReadToEnd(), type);
+        return PageFiles.Read(name) is { } text
+            ? new(HttpStatusCode.OK, text, type)
+            : new(HttpStatusCode.NotFound, "There is no such file.");
     }
 
     private Answer AnswerTo(HttpListenerRequest request)

@@ -34,7 +34,7 @@ export function drawActions(scene, user) {
   else offer('membership', 'Add', scene.leader && 'Add');
   offer('remove', 'Remove', scene.leader && isMember && 'Remove');
   offer('add', 'Add a server', scene.leader && 'Add', {});
-  offer('heal', 'Mend all links', scene.hasCutLinks && 'Heal', {});
+  offer('heal', 'Restore all links', scene.hasCutLinks && 'Heal', {});
   setText('read-there', `Read from ${host}`);
 }
 

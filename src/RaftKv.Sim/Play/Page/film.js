@@ -18,14 +18,17 @@ export const seconds = micros => `${(micros / 1e6).toFixed(3)} s`;
 
 export const isDown = server => server.condition === 'Crashed' || server.condition === 'WithoutPower';
 
+export const isSentWith = (message, other) =>
+  message.at === other?.at && message.from === other.from && message.to === other.to;
+
 // Prepares a run that the server has sent for the lookups below.
 export function prepare(run) {
   const {messages, sentences} = run.film;
   messages.forEach((message, number) => message.number = number);
   run.longestFlight = messages.reduce((longest, message) => Math.max(longest, message.due - message.at), 0);
-  const arrivals = messages.filter(message => message.kind !== 'beat' && !message.isLost)
+  const arrivals = messages.filter(message => message.content.kind !== 'beat' && !message.isLost)
     .map(message => ({at: message.due}));
-  run.stops = [...sentences, ...arrivals].sort((a, b) => a.at - b.at);
+  run.stops = [...sentences, ...arrivals, ...run.captions].sort((a, b) => a.at - b.at);
   return run;
 }
 
@@ -41,7 +44,8 @@ export function sceneAt(run, now) {
     now,
     servers,
     leader: leaders[0],
-    clients: Object.keys(film.clients).filter(name => film.clients[name] <= now),
+    clients: Object.entries(film.clients).filter(([, frames]) => frames[0].at <= now)
+      .map(([name, frames]) => ({name, isClient: true, ...latest(frames, now)})),
     messages: messagesAt(run, now),
     hasCutLinks: down.size > 0,
     isCut: (from, to) => down.has(`${from} ${to}`),

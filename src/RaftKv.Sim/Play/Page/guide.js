@@ -3,15 +3,27 @@
 import {byId, html} from './page-shared.js';
 import {countUntil, latest} from './film.js';
 import {whenChanged} from './panels.js';
+import {isRecorded} from './simulator.js';
 
 const firstSteps = 'Wait for a leader, and press *Write*. Then press *Cut off*, and *Write* again. When the others '
   + 'have a new leader, press *Reconnect*, and watch the logs.';
 const anotherFuture = 'The slider goes back. If you act there, another future begins.';
 
-// Words between stars are emphasized.
-function paragraph(text, className = '') {
-  const parts = text.split('*').map((part, position) => position % 2 ? html('b', {}, part) : part);
-  return html('p', {class: className}, ...parts);
+// A text has *emphasis*, `variables` and _subscripts_.
+function paragraph(text) {
+  const elements = {'*': 'b', '`': 'code', _: 'sub'};
+  const parts = text.split(/(\*.*?\*|`.*?`|_.*?_)/)
+    .map((part, position) => position % 2 ? html(elements[part[0]], {}, part.slice(1, -1)) : part);
+  return html('p', {}, ...parts);
+}
+
+function drawExercise(lesson) {
+  whenChanged('exercise', [lesson?.name], panel => {
+    panel.hidden = !lesson;
+    if (!lesson) return;
+    panel.replaceChildren(paragraph(`*${isRecorded ? 'Think it through' : 'Try it'}.* ${lesson.exercise}`),
+      html('details', {}, html('summary', {}, 'Show the answer'), paragraph(lesson.answer)));
+  });
 }
 
 // `player` has the run, the time, the lesson's name and captions, and the functions open, play and goTo.
@@ -28,23 +40,25 @@ export function drawGuide(player) {
     const next = run.lessons[number + 1];
     const texts = [];
     if (!lesson) {
-      texts.push(paragraph(run.title === 'Free play' ? firstSteps : 'This run has its own clients and faults.'));
+      texts.push(paragraph(player.lesson || run.title === 'Free play' ? firstSteps : 'This run has its own clients and faults.'));
       texts.push(paragraph(run.whyWatchOnly ? `${run.whyWatchOnly} So you can only watch.` : anotherFuture));
-    } else if (player.hasLeftLesson) {
-      texts.push(paragraph('This is your own future now. *Begin again* returns to the lesson.'));
+    } else if (player.hasActed) {
+      texts.push(paragraph('You have acted, so the run is your own now. *Begin again* returns to the lesson.'));
     } else if (captions.length) {
       texts.push(paragraph(captions[Math.max(0, reached - 1)].text));
     }
     player.showsExercise ||= !hasMore;
-    if (lesson && player.showsExercise) texts.push(paragraph(`*Try it.* ${lesson.exercise}`, 'exercise'));
+    // An exercise and its answer are about correct servers.
+    drawExercise(player.showsExercise && run.verdict !== 'Failed' ? lesson : null);
     panel.replaceChildren(...texts);
 
-    byId('lesson-title').textContent = lesson ? `${number + 1}. ${lesson.title}` : run.title;
-    byId('progress').textContent = hasMore ? `${Math.max(1, reached)} of ${captions.length}` : '';
+    byId('lesson-title').textContent = lesson ? `${number + 1}. ${lesson.title}` : byId('runs').selectedOptions[0].text;
+    byId('paper').textContent = lesson ? `Paper: ${lesson.paper}` : '';
+    byId('progress').textContent = captions.length ? `${Math.max(1, reached)} of ${captions.length}` : '';
     const button = byId('continue');
     button.hidden = !hasMore && !next;
     button.classList.toggle('primary', hasMore);
-    button.textContent = hasMore ? 'Continue' : `Lesson ${number + 2}: ${next?.title}`;
+    button.textContent = hasMore ? 'Continue' : lesson ? 'Next lesson' : 'First lesson';
     button.setAttribute('aria-disabled', hasMore && isPlaying);
     button.onclick = () => hasMore ? player.play() : player.open(next.name);
   });

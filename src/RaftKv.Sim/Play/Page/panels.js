@@ -4,16 +4,16 @@ import {bandsOf, byId, fill, html, logTable, shape, termClass} from './page-shar
 import {countUntil, entriesOf, isDown, seconds} from './film.js';
 
 const shownSentences = 40;
-const boxWidth = 68;
+const boxWidth = 58;
 
 // Each check has a name, an explanation, and a pattern for the properties of the simulator that belong to it.
 const checks = [
-  ['One leader', 'A term has at most one leader, and a server votes once in it.', /election safety|vote/],
-  ['Logs match', 'Two logs with the same entry agree on everything before it.', /log matching/],
-  ['Commits stay', 'A committed entry never changes, and every later leader has it.', /completeness|immutable/],
-  ['Disk first', 'Nothing is acknowledged or committed before it is on disk.', /durable|on the disks|match index/],
-  ['Same state', 'Servers that have applied the same entries have the same keys.', /state machine|equal states/],
-  ['Linearizable', 'One order of the calls explains all answers that clients got.', /lineariz|a read sees|model/],
+  ['One leader per term', 'Election Safety (figure 3): no term has two leaders.', /election safety|vote/],
+  ['Logs match', 'Log Matching (figure 3): the same index and term mean the same log up to there.', /log (matching|terms)|append-only|view of its leader/],
+  ['Commits stay', 'Leader Completeness (figure 3): every later leader has a committed entry.', /completeness|immutable|lacks a committed/],
+  ['Disk first', 'Persistent state (figure 2) is on disk before a reply or a commit relies on it.', /durable|on the disks|match index|recovered/],
+  ['Same state', 'State Machine Safety (figure 3): all servers apply the same entry at an index.', /state machine|equal states/],
+  ['Linearizable', '§8: each call appears to take effect once, between its start and its answer.', /lineariz|a read sees|model|one result/],
 ];
 
 const drawn = new Map();
@@ -31,18 +31,25 @@ export function setText(id, text) {
   whenChanged(id, [text], element => element.textContent = text);
 }
 
+const isFolded = () => !byId('unfold').checked;
+
 export function drawLogs(run, {servers}) {
-  const most = Math.max(3, Math.floor((byId('table').clientWidth - 200) / boxWidth));
   const versions = servers.flatMap(server => [server.terms, server.keys, server.condition]);
-  whenChanged('table', [most, ...versions], panel => {
+  whenChanged('table', [byId('table').clientWidth, isFolded(), ...versions], panel => {
     const rows = servers.map(server => ({...server, entries: entriesOf(run.film, server)}));
-    panel.replaceChildren(logTable(rows, most, boxOf, keysOf));
-    panel.querySelector('tr').append(html('th', {class: 'keys', scope: 'col'}, 'keys'));
+    // Boxes and keys differ in width, so the oldest columns go until the rest fits.
+    for (let most = Math.ceil(panel.clientWidth / boxWidth) + 2; most >= 2; most--) {
+      panel.replaceChildren(logTable(rows, most, boxOf, keysOf));
+      panel.querySelector('tr').append(html('th', {class: 'keys', scope: 'col'}, 'keys'));
+      if (panel.scrollWidth <= panel.clientWidth) break;
+    }
   });
 }
 
-function boxOf({index, term, label, text}, server) {
-  const box = html('td', {}, html('span', {}, label), html('small', {}, `term ${term}`));
+function boxOf({index, term, label, text, isInternal}, server) {
+  const box = isInternal && isFolded()
+    ? html('td', {class: 'folded'})
+    : html('td', {}, html('span', {}, label), html('small', {}, `term ${term}`));
   box.classList.toggle('volatile', index > server.durable);
   box.classList.toggle('write', label.includes(' = '));
   box.tip = `entry ${index} of term ${term}: ${text}`;
@@ -58,15 +65,16 @@ function keysOf(server) {
 export function drawStory(run, now, goTo) {
   const {sentences} = run.film;
   const count = countUntil(sentences, now);
-  whenChanged('story', [run, count], panel => {
-    const shown = sentences.slice(Math.max(0, count - shownSentences), count).reverse();
+  whenChanged('story', [run, count, isFolded()], panel => {
+    const shown = sentences.slice(0, count).filter(({topic}) => topic !== 'Internal' || !isFolded())
+      .slice(-shownSentences).reverse();
     panel.replaceChildren(...shown.map(({at, topic, text}) => {
       const line = html('li', {class: at === shown[0].at ? 'newest' : ''},
         html('i', {class: `dot ${topic.toLowerCase()}`}), html('span', {}, text), html('time', {}, seconds(at)));
       line.onclick = () => goTo(at);
       return line;
     }));
-    if (!count) panel.append(html('li', {class: 'newest'}, 'Each server waits for a leader until its timer ends.'));
+    if (!count) panel.append(html('li', {class: 'newest'}, 'Each server waits for a leader until its timeout ends.'));
   });
 }
 
@@ -82,7 +90,7 @@ export function drawChecks(run, now) {
     panel.replaceChildren(...checks.map(check => chip(check[0], check[1], verdictOn(check))));
     if (hasFailed && !broken) panel.append(chip(run.property, run.rule, 'broken'));
     byId('failure').hidden = !hasFailed;
-    byId('failure').replaceChildren(html('b', {}, run.violation ?? ''), html('p', {}, run.rule ?? ''));
+    byId('failure').replaceChildren(html('b', {}, `Violated: ${run.violation}`), html('p', {}, run.rule ?? ''));
   });
 }
 

@@ -6,11 +6,20 @@ import {drawStage} from './stage.js';
 import {drawBands, drawChecks, drawLogs, drawStory, setText, showTips} from './panels.js';
 import {connectClient, drawActions, offerNewValue} from './actions.js';
 import {drawGuide} from './guide.js';
+import {drawDetails} from './details.js';
+import {readAddress, writeAddress} from './address.js';
+import {commandFor, fetchRun, firstRun, isRecorded, post} from './simulator.js';
+import {listenToKeys} from './keyboard.js';
 
 const second = 1e6;
 const freeSpeed = '0.1';
 const lessonSpeed = '0.04';
+const longestWait = 12 * second;
 const idleStep = 0.1 * second;
+// Browsers limit how often a page may change its address.
+const addressEveryMs = 500;
+
+const mayMoveByItself = () => !matchMedia('(prefers-reduced-motion: reduce)').matches;
 
 const player = {
   run: null,
@@ -20,16 +29,17 @@ const player = {
   isPlaying: false,
   lesson: null,
   captions: [],
-  hasLeftLesson: false,
+  hasActed: false,
   // An exercise may ask the user to go back, so it stays in view once it has appeared.
   showsExercise: false,
+  hasChosenSpeed: false,
   open,
   play,
   goTo,
 };
 
-// Until the user has chosen a server or acted on one, the buttons are for the leader.
-const user = {chosen: null, hasChosen: false, choose, act};
+// Until the user has chosen a server or acted on one, the lesson chooses, or else it is the leader.
+const user = {chosen: null, hasChosen: false, message: null, choose, inspect, act};
 
 // Requests run in turn, and time stands still until all have ended.
 let lastRequest = Promise.resolve();
@@ -44,21 +54,17 @@ function inTurn(request) {
   }).finally(() => {
     openRequests--;
     draw();
+    keepAddress();
     document.body.ariaBusy = openRequests > 0;
   });
 }
 
-async function post(command, request) {
-  const response = await fetch(command, {method: 'POST', body: JSON.stringify(request)}).catch(() => {
-    throw new Error('The simulator does not answer. Start raftkv-sim play again, and open its new address.');
-  });
-  if (!response.ok) throw new Error(await response.text());
-  return response;
+function keepAddress() {
+  if (player.run && !openRequests) writeAddress(player);
 }
 
 async function load(request) {
-  const response = await post('run', request);
-  player.run = prepare(await response.json());
+  player.run = prepare(await fetchRun(request));
   player.isOriginal = !request.actions;
 }
 
@@ -68,28 +74,65 @@ function notify(text, className = '') {
 
 // Opens a lesson by its name, or the run of the command line.
 function open(lesson) {
-  inTurn(async () => {
-    await load({lesson: lesson || null});
-    const {actions, captions, end, lessons, title, whyWatchOnly} = player.run;
-    // A saved run opens at its last action, because acting before that would discard it.
-    const now = Math.min(captions[0]?.at ?? actions.at(-1)?.at ?? 0, end);
-    Object.assign(player, {lesson: lesson || null, captions, hasLeftLesson: false, showsExercise: false, now});
-    player.isPlaying = now === 0 && !matchMedia('(prefers-reduced-motion: reduce)').matches;
-    user.hasChosen = false;
+  inTurn(() => begin(lesson));
+}
+
+async function begin(name) {
+  const lesson = name || null;
+  await load({lesson});
+  const {actions, captions, end, whyWatchOnly} = player.run;
+  // A saved run opens at its last action, because acting before that would discard it.
+  const now = Math.min(captions[0]?.at ?? actions.at(-1)?.at ?? 0, end);
+  Object.assign(player, {lesson, captions, hasActed: false, showsExercise: false, now});
+  player.isPlaying = now === 0 && mayMoveByItself();
+  Object.assign(user, {hasChosen: false, message: null});
+  offerNewValue(actions);
+  offerRuns(name);
+  suggestSpeed(captions.length ? lessonSpeed : freeSpeed);
+  byId('actions').disabled = Boolean(whyWatchOnly);
+  byId('command').textContent = commandFor(name);
+  notify('');
+}
+
+function offerRuns(chosen) {
+  const {lessons, title} = player.run;
+  const free = isRecorded ? [] : [['', title], ['five-servers', 'Free play with five servers']];
+  const runs = [...free, ...lessons.map((each, number) => [each.name, `Lesson ${number + 1}: ${each.title}`])];
+  byId('runs').replaceChildren(...runs.map(([value, text]) => html('option', {value}, text)));
+  byId('runs').value = chosen;
+}
+
+async function openAddress() {
+  const {lesson, at, actions} = readAddress();
+  await begin(lesson || firstRun);
+  const {run} = player;
+  if (actions || (at > run.end && run.duration < run.longestDuration)) {
+    const kept = actions ?? run.actions;
+    await load({lesson: player.lesson, actions: kept, duration: durationAfter(Math.max(at, kept.at(-1)?.at ?? 0))});
+  }
+  if (actions) {
+    leaveLesson();
     offerNewValue(actions);
-    history.replaceState(null, '', `#${lesson}`);
-    byId('runs').replaceChildren(html('option', {value: ''}, title),
-      ...lessons.map((each, number) => html('option', {value: each.name}, `Lesson ${number + 1}: ${each.title}`)));
-    byId('runs').value = lesson;
-    byId('speed').value = lesson ? lessonSpeed : freeSpeed;
-    byId('actions').disabled = Boolean(whyWatchOnly);
-    notify('');
-  });
+  }
+  if (at) Object.assign(player, {now: Math.min(at, player.run.end), isPlaying: false});
+}
+
+const durationAfter = time => Math.min(time + 4 * second, player.run.longestDuration);
+
+function leaveLesson() {
+  suggestSpeed(freeSpeed);
+  Object.assign(player, {hasActed: true, captions: []});
 }
 
 function choose(name) {
-  user.chosen = name;
-  user.hasChosen = true;
+  Object.assign(user, {chosen: name, hasChosen: true, message: null});
+  draw();
+}
+
+// Time stops, or the message would be gone before anybody has read it.
+function inspect(message) {
+  user.message = message;
+  player.isPlaying = false;
   draw();
 }
 
@@ -101,11 +144,10 @@ function act(action) {
     if (run.verdict === 'Failed' && player.now >= run.end) throw new Error('The run has failed. Go back to act.');
     const at = Math.floor(player.now) + 1;
     const earlier = run.actions.filter(each => each.at < at);
-    const duration = Math.min(at + 4 * second, run.longestDuration);
-    await load({lesson, actions: [...earlier, {...action, at}], duration});
+    await load({lesson, actions: [...earlier, {...action, at}], duration: durationAfter(at)});
     player.now = at;
-    player.hasLeftLesson = true;
-    player.captions = [];
+    player.isPlaying ||= mayMoveByItself();
+    leaveLesson();
     notify('');
   });
 }
@@ -130,7 +172,14 @@ function save() {
   });
 }
 
+function suggestSpeed(speed) {
+  if (!player.hasChosenSpeed) byId('speed').value = speed;
+}
+
 function play() {
+  const {captions, now} = player;
+  const next = captions[countUntil(captions, now)];
+  if (next) suggestSpeed((next.at - now) / Number(lessonSpeed) > longestWait ? freeSpeed : lessonSpeed);
   player.isPlaying = player.now < player.run.end;
   draw();
 }
@@ -162,6 +211,7 @@ function stepBack() {
 
 function changeSpeed(by) {
   const speeds = byId('speed');
+  player.hasChosenSpeed = true;
   speeds.selectedIndex = Math.max(0, Math.min(speeds.selectedIndex + by, speeds.length - 1));
 }
 
@@ -171,35 +221,38 @@ function advance(realMs) {
   const stop = Math.min(captions[countUntil(captions, now)]?.at ?? Infinity, run.end);
   const wanted = now + realMs * 1000 * Number(byId('speed').value);
   player.now = Math.min(wanted, stop);
+  // The next text may speak about the variables of another server.
+  if (wanted >= stop && stop < run.end) Object.assign(user, {hasChosen: false, message: null});
   extendIfNeeded();
   player.isPlaying = wanted < stop || (stop === run.end && openRequests > 0);
   draw();
 }
+
+const suggestedServer = scene => latest(player.captions, player.now)?.chooses ?? scene.leader?.name;
 
 function draw() {
   const {run, now, isPlaying} = player;
   if (!run) return;
   const scene = sceneAt(run, now);
   if (!scene.servers.some(server => server.name === user.chosen)) user.chosen = scene.servers[0].name;
-  if (!user.hasChosen && scene.leader) user.chosen = scene.leader.name;
-  drawStage(scene, user);
+  if (!user.hasChosen) user.chosen = suggestedServer(scene) ?? user.chosen;
   drawActions(scene, user);
   drawLogs(run, scene);
   drawStory(run, now, goTo);
   drawChecks(run, now);
   drawBands(run);
   drawGuide(player);
+  drawDetails(scene, user);
+  // The stage gets the room that the others leave.
+  drawStage(scene, user);
   setText('play', isPlaying ? 'Stop' : 'Play');
   byId('clock').textContent = seconds(now);
   Object.assign(byId('slider'), {max: run.end, value: now, ariaValueText: seconds(now)});
   byId('track').style.setProperty('--past', `${100 * now / run.end}%`);
 }
 
-function onKey(event) {
-  const {target, key} = event;
-  const isTyping = target.matches('select, input:not([type=range])');
-  const pressesButton = key === ' ' && target.matches('button');
-  if (!player.run || isTyping || pressesButton || event.ctrlKey || event.altKey || event.metaKey) return;
+function commandOfKey(key) {
+  if (!player.run) return null;
   const commands = {
     ' ': togglePlaying,
     ArrowRight: step,
@@ -208,10 +261,7 @@ function onKey(event) {
     '=': () => changeSpeed(1),
     '-': () => changeSpeed(-1),
   };
-  const command = /^[1-9]$/.test(key) ? () => choose(`n${key}`) : commands[key];
-  if (!command) return;
-  event.preventDefault();
-  command();
+  return /^[1-9]$/.test(key) ? () => choose(`n${key}`) : commands[key];
 }
 
 let lastFrameMs = 0;
@@ -229,12 +279,23 @@ byId('step').onclick = step;
 byId('back').onclick = stepBack;
 byId('save').onclick = save;
 byId('slider').oninput = () => goTo(Number(byId('slider').value));
-document.addEventListener('keydown', onKey);
+byId('speed').onchange = () => player.hasChosenSpeed = true;
+byId('unfold').onchange = draw;
+// On a phone, the details are below the logs.
+byId('stage').onclick = ({target}) =>
+  target.closest('.server, .flight') && byId('details').scrollIntoView({block: 'nearest'});
+byId('actions').hidden = isRecorded;
+byId('save').hidden = isRecorded;
+byId('recorded').hidden = !isRecorded;
+listenToKeys(commandOfKey);
+setInterval(keepAddress, addressEveryMs);
 addEventListener('resize', draw);
-addEventListener('hashchange', () => open(location.hash.slice(1)));
+addEventListener('hashchange', () => inTurn(openAddress));
 connectClient(user);
 showTips();
-// If the address names a lesson that cannot be opened, the page stays usable with the run of the command line.
-open('');
-if (location.hash.length > 1) open(location.hash.slice(1));
+// If the address names a run that cannot be opened, the page stays usable with the first one.
+inTurn(() => openAddress().catch(async problem => {
+  if (!player.run) await begin(firstRun);
+  throw problem;
+}));
 requestAnimationFrame(onFrame);

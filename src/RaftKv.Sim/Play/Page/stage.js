@@ -1,36 +1,26 @@
 // The moving picture: servers in a ring, clients at the left, and messages between them.
 
 import {byId, fill, roles, shape, termClass} from './page-shared.js';
-import {isDown} from './film.js';
+import {isDown, isSentWith} from './film.js';
 
-const ring = {x: 450, y: 170, radiusX: 200, radiusY: 120};
-const serverRadius = 34;
+const stageHeight = 300;
+const ringRadiusY = 92;
+const serverRadius = 28;
 const timerRadius = serverRadius + 6;
-const clientsX = 44;
+const clientsX = 58;
+const longestCall = 17;
 const mostMessages = 150;
 
 const conditions = {Starting: 'starting', Paused: 'paused', Crashed: 'crashed', WithoutPower: 'no power'};
 
-// The first pattern that matches a message gives its label.
-const labels = [
-  [/would you vote/, 'would you vote?'],
-  [/would not vote|refuses its vote/, 'no'],
-  [/would vote| votes$/, 'yes'],
-  [/vote for me/, 'vote for me'],
-  [/append (entr\w+ \d+(?: to \d+)?)/, '$1'],
-  [/has entries up to (\d+)/, 'have $1'],
-  [/refuses: /, 'refused'],
-  [/has installed/, 'installed'],
-  [/snapshot/, 'snapshot'],
-  [/^Put /, 'write'],
-  [/^Get /, 'read'],
-  [/^(OpenSession|Ok|NotLeader)/, '$1'],
-];
-
-// Draws a scene. `user` has the name of the chosen server, and the functions choose(name) and act(action).
+// Draws a scene. `user` has the chosen server and message, and the functions choose, inspect and act.
 export function drawStage(scene, user) {
-  const places = placesOf(scene);
-  const hosts = [...scene.servers, ...scene.clients.map(name => ({name, isClient: true}))];
+  // On a narrow screen the hosts move closer, so that their words stay readable.
+  const stage = byId('stage');
+  const width = Math.round(Math.max(470, Math.min(stageHeight * stage.clientWidth / stage.clientHeight, 720)));
+  fill(stage, {viewBox: `0 0 ${width} ${stageHeight}`});
+  const places = placesOf(scene, width);
+  const hosts = [...scene.servers, ...scene.clients];
   const messages = scene.messages.filter(message => places.has(message.from) && places.has(message.to));
   keep(byId('links'), linksOf(scene), link => `${link.host} ${link.other}`, makeLink,
     (group, link) => drawLink(group, link, places, user));
@@ -40,7 +30,8 @@ export function drawStage(scene, user) {
     (group, host) => {
       const {x, y} = places.get(host.name);
       fill(group, {transform: `translate(${x} ${y})`});
-      if (!host.isClient) drawServer(group, host, scene, places, user);
+      if (host.isClient) drawClient(group, host, scene);
+      else drawServer(group, host, scene, places, user);
     });
 }
 
@@ -74,24 +65,29 @@ function describe(group, text) {
   group.setAttribute('aria-label', text);
 }
 
-function placesOf({servers, clients}) {
+function placesOf({servers, clients}, width) {
   const places = new Map();
-  // The ring is turned so that its bottom is flat, and stretched to fill the height.
-  const turn = servers.length % 2 ? 0 : -0.5;
-  const angles = servers.map((_, position) => 2 * Math.PI * (position + turn) / servers.length);
-  const heights = angles.map(angle => -Math.cos(angle));
-  const top = Math.min(...heights);
-  const spread = Math.max(...heights) - top;
-  servers.forEach(({name}, position) => places.set(name, {
-    x: ring.x + ring.radiusX * Math.sin(angles[position]),
-    y: ring.y + (spread > 0.1 ? ring.radiusY * (2 * (heights[position] - top) / spread - 1) : 0),
-  }));
-  const spacing = Math.min(44, 300 / clients.length);
-  clients.forEach((name, position) => places.set(name, {
+  // One or two servers stand where they will when there are three.
+  const count = Math.max(3, servers.length);
+  // The ring is turned so that its bottom is flat, and stretched to fill its space.
+  const turn = count % 2 ? 0 : -0.5;
+  const angles = Array.from({length: count}, (_, position) => 2 * Math.PI * (position + turn) / count);
+  const xs = stretched(angles.map(Math.sin), width * (count === 3 ? 0.3 : 0.37), width - (count % 2 ? 66 : 100));
+  const ys = stretched(angles.map(angle => -Math.cos(angle)), -ringRadiusY, ringRadiusY);
+  servers.forEach(({name}, position) => places.set(name, {x: xs[position], y: stageHeight / 2 + ys[position]}));
+  const spacing = Math.min(44, (stageHeight - 30) / clients.length);
+  const middle = clients.length === 1 ? stageHeight * (count === 5 ? 0.62 : 0.36) : stageHeight / 2;
+  clients.forEach(({name}, position) => places.set(name, {
     x: clientsX,
-    y: ring.y + (position - (clients.length - 1) / 2) * spacing,
+    y: middle + (position - (clients.length - 1) / 2) * spacing,
   }));
   return places;
+}
+
+function stretched(values, low, high) {
+  const least = Math.min(...values);
+  const spread = Math.max(...values) - least;
+  return values.map(value => low + (high - low) * (value - least) / spread);
 }
 
 // All links between servers. Those of clients appear only while they are cut, unless there is just one client.
@@ -100,7 +96,7 @@ function linksOf({servers, clients, isCut}) {
   const link = (host, other, isOfClient) =>
     ({host, other, isOfClient, isCut: isCut(host, other) || isCut(other, host)});
   return [
-    ...clients.flatMap(client => names.map(name => link(client, name, true)))
+    ...clients.flatMap(client => names.map(name => link(client.name, name, true)))
       .filter(each => each.isCut || clients.length === 1),
     ...names.flatMap((name, position) => names.slice(position + 1).map(other => link(name, other, false))),
   ];
@@ -120,76 +116,99 @@ function drawLink(group, {host, other, isOfClient, isCut}, places, user) {
   fill(hit, ends);
   fill(wire, ends);
   fill(cross, {transform: `translate(${(from.x + to.x) / 2} ${(from.y + to.y) / 2})`});
-  describe(group, `${isCut ? 'Mend' : 'Cut'} the link between ${host} and ${other}`);
+  describe(group, `${isCut ? 'Restore' : 'Cut'} the link between ${host} and ${other}`);
   group.press = () => user.act({kind: isCut ? 'MendLink' : 'CutLink', host, other});
 }
 
-function makeMessage({kind, text}) {
-  const [pattern, label] = kind === 'beat' ? [] : labels.find(([each]) => each.test(text)) ?? [];
-  const words = pattern ? text.match(pattern)[0].replace(pattern, label) : '';
-  const isPlain = kind === 'beat' || (kind === 'client' && !words);
-  return button(shape('circle', {class: 'reach', r: 13}),
-    shape('circle', {class: `dot ${isPlain ? 'beat' : kind}`, r: isPlain ? 4.5 : 7.5}),
-    shape('text', {}, words));
+function makeMessage() {
+  return button(shape('circle', {class: 'reach', r: 15}), shape('path', {d: 'M10 0 -7 7 -3 0 -7 -7Z'}),
+    shape('text', {}));
 }
 
 function drawMessage(group, message, scene, places, user) {
+  const [, arrow, words] = group.children;
+  const {kind, name, label, isReply} = message.content;
   const from = places.get(message.from);
   const to = places.get(message.to);
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const direction = {x: (to.x - from.x) / length, y: (to.y - from.y) / length};
   const progress = (scene.now - message.at) / (message.due - message.at);
-  const margin = timerRadius + 12;
+  const margin = timerRadius + 8;
   const along = margin + (length - 2 * margin) * progress;
   // Each direction has its own side of the link, and the label stands further out on that side.
   const x = from.x + direction.x * along - direction.y * 8;
   const y = from.y + direction.y * along + direction.x * 8;
   const isBlocked = message.isLost && scene.isCut(message.from, message.to);
   fill(group, {
-    class: 'flight',
+    class: `flight ${kind}`,
+    'aria-pressed': isSentWith(message, user.message),
     transform: `translate(${x} ${y})`,
     visibility: isBlocked && progress > 0.5 ? 'hidden' : 'visible',
   });
   const anchor = Math.abs(direction.y) < 0.3 ? 'middle' : direction.y > 0 ? 'end' : 'start';
-  fill(group.lastChild, {x: -direction.y * 13, y: direction.x * 17 + 4, 'text-anchor': anchor});
-  describe(group, `${message.from} → ${message.to}: ${message.text}. Click to drop it.`);
-  group.press = () => user.act({kind: 'Drop', host: message.from, other: message.to, sent: message.at});
+  fill(words, {x: -direction.y * 13, y: direction.x * 17 + 4, 'text-anchor': anchor});
+  words.textContent = labelledNear(message, scene) === message ? shortened(label) : '';
+  const degrees = Math.atan2(direction.y, direction.x) * 180 / Math.PI;
+  fill(arrow, {class: `dot ${kind}${isReply ? ' reply' : ''}`, transform: `rotate(${degrees})`});
+  describe(group, `${name}${isReply ? ': reply' : ''} from ${message.from} to ${message.to}`);
+  group.press = () => user.inspect(message);
 }
+
+// Messages that follow each other closely have room for one label, and a heartbeat yields it.
+function labelledNear({from, to, at, due}, scene) {
+  const near = scene.messages.filter(each =>
+    each.from === from && each.to === to && each.content.label && Math.abs(each.at - at) < (due - at) / 3);
+  return near.find(each => each.content.kind !== 'beat') ?? near[0];
+}
+
+const shortened = text => text.length > longestCall ? `${text.slice(0, longestCall - 1)}…` : text;
 
 function makeClient({name}) {
   return shape('g', {class: 'caller'}, shape('rect', {x: -36, y: -14, width: 72, height: 28, rx: 14}),
-    shape('text', {y: 4}, /^c\d+$/.test(name) ? `client ${name}` : name));
+    shape('text', {y: 4}, /^c\d+$/.test(name) ? `client ${name}` : name),
+    shape('text', {class: 'call', y: -38}), shape('text', {class: 'outcome', y: -21}));
+}
+
+// Several clients have no room for their calls, so the pointer shows those.
+function drawClient(group, client, {clients}) {
+  const [, , call, outcome] = group.children;
+  const state = client.outcome ?? 'waiting…';
+  const isShown = client.call && clients.length === 1;
+  call.textContent = isShown ? shortened(client.call) : '';
+  outcome.textContent = isShown ? shortened(state) : '';
+  outcome.classList.toggle('waiting', !client.outcome);
+  group.tip = client.call && `${client.call}, ${state}`;
 }
 
 function makeServer({name}) {
   return button(
-    shape('circle', {class: 'halo', r: timerRadius + 7}),
+    shape('circle', {class: 'halo', r: timerRadius + 6}),
     shape('circle', {class: 'timer', r: timerRadius, pathLength: 1, transform: 'rotate(-90)'}),
     shape('circle', {class: 'body', r: serverRadius}),
-    shape('text', {class: 'host', y: 0}, name),
-    shape('text', {class: 'its-term', y: 16}),
-    shape('text', {class: 'role'}),
-    shape('text', {class: 'remark'}));
+    shape('text', {class: 'host', y: -1}, name),
+    shape('text', {class: 'its-term', y: 14}),
+    shape('text', {class: 'standing'}, shape('tspan', {class: 'role'}), shape('tspan', {class: 'remark'})));
 }
 
 function drawServer(group, server, scene, places, user) {
-  const [, timer, , , term, role, remark] = group.children;
+  const [, timer, , , term, standing] = group.children;
+  const [role, remark] = standing.children;
+  const isDeposed = server.role === 'Leader' && scene.servers.some(other => other.leader && other.term > server.term);
   const isChosen = server.name === user.chosen;
   fill(group, {
     class: `server ${server.role} ${server.condition} ${termClass(isDown(server) ? 0 : server.term)}`,
     'aria-pressed': isChosen,
   });
+  group.classList.toggle('deposed', isDeposed);
   fill(timer, {'stroke-dasharray': `${timeLeft(server, scene.now)} 1`});
   term.textContent = `term ${server.term}`;
   role.textContent = roleOf(server);
-  remark.textContent = remarkOn(server, scene);
+  remark.textContent = isDeposed ? ', deposed' : remarkOn(server);
   // The words stand on the outside of the ring.
-  const side = places.get(server.name).x < ring.x - 1 ? -1 : 1;
-  const words = {x: side * (timerRadius + 14), 'text-anchor': side < 0 ? 'end' : 'start'};
-  fill(role, {...words, y: remark.textContent ? -2 : 5});
-  fill(remark, {...words, y: 14});
-  const ringText = server.role === 'Leader' ? '' : ' The ring is its election timer.';
-  describe(group, `${server.name}: ${role.textContent} in term ${server.term}.${ringText}`);
+  fill(standing, {y: places.get(server.name).y < stageHeight / 2 ? -timerRadius - 10 : timerRadius + 20});
+  const aboutLeader = isDeposed ? ' A later term has a leader, but this server does not know that.' : '';
+  const more = timeLeft(server, scene.now) > 0 ? ' The ring is the rest of its election timeout.' : aboutLeader;
+  describe(group, `${server.name}: ${role.textContent} in term ${server.term}.${more}`);
   group.press = () => user.choose(server.name);
 }
 
@@ -199,20 +218,15 @@ function timeLeft({role, membership, timer}, now) {
   return Math.max(0, (timer.ends - now) / Math.max(1, timer.ends - timer.at));
 }
 
-function roleOf({condition, role, membership}) {
+export function roleOf({condition, role, membership}) {
   if (condition !== 'Running') return conditions[condition];
-  if (role === 'Follower' && membership === 'Learner') return 'learner';
-  if (role === 'Follower' && membership === '') return 'no member';
+  if (role === 'Follower' && membership === 'Learner') return 'non-voting';
+  if (role === 'Follower' && membership === '') return 'not a member';
   return roles.get(role);
 }
 
-function remarkOn(server, {servers}) {
-  if (server.condition === 'Paused') return `as ${roles.get(server.role) ?? 'it starts'}`;
-  if (server.role === 'Candidate') {
-    const votes = servers.filter(other => other.term === server.term && other.votedFor === server.name).length;
-    return `${votes} ${votes === 1 ? 'vote' : 'votes'}`;
-  }
-  if (server.role !== 'Follower') return '';
-  if (server.leader) return `of ${server.leader}`;
-  return server.votedFor ? `voted for ${server.votedFor}` : '';
+function remarkOn({condition, role, membership, votes, leader}) {
+  if (condition === 'Paused') return ` ${roles.get(role) ?? ''}`;
+  if (role === 'Candidate') return `, ${votes} ${votes === 1 ? 'vote' : 'votes'}`;
+  return role === 'Follower' && leader && !['', 'Learner'].includes(membership) ? ` of ${leader}` : '';
 }

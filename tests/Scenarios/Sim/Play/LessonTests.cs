@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Play;
+using RaftKv.Sim.Settings;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
@@ -15,7 +16,7 @@ public sealed partial class LessonTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_step_of_a_lesson_happens_and_no_property_is_violated(string name)
+    public void The_picture_shows_what_each_text_claims_and_no_property_is_violated(string name)
     {
         var lesson = LessonOf(name);
 
@@ -25,6 +26,73 @@ public sealed partial class LessonTests
         var film = FilmRecorder.Record(schedule);
         Assert.Equal(SeedVerdict.Passed, film.Result.Verdict);
         Assert.DoesNotContain(film.Sentences, each => each.Text.Contains("has no effect", StringComparison.Ordinal));
+        foreach (var (step, caption) in lesson.Steps.Where(step => step.Text is not null).Zip(captions))
+        {
+            Assert.NotEmpty(step.Until.Concat(step.Shows));
+            Assert.Empty(Facts.Missing(step.Until, film, caption.At));
+            Assert.Empty(Facts.Missing(step.Shows, film, caption.At));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_servers_do_what_the_answer_to_an_exercise_says(string name)
+    {
+        var lesson = LessonOf(name);
+        var stops = lesson.Steps.Index().Where(each => each.Item.Text is not null).ToArray();
+        var start = stops[(lesson.ExerciseFrom ?? stops.Length) - 1].Index;
+        var solved = lesson with { Steps = [.. lesson.Steps.Take(start + 1), .. lesson.Solution] };
+
+        Assert.NotEmpty(lesson.Solution);
+        Assert.Equal(SeedVerdict.Passed, solved.Perform().Schedule.Run().Verdict);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public void The_first_failover_of_free_play_has_no_split_vote(int servers)
+    {
+        var free = servers == 3 ? Playground.Empty : Playground.FiveServers;
+        var leader = FilmRecorder.Record(free).FrameOf("n1", TimeSpan.FromSeconds(2))!.Leader;
+        var other = leader == "n1" ? "n2" : "n1";
+
+        Assert.All(Enumerable.Range(0, 20), attempt =>
+        {
+            var at = TimeSpan.FromMilliseconds(1500 + (attempt * 37));
+            var end = at + TimeSpan.FromSeconds(2);
+            var film = FilmRecorder.Record(
+                free.With([new() { At = at, Kind = UserActionKind.CutOff, Host = leader }], end));
+            Assert.Equal(servers, film.Servers.Count);
+            Assert.True(film.FrameOf(other, end) is { Term: 2, Leader: not null });
+        });
+    }
+
+    [Fact]
+    public void A_successor_was_told_to_stand_and_a_joint_configuration_needs_two_majorities()
+    {
+        var lesson = LessonOf("members");
+        var solved = lesson with { Steps = [.. lesson.Steps, .. lesson.Solution] };
+
+        var story = string.Concat(FilmRecorder.Record(solved.Perform().Schedule).Sentences.Select(each => each.Text));
+
+        Assert.Contains("in term 2: the leader has told it to", story, StringComparison.Ordinal);
+        Assert.Contains("of {n1, n2, n3} and a majority of {n1, n2, n3, n4}", story, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_run_that_fails_hides_a_false_text_and_stops_last_at_its_failure()
+    {
+        Lesson.Step[] steps =
+        [
+            new() { WaitMs = 200, Shows = new() { ["n1"] = ["Leader"] }, Text = "n1 leads" },
+            new() { WaitMs = 3000, Text = "too late" },
+        ];
+
+        var (schedule, captions) = new Rehearsal(Playground.Empty with { Until = "is Leader" }).Run(steps)!;
+
+        Assert.Equal(2, captions.Count);
+        Assert.StartsWith("Here the run departs", captions[0].Text, StringComparison.Ordinal);
+        Assert.Equal(schedule.Run(TextWriter.Null).FailedAtTicks, captions[1].At.Ticks);
     }
 
     [Theory]
@@ -72,13 +140,13 @@ public sealed partial class LessonTests
     }
 
     [Fact]
-    public void A_lesson_that_the_servers_do_not_follow_names_the_sentence_that_it_waits_for()
+    public void A_lesson_that_the_servers_do_not_follow_names_its_false_claim()
     {
-        var lesson = Lesson.All[0] with { Steps = [new Lesson.Step { After = "n9 is the leader" }] };
+        var lesson = Lesson.All[0] with { Steps = [new Lesson.Step { Shows = new() { ["n9"] = ["Leader"] } }] };
 
         var refusal = Assert.Throws<InvalidDataException>(lesson.Perform);
 
-        Assert.Contains("n9 is the leader", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("n9: Leader", refusal.Message, StringComparison.Ordinal);
     }
 
     private static Lesson LessonOf(string name) => Lesson.All.Single(lesson => lesson.Name == name);

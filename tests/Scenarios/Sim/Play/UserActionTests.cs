@@ -116,7 +116,7 @@ public sealed class UserActionTests
     [Fact]
     public void A_dropped_message_is_lost_and_no_other()
     {
-        var victim = FilmOf(_electN1).Messages.First(message => message.Kind == "append");
+        var victim = FilmOf(_electN1).Messages.First(message => message.Content.Kind == "append");
         var drop = new UserAction
         {
             At = victim.At + TimeSpan.FromMilliseconds(1),
@@ -128,7 +128,7 @@ public sealed class UserActionTests
 
         var lost = FilmOf(_electN1, drop).Messages.Where(message => message.IsLost && message.At < _duration);
 
-        Assert.Equal([victim with { IsLost = true }], lost);
+        Assert.Equal([(victim.At, victim.To)], lost.Select(message => (message.At, message.To)));
     }
 
     [Fact]
@@ -141,7 +141,8 @@ public sealed class UserActionTests
             Act(3000, UserActionKind.Crash, "n2"), Act(3000, UserActionKind.Reconnect, "n3"),
             Act(5000, UserActionKind.Start, "n2"));
 
-        Assert.Contains("n2 refuses its vote to n3: its own log is newer.", film.Sentences.Select(each => each.Text));
+        Assert.Contains(
+            "n2 denies its vote to n3: its own log is more up-to-date.", film.Sentences.Select(each => each.Text));
     }
 
     [Fact]
@@ -153,6 +154,21 @@ public sealed class UserActionTests
         var lines = film.Result.Trace.Select(line => line.Text).ToArray();
         Assert.Contains(lines, line => line.StartsWith("Write is left out. A key needs", StringComparison.Ordinal));
         Assert.Contains("Crash n9 has no effect now", lines);
+    }
+
+    [Theory]
+    [InlineData(3, 86_400, 0, "A run lasts from 0 to")]
+    [InlineData(3, 5, 1001, "at most 1000 actions")]
+    [InlineData(15, 600, 0, "at most 100,000 messages")]
+    public void A_saved_run_that_is_too_large_for_the_page_is_refused_with_the_limit(
+        int servers, int seconds, int actions, string limit)
+    {
+        var cluster = Playground.Empty with { Settings = Playground.Settings with { Nodes = servers } };
+        var saved = cluster.With([.. Enumerable.Repeat(_electN1, actions)], TimeSpan.FromSeconds(seconds));
+
+        var refusal = Assert.Throws<InvalidDataException>(new PlayApi(saved).RequireShowable);
+
+        Assert.Contains(limit, refusal.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Adds 30 actions of any kind, without those that the page would refuse.</summary>

@@ -38,7 +38,7 @@ internal sealed class PlayPage : IAsyncDisposable
                 && !sent.Request.Url.StartsWith(address, StringComparison.Ordinal))
                 problems.Add($"requests {sent.Request.Url}");
         };
-        await page.SetViewportAsync(new ViewPortOptions { Width = 1280, Height = 800 });
+        await page.SetViewportAsync(new ViewPortOptions { Width = 1280, Height = 680 });
         await page.EmulateMediaFeaturesAsync(
         [
             new() { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" },

@@ -83,9 +83,13 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         await play.Page.Keyboard.PressAsync("2");
         Assert.Equal("Server n2", await play.TextAsync("#chosen"));
 
-        await play.StepUntilAsync(".flight", "entry 2");
+        await play.StepUntilAsync(".flight", "AppendEntries");
         var flights = (await play.TextsAsync(".flight")).Length;
         await play.EnterAsync(".flight:has(.append)");
+        Assert.Equal(
+            ["term", "leaderId", "prevLogIndex", "prevLogTerm", "entries[]", "leaderCommit"],
+            await play.TextsAsync("#details th"));
+        await play.EnterAsync("#drop");
         Assert.Equal(flights - 1, (await play.TextsAsync(".flight")).Length);
         await play.EnterAsync("[aria-label='Cut the link between n1 and n2']");
 
@@ -121,12 +125,12 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
 
         foreach (var text in texts.SkipLast(1))
         {
-            Assert.Equal(text.Replace("*", "", StringComparison.Ordinal), await play.TextAsync("#lesson-text"));
+            Assert.Equal(string.Concat(text.Split('*', '`')), await play.TextAsync("#lesson-text"));
             await play.ContinueAsync();
         }
 
         var exercise = lesson.Exercise.Replace("*", "", StringComparison.Ordinal);
-        Assert.Equal($"Try it. {exercise}", await play.TextAsync("#lesson .exercise"));
+        Assert.Equal($"Try it. {exercise}", await play.TextAsync("#exercise:not([hidden]) > p"));
     }
 
     [BrowserFact]
@@ -137,7 +141,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         // The lesson writes 1 and 2. A third value shows which write a server has.
         Assert.Equal("3", await play.Page.EvaluateExpressionAsync<string>("document.querySelector('#value').value"));
         var stops = new List<long>();
-        while ((await play.TextsAsync("#lesson .exercise")).Length == 0)
+        while ((await play.TextsAsync("#exercise:not([hidden]) > p")).Length == 0)
         {
             stops.Add(await play.NowAsync());
             await play.ContinueAsync();
@@ -148,7 +152,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         await play.ClickAsync("#previous");
         Assert.Equal(stops[^2], await play.NowAsync());
 
-        Assert.Single(await play.TextsAsync("#lesson .exercise"));
+        Assert.Single(await play.TextsAsync("#exercise:not([hidden]) > p"));
     }
 
     [BrowserFact]
@@ -173,7 +177,65 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         await play.SlideToAsync(int.MaxValue);
 
         Assert.Equal("✗ reached", await play.TextAsync("#checks .broken"));
-        Assert.Equal(failing.Run().Violation, await play.TextAsync("#failure:not([hidden]) b"));
+        Assert.Equal($"Violated: {failing.Run().Violation}", await play.TextAsync("#failure:not([hidden]) b"));
+    }
+
+    [BrowserFact]
+    public async Task Time_runs_after_an_action_Space_stops_it_and_a_reload_keeps_the_run()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.StepUntilAsync("is the leader");
+        await play.Page.EmulateMediaFeaturesAsync(
+            [new() { MediaFeature = PuppeteerSharp.MediaFeature.PrefersReducedMotion, Value = "no-preference" }]);
+
+        await play.ClickAsync("#crash");
+        Assert.Equal("Stop", await play.TextAsync("#play"));
+        await play.Page.Keyboard.PressAsync("Space");
+        Assert.Equal("Play", await play.TextAsync("#play"));
+        await play.Page.ReloadAsync();
+        await play.SettleAsync();
+
+        Assert.Single(await play.TextsAsync("#bands .action"));
+        Assert.Single(await play.TextsAsync("#stage .Crashed"));
+    }
+
+    [BrowserFact]
+    public async Task Five_logs_and_the_variables_of_their_leader_are_shown_on_a_laptop_and_on_a_phone()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.OpenLessonAsync("five-servers");
+        await play.StepUntilAsync("commits");
+
+        Assert.Equal(5, (await play.TextsAsync("#table th[scope=row]")).Length);
+        Assert.Equal(
+            ["currentTerm", "votedFor", "commitIndex", "lastApplied", "nextIndex", "matchIndex"],
+            await play.TextsAsync("#details th[scope=row]"));
+        foreach (var (width, height) in new[] { (1366, 650), (390, 800) })
+        {
+            await play.Page.SetViewportAsync(new() { Width = width, Height = height });
+            Assert.True(await play.Page.EvaluateExpressionAsync<bool>(
+                "document.querySelector('#table').getBoundingClientRect().bottom "
+                + "<= document.querySelector('footer').getBoundingClientRect().top"));
+        }
+    }
+
+    [BrowserFact]
+    public async Task The_recorded_lessons_play_from_a_folder_and_name_the_command_that_can_act()
+    {
+        Assert.Equal(0, SimCommandLine.Run(["lessons", _downloads.FullName], TextWriter.Null, TextWriter.Null));
+        var address = new Uri(Path.Combine(_downloads.FullName, "index.html")).AbsoluteUri;
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.Page.GoToAsync($"{address}#election");
+        await play.SettleAsync();
+        await play.Page.SelectAsync("#speed", "10");
+
+        await play.ContinueAsync();
+        await play.EnterAsync(".flight");
+        Assert.Equal("RequestVote", await play.TextAsync("#details h2"));
+        await play.ClickAsync("#drop");
+
+        Assert.EndsWith("play --lesson election", await play.TextAsync("#notice"), StringComparison.Ordinal);
+        Assert.Equal(Lesson.All.Count, (await play.TextsAsync("#runs option")).Length);
     }
 
     private static Task FillAsync(PlayPage play, string text) => play.Page.EvaluateFunctionAsync(

@@ -14,7 +14,7 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
     private static readonly (string Lesson, int Text)[] _moments =
     [
         ("election", 4), ("write", 4), ("split-vote", 3), ("partition", 3), ("stale-read", 3), ("figure-8", 4),
-        ("snapshot", 3), ("members", 3),
+        ("copies", 4), ("snapshot", 3), ("members", 3),
     ];
 
     private readonly List<string> _problems = [];
@@ -49,10 +49,10 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
 
         await FilmUntilAsync(play, "commits entr");
         await play.ClickAsync("#write");
-        await FilmUntilAsync(play, "c1 has its answer: put x = \"1\"");
+        await FilmUntilAsync(play, "c1 has its answer to put x = \"1\"");
         await play.ClickAsync("#cut-off");
         await play.ClickAsync("#write");
-        await FilmUntilAsync(play, "c1 has its answer: put x = \"2\"");
+        await FilmUntilAsync(play, "c1 has its answer to put x = \"2\"");
         await play.ClickAsync("#cut-off");
         await FilmUntilAsync(play, "removes entry");
         await play.SlideToAsync(await play.NowAsync() + 150_000);

@@ -1,0 +1,29 @@
+# Publishes the lessons of `play`. The repository's settings must name GitHub Actions as the source of its pages.
+name: lessons
+on:
+  push:
+    branches: [main]
+  workflow_dispatch:
+permissions:
+  contents: read
+  pages: write
+  id-token: write
+concurrency: lessons
+jobs:
+  publish:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: dotnet run --project src/RaftKv.Sim -- lessons artifacts/lessons
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: artifacts/lessons
+      - id: deploy
+        uses: actions/deploy-pages@v4
