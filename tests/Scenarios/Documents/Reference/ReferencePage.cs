@@ -18,7 +18,7 @@ internal static partial class ReferencePage
     /// <summary>The meanings of the names that have no description in the code. The names come from the code.</summary>
     private static readonly Dictionary<string, string> _meanings = new()
     {
-        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](operations.md#traces).",
+        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](monitoring.md#traces).",
         ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "`grpc` or `http/protobuf`.",
         ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "The whole URL for traces. It overrides the general endpoint.",
         ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "Overrides the general protocol.",
@@ -30,7 +30,7 @@ internal static partial class ReferencePage
         ["/"] = "A status page for browsers: all nodes, and the load and last events of this one.",
         ["/status"] = "The data of that page, as JSON.",
         ["/livez"] = "200 while the node's loop answers. Use it to restart a process that hangs.",
-        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](operations.md#monitoring).",
+        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](monitoring.md).",
         ["/health"] = "The checks of `/readyz`, in etcd's format. Every alarm fails it, too.",
         ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
         ["Good"] = "Success.",
