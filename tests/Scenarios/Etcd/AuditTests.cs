@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks.Etcd;
@@ -157,7 +158,7 @@ public sealed class AuditTests : IDisposable
     {
         Task<EtcdException?>? running = null;
         _cluster.Hosts[0].Post(
-            () => running = _services[0].RunAsync(MethodPaths.Of(request), new OneRequest(request, user)));
+            () => running = new LabCall(_services[0], request, user is null ? null : new(user)).End);
         Assert.True(_world.RunUntil(() => running?.IsCompleted == true, TimeSpan.FromSeconds(10)));
         return running!.GetAwaiter().GetResult();
     }

@@ -4,6 +4,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.KeyValue;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;
@@ -14,44 +15,42 @@ namespace RaftKv.Scenarios.Etcd;
 public sealed class CallMemoryTests
 {
     private const long Limit = 10_000_000;
-    private const string WatchPath = "/etcdserverpb.Watch/Watch";
-    private const string RangePath = "/etcdserverpb.KV/Range";
 
     private static readonly ByteString _all = ByteString.CopyFrom(0);
 
     [Fact]
     public void Stalled_watchers_lose_their_streams_and_a_reading_one_gets_every_change() => Run(async (store, api) =>
     {
-        var stalled = Enumerable.Range(0, 30)
-            .Select(_ => api.RunAsync(WatchPath, new ScriptedCall([WatchAll()], reads: 1))).ToList();
-        var reader = new ScriptedCall([WatchAll()]);
-        _ = api.RunAsync(WatchPath, reader);
+        var stalled = Enumerable.Range(0, 30).Select(_ => new LabCall(api, WatchAll(), login: null)).ToList();
+        var reader = new LabCall(api, WatchAll(), login: null);
         await store.IdleAsync(1);
+        stalled.ForEach(call => call.IsStalled = true);
 
         for (var round = 0; round < 30; round++)
         {
-            await store.ExecuteAsync(SmallCluster.Puts($"{round}/", 1, 100_000));
+            await store.ExecuteAsync(LabSession.Puts($"{round}/", 1, 100_000));
             await store.IdleAsync(1);
             Assert.InRange(api.Memory.BytesOf(MemoryUse.Events), 0, 2.5 * api.Memory.ShareOf(MemoryUse.Events));
         }
 
         Assert.Equal(30, reader.Responses.Cast<WatchResponse>().Sum(response => response.Events.Count));
-        var ended = await Task.WhenAll(stalled.Where(call => call.IsCompleted));
+        var ended = await Task.WhenAll(stalled.Select(call => call.End).Where(end => end.IsCompleted));
         Assert.InRange(ended.Count(failure => failure?.Status == GrpcStatus.Unavailable), 25, 30);
     });
 
     [Fact]
     public void Watches_beyond_their_share_are_refused_and_all_memory_comes_back() => Run(async (store, api) =>
     {
-        var call = new ScriptedCall([.. Enumerable.Repeat(WatchAll(), 4_000)]);
-        var running = api.RunAsync(WatchPath, call);
+        var call = new LabCall(api, WatchAll(), login: null);
+        for (var watches = 1; watches < 4_000; watches++)
+            call.Send(WatchAll());
         await store.IdleAsync(1);
 
         var refused = call.Responses.Cast<WatchResponse>().Where(response => response.Canceled).ToList();
         Assert.InRange(refused.Count, 1, 2_000);
         Assert.Equal("etcdserver: too many requests", refused[0].CancelReason);
         call.Cancel();
-        await running;
+        await call.End;
         Assert.Equal(0, api.Memory.BytesOf(MemoryUse.Watches));
     });
 
@@ -59,8 +58,7 @@ public sealed class CallMemoryTests
     public void A_revision_that_does_not_fit_ends_its_watch_as_a_compaction_does() => Run(async (store, api) =>
     {
         await FillAsync(store);
-        var call = new ScriptedCall([WatchAll()]);
-        _ = api.RunAsync(WatchPath, call);
+        var call = new LabCall(api, WatchAll(), login: null);
         await store.IdleAsync(1);
 
         var deletion = await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
@@ -78,8 +76,8 @@ public sealed class CallMemoryTests
     {
         await FillAsync(store);
 
-        var whole = await api.RunAsync(RangePath, new ScriptedCall([ReadAll(limit: 0)]));
-        var page = await api.RunAsync(RangePath, new ScriptedCall([ReadAll(limit: 20)]));
+        var whole = await new LabCall(api, ReadAll(limit: 0), login: null).End;
+        var page = await new LabCall(api, ReadAll(limit: 20), login: null).End;
 
         Assert.Contains("read the range in pages", whole?.Message);
         Assert.Null(page);
@@ -92,7 +90,7 @@ public sealed class CallMemoryTests
         await FillAsync(store);
 
         var calls = Enumerable.Range(0, 50)
-            .Select(_ => api.RunAsync(RangePath, new ScriptedCall([ReadAll(limit: 5)], reads: 0))).ToList();
+            .Select(_ => new LabCall(api, ReadAll(limit: 5), login: null) { IsStalled = true }.End).ToList();
         await store.IdleAsync(1);
 
         var ended = await Task.WhenAll(calls.Where(call => call.IsCompleted));
@@ -106,48 +104,21 @@ public sealed class CallMemoryTests
 
     private static RangeRequest ReadAll(int limit) => new() { Key = _all, RangeEnd = _all, Limit = limit };
 
-    private static async Task FillAsync(SmallCluster store)
+    private static async Task FillAsync(LabSession store)
     {
         for (var round = 0; round < 100; round++)
-            await store.ExecuteAsync(SmallCluster.Puts($"{round}/", 1, 100_000));
+            await store.ExecuteAsync(LabSession.Puts($"{round}/", 1, 100_000));
     }
 
-    private static void Run(Func<SmallCluster, EtcdServices, Task> script) =>
-        SmallCluster.Run([SmallCluster.WithMemory(Limit)], async store =>
+    private static void Run(Func<LabSession, EtcdServices, Task> script) =>
+        LabSession.Run([LabSession.WithMemory(Limit)], async store =>
         {
-            var (server, options) = store.Members[1];
+            var server = store.Leader;
             var platform = server.Node.Platform;
             using var api = new EtcdServices(
-                server, options, platform, new EtcdLimits(), new QuickHasher(platform, () => 1));
+                server, store.Cluster.OptionsOf(1), platform, new EtcdLimits(), new QuickHasher(platform, () => 1));
             // The member must first learn that there are no users.
             await store.IdleAsync(2);
             await script(store, api);
         });
-
-    /// <summary>A client that sends some requests, and stops reading after so many flushes.</summary>
-    private sealed class ScriptedCall(IMessage[] requests, int reads = int.MaxValue) : Call
-    {
-        private readonly Queue<IMessage> _requests = new(requests);
-        private int _flushes;
-
-        public List<IMessage> Responses { get; } = [];
-
-        public override string? Token => null;
-
-        public override bool RequiresLeader => false;
-
-        public override void Write(IMessage response) => Responses.Add(response);
-
-        public override ValueTask FlushAsync()
-        {
-            if (_flushes++ < reads)
-                return default;
-            var room = new TaskCompletionSource();
-            Cancellation.Register(() => room.TrySetCanceled(Cancellation));
-            return new(room.Task);
-        }
-
-        protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser) =>
-            new(_requests.TryDequeue(out var request) ? request : null);
-    }
 }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Seeds;
@@ -38,7 +39,7 @@ public sealed class FollowerTests
     {
         var written = Put(Follower);
 
-        var read = Ask<RangeResponse>(Follower, "KV/Range", new RangeRequest { Key = _key, Serializable = true });
+        var read = Ask<RangeResponse>(Follower, new RangeRequest { Key = _key, Serializable = true });
 
         Assert.Equal(written, Assert.Single(read.Kvs).ModRevision);
     }
@@ -49,7 +50,7 @@ public sealed class FollowerTests
         var written = Put(Follower);
 
         var created = Ask<WatchResponse>(
-            Follower, "Watch/Watch", new WatchRequest { CreateRequest = new() { Key = _key } });
+            Follower, new WatchRequest { CreateRequest = new() { Key = _key } });
 
         Assert.Equal(written, created.Header.Revision);
     }
@@ -60,7 +61,7 @@ public sealed class FollowerTests
         Put(Follower);
         _cluster.Hosts[_leader].Pause();
 
-        var read = Ask<RangeResponse>(Follower, "KV/Range", new RangeRequest { Key = _key, Serializable = true });
+        var read = Ask<RangeResponse>(Follower, new RangeRequest { Key = _key, Serializable = true });
 
         Assert.Empty(read.Kvs);
     }
@@ -78,13 +79,13 @@ public sealed class FollowerTests
         }
     }
 
-    private long Put(int host) => Ask<PutResponse>(host, "KV/Put", new PutRequest { Key = _key }).Header.Revision;
+    private long Put(int host) => Ask<PutResponse>(host, new PutRequest { Key = _key }).Header.Revision;
 
-    private T Ask<T>(int host, string method, IMessage request)
+    private T Ask<T>(int host, IMessage request)
     {
-        var call = new OneRequest(request);
-        _cluster.Hosts[host].Post(() => _ = _services[host].RunAsync($"/etcdserverpb.{method}", call));
-        Assert.True(_world.RunUntil(() => call.Response is not null, _settings.ElectionTimeout / 2));
-        return Assert.IsType<T>(call.Response);
+        LabCall? call = null;
+        _cluster.Hosts[host].Post(() => call = new LabCall(_services[host], request, login: null));
+        Assert.True(_world.RunUntil(() => call?.Responses.Count > 0, _settings.ElectionTimeout / 2));
+        return Assert.IsType<T>(call!.Responses[0]);
     }
 }

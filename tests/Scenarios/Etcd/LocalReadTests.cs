@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.KeyValue;
-using RaftKv.Scenarios.Replicas;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -10,87 +10,100 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>Reads and read barriers wait for a leader, but not for ever.</summary>
 public sealed class LocalReadTests
 {
-    private readonly QuietCluster _cluster = new(nodes: 3, hasEtcd: true);
-    private readonly int _follower;
+    private LabCluster _cluster = null!;
+    private KvServer _follower = null!;
 
-    public LocalReadTests() => _follower = _cluster.Follower;
-
-    public static TheoryData<string> Methods => ["KV/Range", "Cluster/MemberList"];
+    public static TheoryData<string> Methods => ["Range", "MemberList"];
 
     [Theory]
     [MemberData(nameof(Methods))]
-    public void A_read_outlasts_an_election(string method)
+    public void A_read_outlasts_an_election(string method) => Run(async _ =>
     {
-        _cluster.World.Nodes[_cluster.Leader].Pause();
+        _cluster.HostOf(_cluster.Leader).Pause();
 
-        Assert.Null(Ask(Request(method), method));
-    }
+        var call = await BeginAsync(method);
+
+        Assert.Null(await call.End);
+    });
 
     [Theory]
     [MemberData(nameof(Methods))]
-    public void A_read_without_a_majority_fails_at_its_time_out(string method)
+    public void A_read_without_a_majority_fails_at_its_time_out(string method) => Run(async rig =>
     {
         PauseOthers();
-        var began = _cluster.World.Now;
+        var began = rig.Now;
 
-        var failure = Ask(Request(method), method);
+        var call = await BeginAsync(method);
 
-        Assert.Equal("etcdserver: no leader", failure?.Message);
-        Assert.InRange((_cluster.World.Now - began).TotalSeconds, 4.99, 5.01);
-    }
+        Assert.Equal("etcdserver: no leader", (await call.End)?.Message);
+        Assert.InRange((rig.Now - began).TotalSeconds, 4.99, 5.01);
+    });
 
     [Theory]
     [InlineData(10)]
     [InlineData(2_000)]
-    public void A_read_ends_when_its_client_leaves(int afterMs)
+    public void A_read_ends_when_its_client_leaves(int afterMs) => Run(async rig =>
     {
         PauseOthers();
-        var call = Request("KV/Range");
-        var wait = TimeSpan.FromMilliseconds(afterMs);
-        var leaves = _cluster.World.Now + wait;
-        _cluster.World.After(
-            wait, () => _cluster.World.Nodes[_follower].Post(() => call.Cancel(EtcdException.Cancelled())));
+        var call = await BeginAsync("Range");
+        await rig.SleepAsync(Rig.Ms(afterMs));
+        var leaves = rig.Now;
 
-        Assert.Equal(GrpcStatus.Cancelled, Ask(call, "KV/Range")?.Status);
-        Assert.Equal(leaves, _cluster.World.Now);
-    }
+        _cluster.HostOf(_follower).Post(() => call.Cancel(EtcdException.Cancelled()));
+
+        Assert.Equal(GrpcStatus.Cancelled, (await call.End)?.Status);
+        Assert.Equal(leaves, rig.Now);
+    });
 
     [Fact]
-    public void A_read_ends_when_its_member_stops()
+    public void A_read_ends_when_its_member_stops() => Run(async rig =>
     {
         PauseOthers();
-        _cluster.World.After(
-            TimeSpan.FromMilliseconds(10),
-            () => _cluster.World.Nodes[_follower].Post(_cluster.Etcd[_follower].Dispose));
+        var call = await BeginAsync("Range");
+        await rig.SleepAsync(Rig.Ms(10));
 
-        Assert.Equal("etcdserver: server stopped", Ask(Request("KV/Range"), "KV/Range")?.Message);
-    }
+        _cluster.HostOf(_follower).Post(_cluster.EtcdOf(_follower).Dispose);
+
+        Assert.Equal("etcdserver: server stopped", (await call.End)?.Message);
+    });
 
     [Fact]
-    public void A_barrier_waits_for_the_committed_writes_and_reads_no_key()
+    public void A_barrier_waits_for_the_committed_writes_and_reads_no_key() => Run(async rig =>
     {
-        var server = _cluster.Servers[_follower];
-        _cluster.World.Network.Link(_cluster.Leader, _follower).Conditions =
-            new() { LatencyLeast = TimeSpan.FromMilliseconds(100) };
-        var written = _cluster.Run(clerk => clerk.ExecuteAsync(KvRequest.Put("k", "v"u8.ToArray())).AsTask());
-        Assert.True(server.StateMachine.Revision < written.Revision);
+        await using var clerk = _cluster.NewClerk();
+        var link = rig.World.Network.Link(_cluster.HostOf(_cluster.Leader).Index, _cluster.HostOf(_follower).Index);
+        link.Conditions = new() { LatencyLeast = Rig.Ms(100) };
+        var revision = await clerk.PutAsync("k", "v");
+        var operations = _follower.Operations.Measure().Sum(count => count.Value);
+        Assert.True(_follower.StateMachine.Revision < revision);
 
-        Assert.Null(Ask(Request("Cluster/MemberList"), "Cluster/MemberList"));
+        var call = await BeginAsync("MemberList");
 
-        Assert.Equal(written.Revision, server.StateMachine.Revision);
-        Assert.Equal(0, server.Operations.Measure().Sum(count => count.Value));
-    }
+        Assert.Null(await call.End);
+        Assert.Equal(revision, _follower.StateMachine.Revision);
+        Assert.Equal(operations, _follower.Operations.Measure().Sum(count => count.Value));
+    });
 
-    private static OneRequest Request(string method) => new(method == "KV/Range"
-        ? new RangeRequest { Key = ByteString.CopyFromUtf8("k") }
-        : new MemberListRequest { Linearizable = true });
+    private void Run(Func<Rig, Task> test) => Rig.Run(async rig =>
+    {
+        _cluster = new LabCluster(rig, 3) { HasOwnHosts = true, Etcd = new() };
+        await _cluster.StartAsync();
+        _follower = _cluster.Follower;
+        await test(rig);
+    });
 
     private void PauseOthers()
     {
-        foreach (var at in Enumerable.Range(0, 3).Where(at => at != _follower))
-            _cluster.World.Nodes[at].Pause();
+        foreach (var other in _cluster.Servers.Except([_follower]))
+            _cluster.HostOf(other).Pause();
     }
 
-    private EtcdException? Ask(OneRequest call, string method) => _cluster.Run(
-        _cluster.World.Nodes[_follower], () => _cluster.Etcd[_follower].RunAsync($"/etcdserverpb.{method}", call));
+    private Task<LabCall> BeginAsync(string method)
+    {
+        IMessage request = method == "Range"
+            ? new RangeRequest { Key = EtcdCalls.Bytes("k") }
+            : new MemberListRequest { Linearizable = true };
+        var member = _cluster.EtcdOf(_follower);
+        return LabCluster.OnAsync(_follower, () => Task.FromResult(new LabCall(member, request, login: null)));
+    }
 }

@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
 
@@ -16,7 +17,7 @@ public sealed class CleanUpTests
         var number = 0UL;
         for (var round = 0; round < 50; round++)
         {
-            var revision = Run(SmallCluster.Puts(deletes ? $"{round}/" : "k", 100, 10)).Revision;
+            var revision = Run(LabSession.Puts(deletes ? $"{round}/" : "k", 100, 10)).Revision;
             if (deletes)
                 Run(KvRequest.DeleteRange(new KvScan()));
             Run(KvRequest.Compact(revision));
@@ -50,10 +51,10 @@ public sealed class CleanUpTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void An_idle_server_frees_the_rest(bool hasReader) => SmallCluster.Run([same => same], async store =>
+    public void An_idle_server_frees_the_rest(bool hasReader) => LabSession.Run([same => same], async store =>
     {
         for (var round = 0; round < 50; round++)
-            await store.ExecuteAsync(SmallCluster.Puts($"{round}/", 100, 10));
+            await store.ExecuteAsync(LabSession.Puts($"{round}/", 100, 10));
         var reader = hasReader ? new KvView(store.State, new KvScan()) : null;
         await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
         var last = await store.ExecuteAsync(KvRequest.Put("k", default));

@@ -12,12 +12,11 @@ namespace RaftKv.Scenarios.KeyValue;
 internal sealed class KvRig
 {
     private readonly Dictionary<ClientId, ClientId> _sessions = [];
-    private readonly KvLimits _limits;
     private readonly KvStateMachine _inMemory;
 
     public KvRig(KvOptions options, int clients = 4, params IEnumerable<KvCommand> commands)
     {
-        _limits = options.Limits;
+        Limits = options.Limits;
         Machine = new KvStateMachine(OnDisk(options));
         _inMemory = new KvStateMachine(options);
         Machine.Restored += () => SnapshotTests.RestoreParts(_inMemory, [Snapshot]);
@@ -29,12 +28,19 @@ internal sealed class KvRig
 
     public KvStateMachine Machine { get; }
 
+    /// <summary>The limits that the leader gives each command.</summary>
+    public KvLimits Limits { get; set; }
+
     public LogIndex Index { get; private set; }
 
     public byte[] Snapshot => Write(Machine.Cut());
 
     /// <summary>The changes since the last snapshot.</summary>
     public byte[] Changes => Write(Machine.CutChanges());
+
+    /// <summary>Makes a store with a history and one client.</summary>
+    public static KvRig WithHistory(KvOptions? options = null) =>
+        new(options ?? new KvOptions(), clients: 1, KvCommands.Of(KvRequest.BeginHistory));
 
     /// <summary>Leaves room for a few values in memory.</summary>
     public static KvOptions OnDisk(KvOptions options) => options with
@@ -70,11 +76,15 @@ internal sealed class KvRig
         return result;
     }
 
+    /// <summary>Applies the next request of client 1, which acknowledges all earlier ones.</summary>
+    public KvResult Execute(KvRequest request) =>
+        Apply(KvCommands.Of(request, number: (ulong)Index.Value, first: (ulong)Index.Value));
+
     /// <summary>The command as the client's session sends it.</summary>
     public KvCommand Own(KvCommand command) =>
         command.Operation != KvOperation.OpenSession && _sessions.TryGetValue(command.ClientId, out var session)
-            ? command with { ClientId = session, Limits = _limits }
-            : command with { Limits = _limits };
+            ? command with { ClientId = session, Limits = Limits }
+            : command with { Limits = Limits };
 
     public string? Value(string key) => KvCommands.Text(Machine.Read(key));
 }

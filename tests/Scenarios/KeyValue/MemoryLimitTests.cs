@@ -1,8 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.SmallCluster;
+using static RaftKv.Scenarios.Rigs.LabSession;
 
 namespace RaftKv.Scenarios.KeyValue;
 
@@ -139,7 +140,7 @@ public sealed class MemoryLimitTests
         Run([WithMemory(4 * Limit), WithMemory(4 * Limit), WithMemory(limit)], async store =>
         {
             if (isAbsent)
-                store.Members[3].Server.Node.Loop.Post(_ => store.Members[3].Server.Dispose(), null);
+                store.Cluster.Servers[2].Node.Loop.Post(_ => store.Cluster.Servers[2].Dispose(), null);
             await store.IdleAsync(1);
 
             await FillAsync(store);
@@ -184,7 +185,7 @@ public sealed class MemoryLimitTests
     public void A_follower_with_less_memory_keeps_its_log_short_and_catches_up() =>
         Run([WithMemory(100 * Limit), WithMemory(100 * Limit), WithMemory(10 * Limit)], async store =>
         {
-            var small = store.Members[3].Server;
+            var small = store.Cluster.Servers[2];
             var longest = 0L;
             store.SlowDisk(3, 0.005);
             for (var round = 0; round < 400; round++)
@@ -282,7 +283,7 @@ public sealed class MemoryLimitTests
         server.Node.Memory.BytesOf(MemoryUse.Keys) + server.Node.Memory.BytesOf(MemoryUse.History);
 
     /// <returns>The result of the first write that is refused.</returns>
-    private static async Task<KvResult> FillAsync(SmallCluster store)
+    private static async Task<KvResult> FillAsync(LabSession store)
     {
         for (var round = 0; round < 1_000; round++)
         {

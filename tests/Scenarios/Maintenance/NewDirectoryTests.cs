@@ -47,7 +47,7 @@ public sealed class NewDirectoryTests : IDisposable
         var failures = 0;
         for (var (capacity, isDone) = (0, false); !isDone; capacity += 100)
         {
-            var lives = new DiskLives();
+            var lives = new StorageBench();
             lives.Volume.Faults.CapacityBytes = capacity;
             var failure = Record.Exception(() => lives.Run(disk => CreateAsync(disk, restores)));
             isDone = failure is null;
@@ -72,7 +72,7 @@ public sealed class NewDirectoryTests : IDisposable
             var choices = new EveryChoice();
             do
             {
-                var lives = new DiskLives();
+                var lives = new StorageBench();
                 lives.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
                 isDone = lives.Run(disk => CreateAsync(disk, restores), operations);
                 lives.Volume.LosePower(choices);

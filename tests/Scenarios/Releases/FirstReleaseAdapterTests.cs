@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -92,5 +93,5 @@ public sealed class FirstReleaseAdapterTests
         Assert.Equal(2, (await clerk.ChangeMembersAsync(changes, CancellationToken.None)).Members.Count);
     });
 
-    private static void Run(Func<NodePlatform, Task> test) => new SimWorld(1).RunOn("n1", test);
+    private static void Run(Func<NodePlatform, Task> test) => Rig.Run(rig => test(rig.Platform), host: "n1");
 }

@@ -161,9 +161,9 @@ public sealed class FirstReleaseConversionTests
         AssertUnchanged(disk, _files);
     }
 
-    private static DiskLives NewDisk(Dictionary<string, byte[]>? files = null)
+    private static StorageBench NewDisk(Dictionary<string, byte[]>? files = null)
     {
-        var disk = new DiskLives();
+        var disk = new StorageBench();
         (files ?? _files).CopyTo("data/", disk.Volume).Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
         return disk;
     }
@@ -171,7 +171,7 @@ public sealed class FirstReleaseConversionTests
     private static Task<Recovered> OpenAsync(IDisk disk) =>
         Persister.OpenAsync(disk, _options, _identity, FirstStart.Refused);
 
-    private static void AssertOpens(DiskLives disk, int lines = 140)
+    private static void AssertOpens(StorageBench disk, int lines = 140)
     {
         Assert.True(disk.Run(async files =>
         {
@@ -190,7 +190,7 @@ public sealed class FirstReleaseConversionTests
     }
 
     /// <summary>The first release could still start here, because it ignores the other files.</summary>
-    private static void AssertUnchanged(DiskLives disk, Dictionary<string, byte[]> files)
+    private static void AssertUnchanged(StorageBench disk, Dictionary<string, byte[]> files)
     {
         Assert.DoesNotContain(Converted, disk.Volume.Files.Keys);
         foreach (var (path, bytes) in files)

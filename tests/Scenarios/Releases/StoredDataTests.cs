@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -16,7 +17,7 @@ namespace RaftKv.Scenarios.Releases;
 public sealed class StoredDataTests : IDisposable
 {
     private static readonly StorageOptions _storage = new() { SegmentBytes = 4096 };
-    private readonly SimWorld _world = new(1);
+    private SimWorld _world = null!;
     private readonly FakeLogger _log = new();
 
     public void Dispose() => _log.Dispose();
@@ -161,5 +162,9 @@ public sealed class StoredDataTests : IDisposable
         new(_world.Scheduler, (SimLoop)platform.Loop, volume, _world.Choose);
 
     /// <summary>The host has the addresses of all stored members.</summary>
-    private void Run(Func<NodePlatform, Task> test) => _world.RunOn("127.0.0.1", test);
+    private void Run(Func<NodePlatform, Task> test) => Rig.Run(host: "127.0.0.1", test: rig =>
+    {
+        _world = rig.World;
+        return test(rig.Platform);
+    });
 }

@@ -8,7 +8,7 @@ namespace RaftKv.Scenarios.Rigs;
 /// <summary>A call of the etcd API without a network.</summary>
 internal sealed class LabCall : Call
 {
-    private readonly Handoff<IMessage> _requests = new(int.MaxValue);
+    private readonly Handoff<IMessage?> _requests = new(int.MaxValue);
     private readonly Login? _login;
 
     public LabCall(
@@ -33,11 +33,16 @@ internal sealed class LabCall : Call
 
     public override string? Token => _login?.Token;
 
-    public override string? CertificateName => _login?.User;
+    public override string? CertificateName => Token is null ? _login?.User : null;
+
+    public override string Peer => "host:1";
 
     public override bool RequiresLeader { get; }
 
     public void Send(IMessage request) => _ = _requests.AddAsync(request, default).AsTask();
+
+    /// <summary>Tells the member that no further request follows.</summary>
+    public void EndRequests() => _ = _requests.AddAsync(null, default).AsTask();
 
     public override void Write(IMessage response) => Responses.Add(response);
 
@@ -52,6 +57,6 @@ internal sealed class LabCall : Call
     {
         while (_requests.Count == 0)
             await _requests.Added.WaitAsync(Cancellation);
-        return parser.ParseFrom(_requests.Take().ToByteArray());
+        return _requests.Take() is { } request ? parser.ParseFrom(request.ToByteArray()) : null;
     }
 }

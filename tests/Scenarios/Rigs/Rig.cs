@@ -14,13 +14,14 @@ internal sealed class Rig
 
     private static readonly TimeSpan _patience = TimeSpan.FromDays(1);
 
-    private Rig(ulong seed)
+    private Rig(ulong seed, string host)
     {
         World = new SimWorld(seed);
-        Host = World.AddNode("host", _ => { });
+        Host = World.AddNode(host, _ => { });
         var step = TimeSpan.FromMicroseconds(50);
         Host.DiskFaults.MeanLatency = step;
         World.Network.Link(Host.Index, Host.Index).Conditions = new() { LatencyLeast = step, JitterMean = step };
+        World.Log!.Logged += Lines.Add;
         Host.Start();
     }
 
@@ -32,10 +33,13 @@ internal sealed class Rig
 
     public TimeSpan Now => World.Now;
 
+    /// <summary>What all hosts have logged since the test began or cleared this list.</summary>
+    public List<LoggedLine> Lines { get; } = [];
+
     /// <summary>Runs a test to its end. The seed decides the delays of the network and the disk.</summary>
-    public static void Run(Func<Rig, Task> test, ulong seed = 1)
+    public static void Run(Func<Rig, Task> test, ulong seed = 1, string host = "host")
     {
-        var rig = new Rig(seed);
+        var rig = new Rig(seed, host);
         Task? running = null;
         rig.Host.Post(() => running = test(rig));
         var hasEnded = rig.World.RunUntil(() => running is { IsCompleted: true }, _patience);
@@ -45,6 +49,9 @@ internal sealed class Rig
     }
 
     public static TimeSpan Ms(long milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
+
+    /// <summary>Gives a part a disk of its own, on this volume or on an empty one.</summary>
+    public SimDisk NewDisk(SimVolume? volume = null) => new(World.Scheduler, loop: null, volume ?? new(), World.Choose);
 
     public Task SleepAsync(TimeSpan time) => Task.Delay(time, Platform.Time);
 

@@ -1,5 +1,8 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -10,117 +13,129 @@ public sealed class IdleServerTests
     private static readonly KvRequest _put = KvRequest.Put("k", "v"u8.ToArray());
 
     [Fact]
-    public void An_idle_server_does_not_poll()
+    public void An_idle_server_does_not_poll() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 1, hasEtcd: true);
-        var before = cluster.World.Scheduler.EventCount;
+        var cluster = new LabCluster(rig, 1) { HasOwnHosts = true, Etcd = new() };
+        await cluster.StartAsync();
+        var before = rig.World.Scheduler.EventCount;
 
-        cluster.World.RunFor(TimeSpan.FromMinutes(1));
+        await rig.SleepAsync(TimeSpan.FromMinutes(1));
 
         // The server looks for stalled connections every 10 s, and has a few deadlines of its own.
-        Assert.InRange(cluster.World.Scheduler.EventCount - before, 6, 12);
-    }
+        Assert.InRange(rig.World.Scheduler.EventCount - before, 6, 12);
+    });
 
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void An_idle_leader_ends_a_lease_in_time(int nodes)
+    public void An_idle_leader_ends_a_lease_in_time(int nodes) => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes);
-        var store = cluster.Servers[cluster.Leader].StateMachine;
-        cluster.Run(clerk => clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromSeconds(7))).AsTask());
+        var (cluster, clerk) = await StartAsync(rig, nodes);
+        var store = cluster.Leader.StateMachine;
+        await clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromSeconds(7)));
 
-        cluster.World.RunFor(TimeSpan.FromSeconds(6.9));
+        await rig.SleepAsync(TimeSpan.FromSeconds(6.9));
         Assert.NotEqual(long.MaxValue, store.NextLeaseDueMs);
-        cluster.World.RunFor(TimeSpan.FromSeconds(0.2));
+        await rig.SleepAsync(TimeSpan.FromSeconds(0.2));
         Assert.Equal(long.MaxValue, store.NextLeaseDueMs);
-    }
+    });
 
     [Fact]
-    public void A_read_that_waits_for_entries_ends_when_the_follower_loses_its_leader()
+    public void A_read_that_waits_for_entries_ends_when_the_follower_loses_its_leader() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 3, configure: options => options with
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3, configure: options => options with
         {
             Replica = options.Replica with { Raft = options.Replica.Raft with { MaxInflightAppends = 1 } },
         });
-        var (world, replica) = (cluster.World, cluster.Servers[cluster.Follower].Replica);
-        var follower = world.Nodes[cluster.Follower];
-        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
-        world.RunFor(TimeSpan.FromMilliseconds(100));
+        var server = cluster.Follower;
+        var follower = cluster.HostOf(server);
+        await clerk.ExecuteAsync(_put);
+        await rig.SleepAsync(TimeSpan.FromMilliseconds(100));
         // The follower does not acknowledge the first write, so the leader does not send it the second.
-        follower.DiskFaults.HangsUntilTicks = (world.Now + TimeSpan.FromMilliseconds(200)).Ticks;
-        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
-        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
-        var read = cluster.Run(follower, () => Task.FromResult(replica.ReadAsync()));
-        world.RunFor(TimeSpan.FromMilliseconds(20));
+        follower.DiskFaults.HangsUntilTicks = (rig.World.Now + TimeSpan.FromMilliseconds(200)).Ticks;
+        await clerk.ExecuteAsync(_put);
+        await clerk.ExecuteAsync(_put);
+        var read = LabCluster.OnAsync(server, () => server.Replica.ReadAsync());
+        await rig.SleepAsync(TimeSpan.FromMilliseconds(20));
         Assert.False(read.IsCompleted);
 
-        world.Partition([follower], world.Nodes.Except([follower]));
+        rig.World.Partition([follower], rig.World.Nodes.Except([follower]));
 
-        Assert.Equal(ReadStatus.NoLeader, cluster.Run(follower, () => read).Status);
-    }
+        Assert.Equal(ReadStatus.NoLeader, (await read).Status);
+    });
 
     [Fact]
-    public void An_idle_leader_forgets_old_history_in_time()
+    public void An_idle_leader_forgets_old_history_in_time() => Rig.Run(async rig =>
     {
         var period = TimeSpan.FromSeconds(20);
-        var cluster = new QuietCluster(
-            nodes: 1, configure: options => options with { KeyValue = new() { KeepHistoryFor = period } });
+        var (cluster, clerk) = await StartAsync(
+            rig, nodes: 1, configure: options => options with { KeyValue = new() { KeepHistoryFor = period } });
         var store = cluster.Servers[0].StateMachine;
-        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
-        var revision = cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask()).Revision;
+        await clerk.ExecuteAsync(_put);
+        var revision = (await clerk.ExecuteAsync(_put)).Revision;
 
-        cluster.World.RunFor(period * 0.99);
+        await rig.SleepAsync(period * 0.99);
         Assert.True(store.OldestRevision < revision);
-        cluster.World.RunFor(period * 0.12);
+        await rig.SleepAsync(period * 0.12);
         Assert.Equal(revision, store.OldestRevision);
-    }
+    });
 
     [Fact]
-    public void A_follower_without_an_etcd_port_applies_the_last_write_long_before_the_next_heartbeat()
+    public void A_follower_without_an_etcd_port_applies_a_write_before_the_next_heartbeat() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 3);
-        var follower = cluster.Servers[cluster.Follower].StateMachine;
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3);
+        var follower = cluster.Follower.StateMachine;
         for (var write = 0; write < 5; write++)
         {
-            var revision = cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask()).Revision;
+            var revision = (await clerk.ExecuteAsync(_put)).Revision;
 
-            Assert.True(cluster.World.RunUntil(() => follower.Revision == revision, TimeSpan.FromMilliseconds(5)));
+            await rig.UntilAsync(() => follower.Revision == revision, TimeSpan.FromMilliseconds(5));
         }
-    }
+    });
 
     [Fact]
-    public void A_follower_that_answers_a_new_leader_late_learns_of_its_commit_before_the_next_heartbeat()
+    public void A_slow_follower_learns_of_a_new_leaders_commit_before_the_next_heartbeat() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 3);
+        var (cluster, _) = await StartAsync(rig, nodes: 3);
         var (leader, successor) = (cluster.Leader, cluster.Follower);
-        var slow = 3 - leader - successor;
-        var hosts = cluster.World.Nodes;
-        var link = cluster.World.Network.Link(hosts[slow].Index, hosts[successor].Index);
+        var slow = cluster.Servers.Except([leader, successor]).Single();
+        var link = rig.World.Network.Link(cluster.HostOf(slow).Index, cluster.HostOf(successor).Index);
         link.ExtraLatency = TimeSpan.FromMilliseconds(4);
-        var replica = cluster.Servers[leader].Replica;
+        var replica = leader.Replica;
         var firstOfSuccessor = replica.Raft.LastIndex.Next;
 
-        hosts[leader].Post(() => _ = replica.TransferAsync(new NodeId(successor + 1)));
+        cluster.HostOf(leader).Post(() => _ = replica.TransferAsync(successor.Replica.Raft.Id));
 
-        Assert.True(cluster.World.RunUntil(
-            () => cluster.Servers[slow].Replica.Applied >= firstOfSuccessor, TimeSpan.FromMilliseconds(30)));
-    }
+        await rig.UntilAsync(
+            () => slow.Replica.Applied >= firstOfSuccessor, TimeSpan.FromMilliseconds(30));
+    });
 
     [Fact]
-    public void A_commit_costs_one_notice_for_each_follower()
+    public void A_commit_costs_one_notice_for_each_follower() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 3);
-        cluster.Run(clerk => clerk.ExecuteAsync(_put).AsTask());
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3);
+        await clerk.ExecuteAsync(_put);
         var second = TimeSpan.FromSeconds(1);
-        var before = cluster.World.Network.MessageCount;
-        cluster.World.RunFor(second);
-        var afterWrite = cluster.World.Network.MessageCount - before;
-        before = cluster.World.Network.MessageCount;
-        cluster.World.RunFor(second);
-        var idle = cluster.World.Network.MessageCount - before;
+        var before = rig.World.Network.MessageCount;
+        await rig.SleepAsync(second);
+        var afterWrite = rig.World.Network.MessageCount - before;
+        before = rig.World.Network.MessageCount;
+        await rig.SleepAsync(second);
+        var idle = rig.World.Network.MessageCount - before;
 
         // A notice and its reply for each follower. A round of heartbeats may fall into either second.
         Assert.InRange(afterWrite - idle, 0, 4 + 4);
+    });
+
+    private static async Task<(LabCluster Cluster, Clerk Clerk)> StartAsync(
+        Rig rig, int nodes, Func<KvServerOptions, KvServerOptions>? configure = null)
+    {
+        var cluster = new LabCluster(rig, nodes) { HasOwnHosts = true, Configure = configure ?? (same => same) };
+        await cluster.StartAsync();
+        // Without the long tails of the default delays, only a timer can make a step late.
+        rig.World.Network.SetConditions(new() { LatencyLeast = Rig.Ms(1) / 10, JitterMean = Rig.Ms(1) / 10 });
+        foreach (var server in cluster.Servers)
+            cluster.HostOf(server).DiskFaults.MeanLatency = Rig.Ms(1) / 10;
+        return (cluster, cluster.NewClerk());
     }
 }

@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
-using RaftKv.Server;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -12,48 +12,43 @@ namespace RaftKv.Scenarios.Replicas;
 public sealed class LateServerTests
 {
     [Fact]
-    public void A_page_is_full_although_the_users_are_created_while_the_scan_waits()
+    public void A_page_is_full_although_the_users_are_created_while_the_scan_waits() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 1, hasEtcd: true);
-        var world = cluster.World;
-        var replica = cluster.Servers[0].Replica;
+        var cluster = new LabCluster(rig, 1) { Etcd = new() };
+        await cluster.StartAsync();
+        await using var clerk = cluster.NewClerk();
         var users = new UserStore { Revision = 2, Secret = ByteString.CopyFromUtf8("secret") };
-        cluster.Run(clerk => clerk.PutAsync("a", "v").AsTask());
-        var delay = TimeSpan.FromMilliseconds(100);
-        var end = new TaskCompletionSource();
-        replica.Snapshots.Delay = () => end.Task;
-        world.After(delay, end.SetResult);
-        world.After(delay, ((IReplicaLoop)replica).ScheduleTurn);
-        var swap = cluster.Run(
-            clerk => Task.FromResult(clerk.CompareAndSwapAsync(UserRules.Key, null, users.ToByteArray()).AsTask()));
-        world.RunFor(delay / 2);
+        await clerk.PutAsync("a", "v");
+        var hold = ApplyHold.On(cluster.Leader.Replica);
+        var swap = clerk.CompareAndSwapAsync(UserRules.Key, null, users.ToByteArray()).AsTask();
+        await rig.SleepAsync(Rig.Moment);
+        var scan = clerk.ExecuteAsync(KvRequest.Scan(new KvScan { Limit = 1 })).AsTask();
+        await rig.SleepAsync(Rig.Moment);
 
-        var result = cluster.Run(clerk => clerk.ExecuteAsync(KvRequest.Scan(new KvScan { Limit = 1 })).AsTask());
+        hold.Dispose();
 
+        Assert.Equal("a", $"{Assert.Single((await scan).Page!.Items).Key}");
         Assert.True(swap.IsCompletedSuccessfully);
-        Assert.Equal("a", $"{Assert.Single(result.Page!.Items).Key}");
-    }
+    });
 
     [Fact]
-    public void A_follower_uses_a_snapshot_that_it_has_received_just_before_taking_the_same()
+    public void A_follower_uses_a_snapshot_that_it_has_received_just_before_taking_the_same() => Rig.Run(async rig =>
     {
-        var cluster = new QuietCluster(nodes: 3);
-        var world = cluster.World;
-        var leader = cluster.Servers[cluster.Leader].Replica;
-        var follower = cluster.Servers[cluster.Follower].Replica;
-        var second = TimeSpan.FromSeconds(1);
-        world.Nodes[cluster.Leader].Post(() => leader.Snapshots.TakeNow());
-        world.RunFor(second);
-        var piece = cluster.Run(
-            world.Nodes[cluster.Leader], () => leader.Snapshots.ReadForClientAsync(new(leader.Raft.Snapshot, 0)));
+        var cluster = new LabCluster(rig, 3);
+        await cluster.StartAsync();
+        await rig.SleepAsync(LabCluster.ElectionTimeout);
+        var leader = cluster.Leader.Replica;
+        var follower = cluster.Follower.Replica;
+        leader.Snapshots.TakeNow();
+        await rig.SleepAsync(Rig.Moment);
+        var piece = await leader.Snapshots.ReadForClientAsync(new(leader.Raft.Snapshot, 0));
         var message = new Message(leader.Raft.Id, follower.Raft.Id, leader.Raft.Term, 1, piece!.Value);
-        world.Nodes[cluster.Follower].Post(() => follower.Snapshots.Start(new() { SnapshotChunks = { message } }));
-        world.RunFor(second);
+        follower.Snapshots.Start(new() { SnapshotChunks = { message } });
+        await rig.SleepAsync(Rig.Moment);
 
-        world.Nodes[cluster.Follower].Post(() => follower.Snapshots.TakeNow());
-        world.RunFor(second);
+        follower.Snapshots.TakeNow();
+        await rig.SleepAsync(Rig.Moment);
 
-        Assert.Null(world.Failure);
         Assert.Equal(leader.Raft.Snapshot, follower.Raft.Snapshot);
-    }
+    });
 }

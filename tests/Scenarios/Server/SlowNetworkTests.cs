@@ -1,4 +1,6 @@
+using RaftKv.Etcd;
 using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
@@ -10,46 +12,30 @@ namespace RaftKv.Scenarios.Replicas;
 /// <summary>A cluster with a long election time-out works on a network whose round trips take over a second.</summary>
 public sealed class SlowNetworkTests
 {
-    private readonly QuietCluster _cluster;
-    private KvServerOptions _options = null!;
-
-    public SlowNetworkTests()
-    {
-        _cluster = new QuietCluster(nodes: 3, hasEtcd: true, Patient);
-        _cluster.World.RunFor(TimeSpan.FromSeconds(30));
-        _cluster.World.Network.SetConditions(new LinkConditions { LatencyLeast = TimeSpan.FromMilliseconds(600) });
-    }
-
-    private SimNode Follower => _cluster.World.Nodes[_cluster.Follower];
-
     [Fact]
-    public void A_follower_is_healthy()
+    public void A_follower_is_healthy() => Run(async (_, follower) =>
     {
-        var report = _cluster.Run(Follower, _cluster.Servers[_cluster.Follower].Node.Health.CheckAsync);
+        var report = await LabCluster.OnAsync(follower, follower.Node.Health.CheckAsync);
 
         Assert.True(report.IsHealthy, report.ToText());
-    }
+    });
 
     [Fact]
-    public void A_member_gets_the_status_of_the_others()
+    public void A_member_gets_the_status_of_the_others() => Run(async (cluster, follower) =>
     {
-        var platform = _cluster.Servers[_cluster.Follower].Node.Platform;
-
-        var answers = _cluster.Run(Follower, () => MemberCalls.AskAsync(platform, _options, ["n1", "n2", "n3"]));
+        var answers = await LabCluster.OnAsync(
+            follower, () => MemberCalls.AskAsync(follower.Node.Platform, cluster.OptionsOf(3), ["n1", "n2", "n3"]));
 
         Assert.All(answers, answer => Assert.Null(answer.Failure));
-    }
+    });
 
     [Fact]
-    public void A_follower_forwards_a_write_of_the_etcd_API()
+    public void A_follower_forwards_a_write_of_the_etcd_API() => Run(async (cluster, follower) =>
     {
-        var call = new Etcd.OneRequest(new RaftKv.Etcd.Protocol.PutRequest { Key = Etcd.EtcdNode.Bytes("k") });
+        var put = new RaftKv.Etcd.Protocol.PutRequest { Key = EtcdCalls.Bytes("k") };
 
-        var failure = _cluster.Run(
-            Follower, () => _cluster.Etcd[_cluster.Follower].RunAsync("/etcdserverpb.KV/Put", call));
-
-        Assert.Null(failure);
-    }
+        Assert.Null(await LabCluster.OnAsync(follower, () => new LabCall(cluster.EtcdOf(follower), put, null).End));
+    });
 
     [Fact]
     public void A_damaged_member_repairs_itself()
@@ -70,21 +56,31 @@ public sealed class SlowNetworkTests
 
         Assert.Null(victim.TryServe(others: nodes));
 
-        KvServerOptions OptionsOf(Machine node) => _options with
+        static KvServerOptions OptionsOf(Machine node) => Patient(new()
         {
+            ClusterId = "c",
             Address = node.Address,
-            Replica = _options.Replica with { Raft = _options.Replica.Raft with { Id = node.Member.Id } },
-        };
+            Replica = new() { Raft = new() { Id = node.Member.Id } },
+        });
     }
 
-    private KvServerOptions Patient(KvServerOptions options)
+    private static void Run(Func<LabCluster, KvServer, Task> test) => Rig.Run(async rig =>
+    {
+        var limits = new EtcdLimits().AllowingFor(TimeSpan.FromSeconds(5));
+        var cluster = new LabCluster(rig, 3) { HasOwnHosts = true, Etcd = limits, Configure = Patient };
+        await cluster.StartAsync();
+        await rig.SleepAsync(TimeSpan.FromSeconds(30));
+        rig.World.Network.SetConditions(new LinkConditions { LatencyLeast = TimeSpan.FromMilliseconds(600) });
+        await test(cluster, cluster.Follower);
+    });
+
+    private static KvServerOptions Patient(KvServerOptions options)
     {
         var raft = options.Replica.Raft with
         {
             ElectionTimeout = TimeSpan.FromSeconds(5),
             HeartbeatInterval = TimeSpan.FromMilliseconds(500),
         };
-        _options = options with { Replica = options.Replica with { Raft = raft } };
-        return _options;
+        return options with { Replica = options.Replica with { Raft = raft } };
     }
 }

@@ -77,6 +77,6 @@ public sealed class BlankNodeTests
             Shards = 1,
             Members = lab.Founders.Members,
         };
-        return StoreNode.StartAsync(options, rig.Platform with { Disk = new LabDisk(rig).Disk });
+        return StoreNode.StartAsync(options, rig.Platform with { Disk = rig.NewDisk() });
     }
 }

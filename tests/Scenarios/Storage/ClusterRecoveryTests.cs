@@ -17,7 +17,7 @@ public sealed class ClusterRecoveryTests
     private static readonly Configuration _founders = new(
         [_self, new(new NodeId(2), "b:1", MemberRole.Voter), new(new NodeId(3), "c:1", MemberRole.Voter)]);
 
-    private DiskLives _lives = new();
+    private StorageBench _lives = new();
 
     [Fact]
     public void A_power_loss_during_a_cluster_recovery_loses_nothing()
@@ -28,7 +28,7 @@ public sealed class ClusterRecoveryTests
             var choices = new EveryChoice();
             do
             {
-                _lives = new DiskLives();
+                _lives = new StorageBench();
                 _lives.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
                 Assert.True(_lives.Run(LifeOfAMemberAsync));
                 finished = _lives.Run(RecoverAsync, operations);
@@ -66,7 +66,7 @@ public sealed class ClusterRecoveryTests
     [Fact]
     public void Unreadable_entries_are_listed_and_skipped()
     {
-        _lives = new DiskLives();
+        _lives = new StorageBench();
         Assert.True(_lives.Run(LifeOfAMemberAsync));
         Assert.True(_lives.Run(async disk =>
         {

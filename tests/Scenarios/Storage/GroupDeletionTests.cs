@@ -13,7 +13,7 @@ public sealed class GroupDeletionTests
     private static readonly GroupId _kept = new(1);
     private static readonly GroupId _deleted = new(2);
 
-    private DiskLives _lives = new();
+    private StorageBench _lives = new();
 
     [Fact]
     public void A_power_loss_during_a_deletion_leaves_all_of_a_group_or_nothing()
@@ -24,7 +24,7 @@ public sealed class GroupDeletionTests
             var choices = new EveryChoice();
             do
             {
-                _lives = new DiskLives();
+                _lives = new StorageBench();
                 _lives.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
                 Assert.True(_lives.Run(FillAsync));
                 finished = _lives.Run(DeleteAsync, operations);

@@ -14,25 +14,25 @@ public sealed class HiddenTailTests
     [InlineData(2)]
     public void The_next_start_clears_the_header_on_the_disk(int segments)
     {
-        Rig.Run(async rig =>
+        var bench = new StorageBench();
+        Assert.True(bench.Run(async disk =>
         {
-            var disk = new LabDisk(rig);
             var (log, _) = await (await OpenAsync(disk)).OpenGroupAsync(GroupId.First, FirstStart.Joins);
             LogEntry[] entries = [new(new(1), Term.Zero, EntryKind.Command, new byte[segments * 2000])];
             log.Append(new(1, StorageWriteKind.Append) { Entries = entries });
             await log.FlushAsync();
-            var file = disk.Volume.Files[SegmentHeader.FileName(segments)];
+            var file = bench.Volume.Files[SegmentHeader.FileName(segments)];
             HideTornHeader(file);
 
             await OpenAsync(disk);
 
             // A power loss may also bring back a file that the start has deleted.
             var durable = new byte[file.Length];
-            file.AfterPowerLoss(rig.World.Choose).Read(0, durable);
-            disk.Files.Write(file.Name, durable);
+            file.AfterPowerLoss(bench.Latencies).Read(0, durable);
+            bench.Files.Write(file.Name, durable);
             await OpenAsync(disk);
             Assert.Equal(0, durable[SegmentHeader.SectorBytes]);
-        });
+        }));
     }
 
     private static void HideTornHeader(SimFile file)
@@ -43,6 +43,6 @@ public sealed class HiddenTailTests
         file.FailFlush();
     }
 
-    private static Task<NodeStorage> OpenAsync(LabDisk disk) =>
-        NodeStorage.OpenAsync(disk.Disk, new() { SegmentBytes = 4096 }, new("c", new NodeId(1)), isNew: true);
+    private static Task<NodeStorage> OpenAsync(SimDisk disk) =>
+        NodeStorage.OpenAsync(disk, new() { SegmentBytes = 4096 }, new("c", new NodeId(1)), isNew: true);
 }

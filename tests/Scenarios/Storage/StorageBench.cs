@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
@@ -24,6 +26,8 @@ internal sealed class StorageBench
     }
 
     public SimVolume Volume { get; private set; } = new();
+
+    public DataFiles Files => new(Volume, Subdirectory.Root);
 
     public StorageOptions Options { get; set; }
 
@@ -148,6 +152,11 @@ internal sealed class StorageBench
             _disk?.Stop();
         }
     }
+
+    /// <summary>Runs a life that uses the disk by itself, so the model does not check it.</summary>
+    /// <inheritdoc cref="Live"/>
+    public bool Run(Func<SimDisk, Task> life, int operations = int.MaxValue, Action? then = null) =>
+        Live(() => life(_disk = new SimDisk(Scheduler, null, Volume, Latencies)), operations, then);
 
     private bool DiesOf(IOException failure)
     {

@@ -40,7 +40,7 @@ public sealed class AllKeysTests
     public void A_lock_cannot_name_the_prefix_of_the_cluster() => Run(async lab =>
     {
         var request = new LeaderRequest { Name = Bytes("\0raftkv") };
-        var failure = await lab.RunAsync(request, new OneRequest(request, "root"));
+        var failure = await lab.Begin(request, "root").End;
         Assert.Equal(GrpcStatus.InvalidArgument, failure?.Status);
     });
 

@@ -18,17 +18,17 @@ public sealed class AuditLimitTests
         var add = new AuthRoleAddRequest { Name = "mine" };
         for (var i = 0; i < AuditLog.Burst; i++)
         {
-            await lab.RunAsync(add, new ScriptedCall(add, "eve"));
+            await lab.Begin(add, "eve").End;
             await Assert.ThrowsAsync<KvRejectedException>(async () => await eve.TransferLeadershipAsync());
         }
 
         await lab.AsRootAsync(add);
-        await lab.RunAsync(add, new ScriptedCall(add, "root"));
+        await lab.Begin(add, "root").End;
 
         Assert.Equal(AuditLog.Burst, Count(lab, "permission denied"));
         Assert.Equal(2, Count(lab, "as root: RoleAdd 'mine'"));
         await Task.Delay(AuditLog.Interval, lab.Platform.Time);
-        await lab.RunAsync(add, new ScriptedCall(add, "eve"));
+        await lab.Begin(add, "eve").End;
         Assert.Equal(1, Count(lab, $"{AuditLog.Burst} refused calls were not logged"));
     });
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
@@ -127,7 +128,7 @@ public sealed class BothProtocolsTests
     private static async Task GrantLeaseAsync(UsersLab lab, string key)
     {
         var revoke = new LeaseRevokeRequest { ID = Lease };
-        await lab.RunAsync(revoke, new ScriptedCall(revoke, "root"));
+        await lab.Begin(revoke, "root").End;
         await lab.AsRootAsync(new LeaseGrantRequest { ID = Lease, TTL = 600 });
         await lab.AsRootAsync(new PutRequest { Key = Bytes(key), Lease = Lease });
     }
@@ -147,8 +148,9 @@ public sealed class BothProtocolsTests
 
     private static async Task<bool> IsPermittedAsync(UsersLab lab, IMessage request)
     {
-        var call = new ScriptedCall(request, "eve");
-        var running = lab.RunAsync(request, call);
+        var call = lab.Begin(request, "eve");
+        call.EndRequests();
+        var running = call.End;
         if (request is WatchRequest)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(100), lab.Platform.Time);

@@ -42,7 +42,7 @@ public sealed class ExportedPasswordTests
         Assert.Equal(QuickHasher.InFormOfBcrypt(RootPassword), HashOf(await SaveAndRestoreAsync(lab), "root"));
         Assert.Equal(revision, RestoredUsers.Of(lab.Server.StateMachine).Revision);
         var list = new AuthUserListRequest();
-        Assert.Null(await lab.RunAsync(list, new ScriptedCall(list, token: token)));
+        Assert.Null(await lab.Begin(list, token: token).End);
     });
 
     [Fact]
@@ -111,8 +111,8 @@ public sealed class ExportedPasswordTests
 
     private static async Task<KvStateMachine> SaveAndRestoreAsync(UsersLab lab)
     {
-        var call = new ScriptedCall(new SnapshotRequest(), "root");
-        Assert.Null(await lab.RunAsync(new SnapshotRequest(), call));
+        var call = lab.Begin(new SnapshotRequest(), "root");
+        Assert.Null(await call.End);
         using var image = new SnapshotImage([.. call.Responses.Cast<SnapshotResponse>().SelectMany(part => part.Blob)]);
         return image.Restore();
     }

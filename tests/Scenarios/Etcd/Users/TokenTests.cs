@@ -20,20 +20,20 @@ public sealed class TokenTests
         for (var use = 0; use < 2; use++)
         {
             await Task.Delay(TimeSpan.FromSeconds(59), lab.Platform.Time);
-            Assert.Null(await lab.RunAsync(_get, new ScriptedCall(_get, token: token)));
+            Assert.Null(await lab.Begin(_get, token: token).End);
         }
 
         await Task.Delay(TimeSpan.FromSeconds(61), lab.Platform.Time);
         Assert.Equal(
-            GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
+            GrpcStatus.Unauthenticated, (await lab.Begin(_get, token: token).End)?.Status);
     }, tokenTtl: TimeSpan.FromSeconds(60));
 
     [Fact]
     public void Root_ends_all_tokens_and_their_streams() => Run(async lab =>
     {
         var token = await lab.LogInAsync("root", RootPassword);
-        var byToken = lab.RunAsync(_watch, new ScriptedCall(_watch, token: token));
-        var byCertificate = lab.RunAsync(_watch, new ScriptedCall(_watch, certificate: "root"));
+        var byToken = lab.Begin(_watch, token: token).End;
+        var byCertificate = lab.Begin(_watch, certificate: "root").End;
         await lab.AddUserAsync("eve");
         Assert.False(byToken.IsCompleted);
         await using var root = await lab.ConnectAsync("root");
@@ -45,9 +45,9 @@ public sealed class TokenTests
         var audited = Assert.Single(lab.Log.Lines, line => line.Contains("Ending all", StringComparison.Ordinal));
         Assert.Matches("root at .*: Ending all tokens: Ok", audited);
         Assert.Equal(
-            GrpcStatus.Unauthenticated, (await lab.RunAsync(_get, new ScriptedCall(_get, token: token)))?.Status);
+            GrpcStatus.Unauthenticated, (await lab.Begin(_get, token: token).End)?.Status);
         var next = await lab.LogInAsync("root", RootPassword);
-        Assert.Null(await lab.RunAsync(_get, new ScriptedCall(_get, token: next)));
+        Assert.Null(await lab.Begin(_get, token: next).End);
     });
 
     [Fact]

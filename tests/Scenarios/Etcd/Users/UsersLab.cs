@@ -7,6 +7,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Releases;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
@@ -18,36 +19,39 @@ using Xunit;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>A simulated node with both protocols, whose clients have certificates. Authentication is on.</summary>
-[System.Diagnostics.CodeAnalysis.SuppressMessage(
-    "Design", "CA1001", Justification = "It holds only simulated things, which end with their world.")]
 internal sealed class UsersLab
 {
     public const string RootPassword = "secret";
-    private const string Address = "node:1";
 
     private readonly CertifiedNetwork _network;
-    private EtcdServices _services = null!;
+    private readonly LabCluster _cluster;
 
-    private UsersLab(NodePlatform platform, FakeLogger log)
+    private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl)
     {
-        Platform = platform;
+        Platform = rig.Platform;
         Log = log;
-        _network = new CertifiedNetwork(platform.Network);
+        _network = new CertifiedNetwork(Platform.Network);
+        _cluster = new LabCluster(rig, 1)
+        {
+            Etcd = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl },
+            Adapt = platform => platform with { Network = _network, Logging = log },
+            Configure = options => LabCluster.WithTimeout(options, Rig.Ms(300)),
+        };
     }
 
     public NodePlatform Platform { get; }
 
     public FakeLogger Log { get; }
 
-    public KvServer Server { get; private set; } = null!;
+    public KvServer Server => _cluster.Leader;
 
     public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
     {
         using var log = new FakeLogger();
-        new SimWorld(1).RunOn("node", async platform =>
+        Rig.Run(async rig =>
         {
-            var lab = new UsersLab(platform, log);
-            await lab.StartAsync(tokenTtl ?? EtcdLimits.Default.TokenTtl);
+            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl);
+            await lab.StartAsync();
             await test(lab);
         });
     }
@@ -58,22 +62,22 @@ internal sealed class UsersLab
     public async Task<Clerk> ConnectAsync(string? user)
     {
         _network.NextClient = user;
-        var clerk = new Clerk(Platform, new ClerkOptions { ClusterId = "raftkv", Endpoints = [Address] });
+        var clerk = _cluster.NewClerk();
         await clerk.GetMembersAsync();
         return clerk;
     }
 
     /// <summary>Begins a call of the etcd API.</summary>
-    public Task<EtcdException?> RunAsync(IMessage request, Call call) =>
-        _services.RunAsync(MethodPaths.Of(request), call);
+    public LabCall Begin(IMessage request, string? certificate = null, string? token = null) => new(
+        _cluster.EtcdOf(Server), request, (certificate ?? token) is null ? null : new(certificate ?? "", Token: token));
 
     public async Task<T> AsRootAsync<T>(IMessage request) => (T)await AsRootAsync(request);
 
     public async Task<IMessage> AsRootAsync(IMessage request)
     {
-        var call = new OneRequest(request, "root");
-        Assert.Null(await RunAsync(request, call));
-        return call.Response!;
+        var call = Begin(request, "root");
+        Assert.Null(await call.End);
+        return call.Responses[0];
     }
 
     /// <summary>Adds a user with a role of the same name.</summary>
@@ -90,30 +94,14 @@ internal sealed class UsersLab
     public async Task<string?> LogInAsync(string name, string password)
     {
         var request = new AuthenticateRequest { Name = name, Password = password };
-        var call = new OneRequest(request);
-        await RunAsync(request, call);
-        return (call.Response as AuthenticateResponse)?.Token;
+        var call = Begin(request);
+        await call.End;
+        return (call.Responses.FirstOrDefault() as AuthenticateResponse)?.Token;
     }
 
-    private async Task StartAsync(TimeSpan tokenTtl)
+    private async Task StartAsync()
     {
-        var self = new RaftKv.Consensus.Member(new NodeId(1), Address, MemberRole.Voter);
-        var options = new KvServerOptions
-        {
-            ClusterId = "raftkv",
-            Address = Address,
-            Replica = new ReplicaOptions
-            {
-                Raft = new RaftOptions { Id = self.Id },
-                FirstStart = FirstStart.Founds(new Configuration([self])),
-            },
-        };
-        var platform = Platform with { Network = _network, Logging = Log };
-        Server = await KvServer.StartAsync(options, platform);
-        var hasher = new QuickHasher(platform, platform.Entropy.NextUInt64);
-        var limits = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl };
-        _services = new EtcdServices(Server, options, platform, limits, hasher);
-        await Task.Delay(TimeSpan.FromSeconds(3), Platform.Time);
+        await _cluster.StartAsync();
         await AsRootAsync(new AuthUserAddRequest { Name = "root", Password = RootPassword });
         await AsRootAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" });
         await AsRootAsync(new AuthEnableRequest());

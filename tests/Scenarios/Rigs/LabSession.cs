@@ -5,47 +5,35 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.Scenarios.Rigs;
 
-/// <summary>Simulated servers with their own options. The first leads, and runs a script that has a session.</summary>
-internal sealed class SmallCluster
+/// <summary>A session at the leader of a <see cref="LabCluster"/>. It shows refusals as results.</summary>
+internal sealed class LabSession(LabCluster cluster)
 {
     private ClientId _client;
     private ulong _number;
 
-    private SmallCluster()
-    {
-    }
+    public LabCluster Cluster => cluster;
 
-    public SimWorld World { get; } = new(seed: 1);
-
-    /// <summary>The servers by their ids, each with its options.</summary>
-    public Dictionary<int, (KvServer Server, KvServerOptions Options)> Members { get; } = [];
-
-    public KvServer Leader => Members[1].Server;
+    public KvServer Leader { get; } = cluster.Leader;
 
     public KvState State => Leader.StateMachine.State;
 
     /// <summary>Runs a script to its end.</summary>
-    /// <param name="members">For each server, changes its options.</param>
+    /// <param name="members">For each server, changes its options. The first one leads.</param>
     /// <param name="script">Runs on the leader's loop.</param>
-    public static void Run(Func<KvServerOptions, KvServerOptions>[] members, Func<SmallCluster, Task> script)
-    {
-        var cluster = new SmallCluster();
-        var founders = new Configuration(
-            Enumerable.Range(1, members.Length).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
-        foreach (var member in founders.Members)
-            cluster.Start(members[member.Id.Value - 1](OptionsOf(member, founders)));
-        cluster.World.RunFor(TimeSpan.FromSeconds(2));
-        Task? running = null;
-        cluster.Leader.Node.Loop.Post(_ => running = cluster.RunAsync(script), null);
-
-        var hasEnded = cluster.World.RunUntil(() => running is { IsCompleted: true }, TimeSpan.FromMinutes(10));
-
-        Assert.Null(cluster.World.Failure);
-        Assert.True(hasEnded, "the script has not ended");
-        running!.GetAwaiter().GetResult();
-    }
+    public static void Run(Func<KvServerOptions, KvServerOptions>[] members, Func<LabSession, Task> script) =>
+        Rig.Run(async rig =>
+        {
+            var cluster = new LabCluster(rig, members.Length)
+            {
+                HasOwnHosts = true,
+                Configure = options => members[options.Replica.Raft.Id.Value - 1](PreferFirst(options)),
+            };
+            await cluster.StartAsync();
+            var session = new LabSession(cluster);
+            await await LabCluster.OnAsync(session.Leader, () => Task.FromResult(session.RunAsync(script)));
+        });
 
     /// <summary>Gives a server a memory limit and a scratch file, as a real node has them.</summary>
     public static Func<KvServerOptions, KvServerOptions> WithMemory(long limitBytes, bool historyCounts = true)
@@ -88,30 +76,20 @@ internal sealed class SmallCluster
 
     /// <summary>Makes each operation of a server's disk take about so long.</summary>
     public void SlowDisk(int id, double seconds) =>
-        ((SimStorage)World.Nodes[id - 1].Storage).Volume.Faults.MeanLatency = TimeSpan.FromSeconds(seconds);
+        cluster.HostOf(cluster.Servers[id - 1]).DiskFaults.MeanLatency = TimeSpan.FromSeconds(seconds);
 
     public Task IdleAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Leader.Node.Time);
 
-    private static KvServerOptions OptionsOf(Member member, Configuration founders) => new()
+    private static KvServerOptions PreferFirst(KvServerOptions options)
     {
-        ClusterId = "sim",
-        Address = member.Address,
-        Replica = new()
-        {
-            Raft = new() { Id = member.Id, ElectionPriority = member.Id.Value == 1 ? RaftOptions.HighestPriority : 0 },
-            FirstStart = FirstStart.Founds(founders),
-        },
-    };
+        var raft = options.Replica.Raft;
+        var priority = raft.Id.Value == 1 ? RaftOptions.HighestPriority : 0;
+        return options with { Replica = options.Replica with { Raft = raft with { ElectionPriority = priority } } };
+    }
 
-    private void Start(KvServerOptions options) => World.AddNode(options.Address, async platform =>
+    private async Task RunAsync(Func<LabSession, Task> script)
     {
-        var server = await KvServer.StartAsync(options, platform);
-        Members[options.Replica.Raft.Id.Value] = (server, options);
-    }).Start();
-
-    private async Task RunAsync(Func<SmallCluster, Task> script)
-    {
-        _client = (await Leader.ExecuteAsync(KvCommands.Open(1))).Result.Session!.Client;
+        _client = (await Leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession))).Result.Session!.Client;
         await script(this);
     }
 }

@@ -1,0 +1,25 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Scenarios.Rigs;
+
+/// <summary>A scratch file in memory. A read fails unless it names a write that no later one has touched.</summary>
+internal sealed class LabScratchFile : IScratchFile
+{
+    /// <summary>The bytes of each write, by its offset.</summary>
+    public Dictionary<long, byte[]> Content { get; } = [];
+
+    public int Writes { get; private set; }
+
+    public void Read(long offset, Span<byte> destination) => Content[offset].CopyTo(destination);
+
+    public void Write(long offset, ReadOnlySpan<byte> data)
+    {
+        var end = offset + data.Length;
+        foreach (var old in Content.Where(old => old.Key < end && offset < old.Key + old.Value.Length).ToList())
+            Content.Remove(old.Key);
+        Content.Add(offset, data.ToArray());
+        Writes++;
+    }
+
+    public void Dispose() => Content.Clear();
+}
