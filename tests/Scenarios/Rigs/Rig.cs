@@ -60,8 +60,11 @@ internal sealed class Rig
         Func<bool> condition, TimeSpan limit, [CallerArgumentExpression(nameof(condition))] string text = "")
     {
         const int Looks = 20;
-        for (var looks = 0; looks < Looks && !condition(); looks++)
-            await SleepAsync(limit / Looks);
+        var end = Now + limit;
+        // Task.Delay counts whole milliseconds.
+        var pause = Ms(Math.Max(1, (long)limit.TotalMilliseconds / Looks));
+        while (!condition() && Now < end)
+            await SleepAsync(pause);
         Assert.True(condition(), $"After {limit}, this is still false: {text}");
     }
 }

@@ -106,8 +106,7 @@ public sealed class IdleServerTests
 
         cluster.HostOf(leader).Post(() => _ = replica.TransferAsync(successor.Replica.Raft.Id));
 
-        await rig.UntilAsync(
-            () => slow.Replica.Applied >= firstOfSuccessor, TimeSpan.FromMilliseconds(30));
+        await rig.UntilAsync(() => slow.Replica.Applied >= firstOfSuccessor, TimeSpan.FromMilliseconds(30));
     });
 
     [Fact]
@@ -132,10 +131,6 @@ public sealed class IdleServerTests
     {
         var cluster = new LabCluster(rig, nodes) { HasOwnHosts = true, Configure = configure ?? (same => same) };
         await cluster.StartAsync();
-        // Without the long tails of the default delays, only a timer can make a step late.
-        rig.World.Network.SetConditions(new() { LatencyLeast = Rig.Ms(1) / 10, JitterMean = Rig.Ms(1) / 10 });
-        foreach (var server in cluster.Servers)
-            cluster.HostOf(server).DiskFaults.MeanLatency = Rig.Ms(1) / 10;
         return (cluster, cluster.NewClerk());
     }
 }
