@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
@@ -34,8 +35,11 @@ internal sealed class Machine
         Host.DiskFaults.Reported = RequireExit;
         world.Log?.Logged += line =>
         {
-            if (world.Scheduler.Current?.Index == Host.Index && _service is not null)
-                Monitor?.Log.Check(line);
+            if (world.Scheduler.Current?.Index != Host.Index || _service is null)
+                return;
+            if (line.Level >= LogLevel.Warning)
+                LastWarning = (world.Now, line);
+            Monitor?.Log.Check(line);
         };
     }
 
@@ -85,6 +89,9 @@ internal sealed class Machine
 
     /// <summary>Follows the latest process of the node; null if nothing does.</summary>
     public NodeMonitor? Monitor { get; private set; }
+
+    /// <summary>The last warning or error of any node on this machine.</summary>
+    public (TimeSpan At, LoggedLine Line)? LastWarning { get; private set; }
 
     /// <summary>The server of the first group.</summary>
     public KvServer? Server => Node?.Server;

@@ -9,7 +9,8 @@ namespace RaftKv.Sim.Cluster;
 /// <summary>Holds a repaired cluster to a time limit for each step towards rest, and to a quiet rest.</summary>
 internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
 {
-    private const string InTime = "recovery takes a bounded time";
+    public const string InTime = "recovery takes a bounded time";
+
     private const string Quiet = "an idle cluster is quiet";
 
     // In election time-outs. Elections are random, so their limit allows for many split votes in a row.

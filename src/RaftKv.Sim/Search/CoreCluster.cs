@@ -130,7 +130,8 @@ internal sealed class CoreCluster
             if (!HasLostDisk)
                 throw new InvariantViolationException("convergence after the faults",
                     $"{timeouts} election time-outs after the last deviation, "
-                    + (leader is null ? "no server leads" : FollowerText.Of(leader.Raft)));
+                    + (leader is null ? "no server leads" : FollowerText.Of(leader.Raft))
+                    + string.Concat(Servers.Select(server => $"; {RefusalText.Of(server.Raft)}")));
         }
     }
 

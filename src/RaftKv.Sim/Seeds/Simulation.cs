@@ -180,6 +180,8 @@ internal sealed class Simulation
             Elections = _cluster.Checks.LedTerms,
             Situations = _cluster.Situations.ByName(),
         };
+        if (LastRefusals.Explain(result.Property))
+            result = result with { Violation = string.Join("\n  ", [result.Violation, .. LastRefusals.Of(_cluster)]) };
         if (!_run.IsTraced)
             return result;
         var group = Culprit(result);

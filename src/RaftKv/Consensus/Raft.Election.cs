@@ -121,6 +121,8 @@ public sealed partial class Raft
         }
 
         Send(new Message(Id, message.From, Term, message.Number, new VoteReply(granted)), Gate());
+        if (!granted)
+            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
     }
 
     /// <summary>

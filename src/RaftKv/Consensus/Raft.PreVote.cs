@@ -34,6 +34,8 @@ public sealed partial class Raft
         if (granted)
             YieldToCandidate();
         Send(new Message(Id, message.From, Term, message.Number, new PreVoteReply(granted)), Gate());
+        if (!granted)
+            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
     }
 
     private void OnPreVoteReply(in Message message)

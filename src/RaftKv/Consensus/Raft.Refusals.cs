@@ -10,6 +10,13 @@ public sealed partial class Raft
     /// <summary>How far a snapshot may be ahead of our log: a million entries a second for 8 years.</summary>
     private const long MaxIndexLead = 1L << 48;
 
+    /// <summary>Explains a cluster that makes no progress. No decision depends on it.</summary>
+    internal RefusedMessage? LastRefused { get; private set; }
+
+    /// <summary>Records why this server, or its driver, drops or denies a message.</summary>
+    internal void NoteRefused(in Message message, string reason) =>
+        LastRefused = new RefusedMessage(message.Kind, message.From, reason, _now);
+
     /// <summary>Whether the sender may send this message now. Ask before reading the content.</summary>
     internal bool Accepts(in Message message) =>
         message.To == Id && message.From != Id && IsEntitled(message, Follower(message.From));
@@ -39,6 +46,25 @@ public sealed partial class Raft
         !_options.CheckQuorum || IsBlank
         || (message.Term == Term && (message.From == Leader || message.From == VotedFor))
         || (Role != Role.Leader && _now - _lastContact >= _options.ElectionTimeout.Ticks);
+
+    /// <summary>Why a message gets no reply and changes nothing; <see langword="null"/> if it is handled.</summary>
+    private string? WhyIgnored(in Message message, Progress? sender)
+    {
+        if (!Accepts(message))
+            return sender is null ? "the sender is no member here" : "the sender may not send it now";
+        if (message.Kind is MessageKind.RequestVote or MessageKind.PreVote && HearsLeader(message, sender))
+            return "it still hears a leader";
+        return Refuses(message) ? "no correct server sends it" : null;
+    }
+
+    private string WhyNoVote(in Message request, LogIndex lastIndex, Term lastTerm)
+    {
+        if (IsBlank)
+            return "it has no data";
+        if (request.Term < Term)
+            return "the candidate's term is over";
+        return IsUpToDate(lastIndex, lastTerm) ? "it has voted for another server" : "the candidate's log is behind";
+    }
 
     /// <summary>Refuses messages that no correct server sends.</summary>
     private bool Refuses(in Message message)

@@ -235,13 +235,13 @@ public sealed partial class Raft
 
     private void OnMessage(in Message message)
     {
-        if (!Accepts(message))
-            return;
         var sender = Follower(message.From);
-        if (message.Kind is MessageKind.RequestVote or MessageKind.PreVote && HearsLeader(message, sender))
+        if (WhyIgnored(message, sender) is { } reason)
+        {
+            NoteRefused(message, reason);
             return;
-        if (Refuses(message))
-            return;
+        }
+
         if (message.Term > Term && message.Kind != MessageKind.PreVote)
         {
             if (Role == Role.Leader && Successor != NodeId.None)

@@ -105,6 +105,9 @@ public sealed class KvServer : IDisposable
     /// <summary>Counts commands of clients by operation and result.</summary>
     internal OperationCounts Operations { get; } = new();
 
+    /// <summary>The last response that told a client to retry. It explains a cluster that makes no progress.</summary>
+    internal KvReply? LastBusy { get; private set; }
+
     /// <summary>How many requests were repeated while the first attempt was in progress.</summary>
     internal long RepeatedRequests => _requests.Repeated;
 
@@ -175,7 +178,7 @@ public sealed class KvServer : IDisposable
         try
         {
             var answer = await ExecuteAsync(command, null);
-            Operations.Add(command.Operation, answer.Status);
+            NoteAnswer(command.Operation, answer);
             return answer;
         }
         catch (IOException fault)
@@ -239,6 +242,14 @@ public sealed class KvServer : IDisposable
     /// </summary>
     internal ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client) =>
         Route(command, client) ?? Gates.Fit(ref command, client) ?? AdmitAsync(command);
+
+    /// <summary>Records the response to a client's command.</summary>
+    internal void NoteAnswer(KvOperation operation, KvReply answer)
+    {
+        Operations.Add(operation, answer.Status);
+        if (answer.Status == KvStatus.Busy)
+            LastBusy = answer;
+    }
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
     internal async Task RaiseAsync(KvAlarmKind kind, NodeId member)

@@ -34,7 +34,7 @@ internal sealed class KvService(KvServer server) : IRpcService
 
         if (answer.Status == KvStatus.Ok)
             answer = Review(request, answer, reply);
-        server.Operations.Add(command.Operation, answer.Status);
+        server.NoteAnswer(command.Operation, answer);
         if (request.Key.IsInternal)
             Audit(request, answer, reply);
         reply.Send(answer);

@@ -346,7 +346,11 @@ public sealed class RaftNode : IDisposable
             return null;
         var verdict = _life?.Judge(group, message, stamp) ?? LifeVerdict.Pass;
         if (verdict != LifeVerdict.Pass)
+        {
+            Find(group)?.Raft.NoteRefused(message, "the sender may belong to another life of the cluster");
             return verdict == LifeVerdict.Refuse ? RpcIdentity.OtherLife(sender.From) : null;
+        }
+
         Links.LearnAddress(sender.From, sender.Address);
         Links.Heard(sender.From);
         Find(group)?.Receive(message);

@@ -137,7 +137,11 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
             if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
+            {
+                _raft.NoteRefused(message, Snapshots.RefusesEntries ? "its log is full" : "it hears another leader");
                 return;
+            }
+
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
                 Notices.Refused(message.From, problem);
