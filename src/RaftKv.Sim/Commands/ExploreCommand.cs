@@ -10,7 +10,10 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>explore</c>: searches the consensus core alone for a schedule that violates a property.</summary>
 internal static class ExploreCommand
 {
-    public const long DefaultSteps = 12_000_000;
+    public const long DefaultSteps = 16_000_000;
+
+    /// <summary>A shorter search leaves the unusual starts out, because they would take most of its steps.</summary>
+    private const long StepsForUnusualStarts = 8_000_000;
 
     private const long MostSteps = 1_000_000_000_000;
     private const int MostDepth = 3;
@@ -50,11 +53,15 @@ internal static class ExploreCommand
     private static bool Search(Explorer explorer, int depth, long steps, TextWriter output)
     {
         var exhausted = (Depth: -1, Schedules: 0L);
+        var unusualSchedules = 0L;
         using (new Interruption(explorer.Stop))
         using (new ProgressBar(output, _ => ProgressOf(explorer, steps)))
         {
             while (exhausted.Depth < depth && explorer.Exhaust(exhausted.Depth + 1))
                 exhausted = (exhausted.Depth + 1, explorer.Schedules);
+            var hasRoom = depth > 0 && steps >= StepsForUnusualStarts;
+            if (hasRoom && explorer.ExhaustUnusualStarts() && explorer.ExhaustTwoVoters())
+                unusualSchedules = explorer.Schedules - exhausted.Schedules;
             explorer.Search();
         }
 
@@ -64,6 +71,14 @@ internal static class ExploreCommand
                 $"Exhausted: 3 voters with up to {SweepReport.Count(exhausted.Depth, "deviation")} at any step, "
                 + $"and faults of {Explorer.ExhaustedDurationMs} ms "
                 + $"({SweepReport.Count(exhausted.Schedules, "schedule")}).");
+        }
+
+        if (unusualSchedules > 0)
+        {
+            output.WriteLine(
+                $"Exhausted: {UnusualStarts.All.Count} unusual starts with 1 deviation, and "
+                + $"{UnusualStarts.OfTwoVoters.Count} of them with 2 lost links or power losses "
+                + $"({SweepReport.Count(unusualSchedules, "schedule")}).");
         }
 
         output.WriteLine(

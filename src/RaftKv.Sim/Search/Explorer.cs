@@ -48,8 +48,17 @@ internal sealed class Explorer(ulong seed, long budget)
     /// <summary>Runs all schedules of three voters with so many deviations, with leases and without.</summary>
     /// <returns>False if a finding or the budget has ended that.</returns>
     public bool Exhaust(int deviations) =>
-        Exhaust(CoreSettings.Default, deviations)
-        && Exhaust(CoreSettings.Default with { LeaseTakers = CoreSettings.AllServers }, deviations);
+        Exhaust(CoreSettings.Default, _kinds, deviations)
+        && Exhaust(CoreSettings.Default with { LeaseTakers = CoreSettings.AllServers }, _kinds, deviations);
+
+    /// <summary>Runs all schedules with one more deviation from each of the <see cref="UnusualStarts"/>.</summary>
+    /// <returns>False if a finding or the budget has ended that.</returns>
+    public bool ExhaustUnusualStarts() => UnusualStarts.All.All(start => Exhaust(start, _kinds, moreDeviations: 1));
+
+    /// <summary>Runs all schedules with two lost links or power losses during a change of two voters.</summary>
+    /// <returns>False if a finding or the budget has ended that.</returns>
+    public bool ExhaustTwoVoters() => UnusualStarts.OfTwoVoters.All(
+        start => Exhaust(start, [DeviationKind.Cut, DeviationKind.Crash], moreDeviations: 2));
 
     /// <summary>Spends the rest of the budget on random deviations, mostly from the states that are rarest.</summary>
     public void Search()
@@ -63,7 +72,7 @@ internal sealed class Explorer(ulong seed, long budget)
         }
     }
 
-    private bool Exhaust(CoreSettings settings, int moreDeviations)
+    private bool Exhaust(CoreSettings settings, DeviationKind[] kinds, int moreDeviations)
     {
         if (IsOver)
             return false;
@@ -72,13 +81,13 @@ internal sealed class Explorer(ulong seed, long budget)
         Run(seed, settings, cluster =>
         {
             if (moreDeviations > 0 && cluster.Now >= from)
-                possible.AddRange(_kinds.SelectMany(kind => FaultModel.Possible(kind, cluster)));
+                possible.AddRange(kinds.SelectMany(kind => FaultModel.Possible(kind, cluster)));
             return true;
         });
         foreach (var deviation in possible)
         {
             var next = deviation with { For = deviation.HasDuration ? ExhaustedDurationMs : 0 };
-            if (!Exhaust(settings with { Deviations = [.. settings.Deviations, next] }, moreDeviations - 1))
+            if (!Exhaust(settings with { Deviations = [.. settings.Deviations, next] }, kinds, moreDeviations - 1))
                 return false;
         }
 

@@ -1,0 +1,54 @@
+using static RaftKv.Sim.Search.DeviationKind;
+
+namespace RaftKv.Sim.Search;
+
+/// <summary>
+/// States from which the search runs all schedules, too. A calm cluster needs several deviations to get there, which
+/// would leave none for what goes wrong next.
+/// </summary>
+internal static class UnusualStarts
+{
+    /// <summary>By then, n1 leads and all servers know what it has committed.</summary>
+    private const int Calm = CoreSettings.HeartbeatMs + 10;
+
+    private const int Long = Explorer.ExhaustedDurationMs;
+
+    /// <summary>Changes from or to two voters. A quorum needs both, so each lost message matters.</summary>
+    public static IReadOnlyList<CoreSettings> OfTwoVoters { get; } =
+    [
+        Of(voters: 2, Ask(Remove, 1)),
+        Of(voters: 2, Ask(Remove, 2)),
+        Of(voters: 2, Ask(Demote, 1)),
+        WithLearner(voters: 1, Ask(Promote, 2)),
+        WithLearner(voters: 1, Ask(Replace, 1)),
+    ];
+
+    public static IReadOnlyList<CoreSettings> All { get; } =
+    [
+        .. OfTwoVoters,
+        Of(voters: 2),
+        Of(voters: 2, Ask(Transfer, 2)),
+        WithLearner(voters: 2, Ask(Promote, 3)),
+        WithLearner(voters: 2, Ask(Replace, 1)),
+        Of(voters: 3, Ask(Add, 4)),
+        Of(voters: 3, Ask(Remove, 1)),
+        Of(voters: 3, Ask(Remove, 3)),
+        WithLearner(voters: 3, Ask(Replace, 1)),
+        Of(voters: 3, Ask(Transfer, 2)) with { LeaseTakers = CoreSettings.AllServers },
+
+        // A leader is cut off with entries of its own, or with a change of the members.
+        Of(voters: 3, new(Calm, Isolate, 1, For: Long), new(Calm, Write, 1, Count: 3)),
+        Of(voters: 3, new(Calm, Isolate, 1, For: Long), Ask(Remove, 3)),
+
+        // A follower needs a snapshot.
+        Of(voters: 3, new(Calm, Crash, 3, For: 20), new(Calm, Write, 1, Count: 3), new(Calm + 10, Snapshot, 1)),
+    ];
+
+    private static Deviation Ask(DeviationKind change, int member) => new(Calm, change, Server: 1, member);
+
+    private static CoreSettings Of(int voters, params Deviation[] deviations) =>
+        CoreSettings.Default with { Voters = voters, Deviations = deviations };
+
+    private static CoreSettings WithLearner(int voters, Deviation change) =>
+        Of(voters, change) with { HasLearner = true };
+}
