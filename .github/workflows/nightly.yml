@@ -25,6 +25,8 @@ jobs:
             run: tools/PlantedBugs/run --explore
           - name: explore
             run: dotnet run --project src/RaftKv.Sim -- explore --seed $((GITHUB_RUN_ID % 1000000)) --depth 2 --steps 2000000000 -o artifacts/explore.html
+          - name: steer
+            run: first=$((GITHUB_RUN_ID % 1000000 * 10000)); dotnet run --project src/RaftKv.Sim -- steer --seeds $((first + 1))..$((first + 5000)) --variants 30000
     steps:
       - uses: actions/checkout@v4
         with:
@@ -41,5 +43,6 @@ jobs:
           path: |
             artifacts/*.tsv
             artifacts/explore.*
+            failures/
             artifacts/planted-bugs/*/*.txt
           if-no-files-found: ignore
