@@ -37,6 +37,12 @@ internal sealed class Scheduler(Trace trace)
     /// <summary>Called after each callback of a node.</summary>
     public Action<SimLoop>? CallbackEnded { get; set; }
 
+    /// <summary>
+    /// Called when code begins to wait for the world. It gets the callback of a post or a timer, the operation of a
+    /// disk, or a packet.
+    /// </summary>
+    public Action<object>? WaitBegins { get; set; }
+
     /// <summary>Ends the run at the first trace line with this text; null: nothing does.</summary>
     public string? Until { get; set; }
 
@@ -65,6 +71,8 @@ internal sealed class Scheduler(Trace trace)
         if (!_thread.IsHome("an event was scheduled"))
             throw new EscapeException(_thread.Escape!);
         ArgumentOutOfRangeException.ThrowIfLessThan(timeTicks, NowTicks);
+        if (target is Packet)
+            WaitBegins?.Invoke(target);
         return _events.Add(timeTicks, loop, target, argument);
     }
 

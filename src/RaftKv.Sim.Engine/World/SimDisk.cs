@@ -81,6 +81,12 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     /// <summary>Queues an operation that takes time and may fail.</summary>
     internal ValueTask WaitFor(Action effect, bool isFlush = false)
     {
+        scheduler.WaitBegins?.Invoke(effect);
+        return Queue(effect, isFlush);
+    }
+
+    private ValueTask Queue(Action effect, bool isFlush)
+    {
         if (!_completions.TryPop(out var completion))
             completion = new DiskCompletion(_completions);
         var outcome = completion.Outcome;
@@ -88,7 +94,13 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         return outcome;
     }
 
-    private ValueTask WaitForNames(string what, bool isChange, Action effect, string? file = null) => WaitFor(() =>
+    private ValueTask WaitForNames(string what, bool isChange, Action effect, string? file = null)
+    {
+        scheduler.WaitBegins?.Invoke(effect);
+        return Queue(() => RunOnNames(what, isChange, effect, file), isFlush: false);
+    }
+
+    private void RunOnNames(string what, bool isChange, Action effect, string? file)
     {
         if (isChange && volume.Faults.IsReadOnly)
             throw InjectedFaultException.DiskError($"Cannot {what}: the disk is read-only", file);
@@ -99,7 +111,7 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         }
 
         effect();
-    });
+    }
 
     private void Enqueue(in Operation operation)
     {

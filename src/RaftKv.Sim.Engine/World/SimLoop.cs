@@ -47,8 +47,10 @@ internal sealed class SimLoop : NodeLoop
 
     public override void Post(SendOrPostCallback d, object? state)
     {
-        if (!_isStopped)
-            _scheduler.Enqueue(new Work(this, d, state, 0));
+        if (_isStopped)
+            return;
+        _scheduler.Enqueue(new Work(this, d, state, 0));
+        _scheduler.WaitBegins?.Invoke(d);
     }
 
     /// <summary>

@@ -95,6 +95,7 @@ internal sealed class SimTimer : SimEvent, ITimer
         if (_eventTicks <= trueTicks)
             return;
         _time.Scheduler.Cancel(_event);
+        _time.Scheduler.WaitBegins?.Invoke(_callback);
         _event = _time.Scheduler.At(trueTicks, _loop, this);
         _eventTicks = trueTicks;
     }

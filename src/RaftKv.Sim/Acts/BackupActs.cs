@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
@@ -12,7 +13,11 @@ namespace RaftKv.Sim.Acts;
 /// <param name="Bytes">The file.</param>
 /// <param name="Shards">The number of its shards; 0 if it has a single group.</param>
 /// <param name="Parts">The content of each group, with the step that leads to it.</param>
-internal sealed record Backup(byte[] Bytes, int Shards, IReadOnlyList<(VerifiedPart Part, LogStep? Step)> Parts);
+internal sealed record Backup(byte[] Bytes, int Shards, IReadOnlyList<(VerifiedPart Part, LogStep? Step)> Parts)
+{
+    /// <summary>With etcd's clients: the end of the history in which the backup was made.</summary>
+    public Instant? History { get; set; }
+}
 
 /// <summary><c>snapshot save</c> and <c>snapshot verify</c>.</summary>
 internal sealed class BackupActs

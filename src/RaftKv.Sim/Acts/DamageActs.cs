@@ -32,6 +32,7 @@ internal sealed class DamageActs(Site site)
         var description = Inspect(node, file);
         var isShown = !hasWrongBytes || mayMeetError || description != whenIntact;
         var replica = cluster.Groups[0].ReplicasOf(node.Id).SingleOrDefault();
+        site.Hesitate();
         Site.Assign(node, cluster);
         var endFault = site.CommandFaults.Prepare(node, 30);
         var refusal = node.TryServe(cluster.Shards, joins: false, cluster.Nodes);

@@ -63,7 +63,7 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
 
     public bool Change()
     {
-        if (Nodes.Count > 3)
+        if (Nodes.Count > 3 || (Nodes.Count > 1 && site.Reorders() && site.Often("shrinks")))
         {
             members.Remove(site.Pick(Nodes));
             return true;
@@ -81,7 +81,7 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         }
 
         Add(added);
-        while (Nodes.Count == 2)
+        if (Nodes.Count == 2 && !site.Reorders())
             Add(site.Spare()!);
         if (absent is null)
             return true;
@@ -146,13 +146,12 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
     private void StartAlone(Machine node)
     {
         site.Say($"stops the others for a while, so that nobody answers {node.Address}");
-        Nodes.ForEach(each => each.Stop());
+        site.InAnyOrder(Nodes, each => each.Stop());
         Start(node, _flags[node]);
         site.World.Sleep(BlankServer.TimeToListen(node.Options) * 3);
         Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
         node.Stop();
-        foreach (var other in Nodes.Where(each => each != node))
-            Start(other, _flags[other]);
+        site.InAnyOrder(Nodes.Where(each => each != node), other => Start(other, _flags[other]));
     }
 
     private void Add(Machine machine)
@@ -216,6 +215,7 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
 
     private void Start(Machine node, Flags flags)
     {
+        site.Hesitate();
         Configure(node, _flags[node] = flags);
         node.Start(0, joins: false, []);
     }

@@ -16,17 +16,18 @@ internal sealed class MemberActs(Site site)
         if (site.Cluster.Shards > 0)
             return false;
         var (node, spare) = (site.Pick(Nodes), site.Spare());
-        switch (Nodes.Count < 3 ? 0 : site.Choose.Choose("change", 4))
+        var mustGrow = Nodes.Count == 1 || (Nodes.Count == 2 && !site.Reorders());
+        switch (mustGrow ? 0 : site.Choose.Choose("change", 4))
         {
             case 0 when spare is not null:
                 do
                     Add(site.Spare()!);
-                while (Nodes.Count == 2);
+                while (Nodes.Count == 2 && !site.Reorders());
                 break;
             case 1:
                 Remove(node);
                 break;
-            case 2 when spare is not null:
+            case 2 when spare is not null && Nodes.Count >= 3:
                 Move(node, spare);
                 break;
             default:
@@ -44,7 +45,8 @@ internal sealed class MemberActs(Site site)
         machine.Stop();
         (machine.Id, machine.Directory) = (site.NewId(), site.NewDirectory());
         site.Say($"adds node {machine.Id} at {machine.Address}");
-        site.Serve(machine, joins: true);
+        site.Provision(machine);
+        StartNew(machine);
         var added = new MemberChange(MemberChangeKind.AddLearner, machine.Member.Id, machine.Address);
         Configuration? members = null;
         site.Ask(async clerk =>
@@ -70,6 +72,13 @@ internal sealed class MemberActs(Site site)
     public void Remove(Machine machine)
     {
         site.Say($"removes node {machine.Id} at {machine.Address}");
+        // The others are a majority without it.
+        if (site.Cluster.Shards == 0 && Nodes.Count >= 3 && machine.Node is not null && site.Reorders())
+        {
+            site.Settle();
+            machine.Stop();
+        }
+
         Remove(machine.Member.Id);
         Nodes.Remove(machine);
         // The node may have been the only one that the others knew to have committed its removal.
@@ -90,12 +99,28 @@ internal sealed class MemberActs(Site site)
         }
     });
 
+    /// <summary>The command waits for its node, so the node may still be starting.</summary>
+    private void StartNew(Machine machine)
+    {
+        if (!site.Reorders())
+        {
+            site.Serve(machine, joins: true);
+            return;
+        }
+
+        Site.Assign(machine, site.Cluster);
+        machine.Start(shards: 0, joins: true, Nodes);
+        machine.Host.Crash(isPowerLoss: false);
+        site.World.After(site.DrawDelay(), machine.Host.StartIfDown);
+    }
+
     private void Move(Machine from, Machine to)
     {
         site.Settle();
         site.Say($"moves node {from.Id} from {from.Address} to {to.Address}");
         from.Stop();
         (to.Id, to.Directory) = (from.Id, site.NewDirectory());
+        to.Protocol = from.Protocol;
         from.Files.CopyTo(to.Files);
         Nodes[Nodes.IndexOf(from)] = to;
         if (!site.HasFaults && site.Often("starts too early"))

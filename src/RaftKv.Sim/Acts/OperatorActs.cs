@@ -99,7 +99,7 @@ internal sealed class OperatorActs
         _site.Choose = _world.Decisions.Stream(Concern.Membership);
         _backups.Finish();
         _site.Stabilize();
-        _restarts.Upgrade();
+        _restarts.Upgrade(int.MaxValue);
         _site.Health.Monitor.Stop();
     }
 
@@ -116,11 +116,8 @@ internal sealed class OperatorActs
         var cluster = _site.Cluster;
         var founders = new Configuration(cluster.Nodes.Select(node => node.Member));
         _site.Say($"founds a cluster of {cluster.Nodes.Count} nodes with {cluster.Shards} shards");
-        foreach (var node in cluster.Nodes)
-        {
-            _site.Create(node, "init", platform => RaftNode.FoundAsync(
-                SimCluster.ClusterId, node.Member.Id, founders, node.Options.Storage, platform.Disk, cluster.Shards));
-        }
+        _site.InAnyOrder(cluster.Nodes, node => _site.Create(node, "init", platform => RaftNode.FoundAsync(
+            SimCluster.ClusterId, node.Member.Id, founders, node.Options.Storage, platform.Disk, cluster.Shards)));
 
         if (_site.Clerks?.Store.Users is not { } users)
             return;

@@ -4,6 +4,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Acts;
@@ -16,8 +17,10 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
     public bool Recover()
     {
         var old = site.Cluster;
-        // The history of etcd's clients goes on across a recovery. So all nodes survive, and the revision stays.
-        var keepsAll = site.Clerks is null;
+        var etcd = site.Clients as EtcdWorkload;
+        // If all nodes survive and the revision stays, the history of etcd's clients must go on across the recovery.
+        var judged = etcd is not null && site.Reorders() ? Succession.EndHistory(etcd, backups) : null;
+        var keepsAll = etcd is not null && judged is null;
         var count = keepsAll ? old.Nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count));
         var survivors = site.Pick(old.Nodes, count);
         var node = survivors[0];
@@ -41,7 +44,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
             Promise.Refusal.Require(
                 site.Offline(node, platform => CompleteAsync(node, copies, bump, platform)) is not null,
                 $"`recover` makes a cluster of {node.Address}, which has no data");
-            old.Nodes.ForEach(each => site.Serve(each));
+            site.InAnyOrder(old.Nodes, each => site.Serve(each));
             return true;
         }
 
@@ -51,6 +54,13 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
             isAnyMachine ? RecoverGroupAsync(node, platform) : CompleteAsync(node, copies, bump, platform);
         var operations = 16 + (8 * copies.Length) + (10 * old.Shards);
         site.Insist("recover", () => site.Attempt(node, operations, command) || HasChanged(node, found));
+        if (judged is not null)
+        {
+            var log = found.Copies[0].Log;
+            var last = old.Groups[0].StepAt(log.LastIndex, log.LastTerm);
+            etcd!.BeginHistory(judged, LogStep.Replay(last, site.Sizes), bump);
+        }
+
         Begin(old, node, found, bump);
         Succession.CheckMap(site, bump > 0 ? mapVersion : 0);
         site.Situations.Reach(Situation.StoreRecovered);

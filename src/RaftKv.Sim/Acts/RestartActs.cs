@@ -31,15 +31,18 @@ internal sealed class RestartActs(Site site)
         return true;
     }
 
+    /// <summary>Upgrades all nodes, or only one. Then the next acts meet a cluster of two releases.</summary>
+    public bool Upgrade() => Upgrade(site.Reorders() ? 1 : int.MaxValue);
+
     /// <summary>Upgrades one node after the other, and waits until each is ready.</summary>
-    public bool Upgrade()
+    public bool Upgrade(int mostNodes)
     {
         var (cluster, newest) = (site.Cluster, ProtocolVersions.Supported.Newest);
         if (site.Protocol == newest)
             return false;
-        foreach (var node in site.Pick(cluster.Nodes, cluster.Nodes.Count))
+        foreach (var node in site.Pick(cluster.Nodes.Where(each => each.Protocol < newest), mostNodes))
         {
-            site.Say($"upgrades {node.Address} from protocol {site.Protocol}");
+            site.Say($"upgrades {node.Address} from protocol {node.Protocol}");
             site.Settle();
             var (isFounder, hasShards) = (KnownCluster.IsVoter(node), KnownCluster.ServersOf(node).Count() > 1);
             Shutdown(node);
@@ -58,13 +61,15 @@ internal sealed class RestartActs(Site site)
             site.Health.AwaitReady(node);
         }
 
+        if (cluster.Nodes.Exists(node => node.Protocol < newest))
+            return true;
         site.UpgradeAll();
         site.Insist("the beginning of the history", () => cluster.Groups[^1].HasHistory);
         return true;
     }
 
     /// <summary>Stops a node as SIGTERM does.</summary>
-    private static void Shutdown(Machine node)
+    private void Shutdown(Machine node)
     {
         try
         {
@@ -76,6 +81,7 @@ internal sealed class RestartActs(Site site)
         }
 
         node.Stop();
+        site.Hesitate();
     }
 
     private void RequireRefusal(Machine node)

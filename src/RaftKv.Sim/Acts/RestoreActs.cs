@@ -17,9 +17,6 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
     public const string Name = "backup";
     private const long Bump = StoreBackup.DefaultRevisionBump;
 
-    /// <summary>With etcd's clients: the end of the history in which each backup was made.</summary>
-    private readonly Dictionary<Backup, Instant> _histories = [];
-
     private bool _hasKeptRevision;
     private long _largestBump;
 
@@ -33,15 +30,15 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
         }
 
         var etcd = site.Clients as EtcdWorkload;
-        if (etcd is not null && !EndHistory(etcd))
+        if (etcd is not null && Succession.EndHistory(etcd, backups) is null)
             return false;
         var backup = site.Pick(backups.Saved);
-        Machine[] nodes = site.Pick(site.Machines, site.Choose.Choose("one node", 6) == 0 ? 1 : 3);
+        Machine[] nodes = site.Pick(site.Machines, site.Pick([1, 2, 3, 3, 3, 3]));
         var bump = DrawBump();
         site.Say($"stops the cluster, and restores backup {backups.Saved.IndexOf(backup) + 1} on "
             + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
         var mapVersion = Succession.StopAll(site, backups);
-        etcd?.BeginHistory(_histories[backup], LogStep.Replay(backup.Parts[0].Step, site.Sizes), bump);
+        etcd?.BeginHistory(backup.History!, LogStep.Replay(backup.Parts[0].Step, site.Sizes), bump);
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
@@ -53,11 +50,11 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
         var founders = new Configuration(nodes.Select(node => node.Member));
         var isPlainCopy = bump == 0 && backup.Shards == 0 && site.Often("any state machine");
         RequireRefusals(nodes[0], backup, RestoreAsync);
-        foreach (var node in nodes)
+        site.InAnyOrder(nodes, node =>
         {
             node.FilesIn(Source).Write(Name, backup.Bytes);
             site.Create(node, "snapshot restore", platform => RestoreAsync(node, platform));
-        }
+        });
 
         Succession.CheckMap(site, isSameStore ? mapVersion : 0);
         site.Situations.Reach(Situation.StoreRestored);
@@ -69,16 +66,6 @@ internal sealed class RestoreActs(Site site, BackupActs backups)
                 platform.Disk)
             : bump == Bump ? StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk)
             : StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk, bump);
-    }
-
-    /// <returns>Whether an order explains all calls so far.</returns>
-    private bool EndHistory(EtcdWorkload etcd)
-    {
-        var recent = backups.Saved.FindAll(backup => !_histories.ContainsKey(backup));
-        if (etcd.EndHistory() is not { } last)
-            return false;
-        recent.ForEach(backup => _histories.Add(backup, last));
-        return true;
     }
 
     /// <summary>As the manual demands, each restore moves the revision further than all before it.</summary>

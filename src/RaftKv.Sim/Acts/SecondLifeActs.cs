@@ -22,12 +22,14 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
     public bool Repeat()
     {
         RequireOneLife();
-        var nodes = _machines ??= [.. Enumerable.Range(1, 3).Select(id => site.NewMachine($"twice{id}", id))];
+        _machines ??= [.. Enumerable.Range(1, 3).Select(id => site.NewMachine($"twice{id}", id))];
+        var nodes = site.Shuffled(_machines);
         var (others, absent) = (nodes[..2], nodes[2]);
         var backup = backups.Saved.Count > 0 && site.Often("restore") ? site.Pick(backups.Saved) : null;
         var crashesEarly = site.Often("crashes early");
         site.Say($"{(backup is null ? "founds a cluster" : "restores a backup")} twice, once without {absent.Address}");
-        Begin(nodes, backup);
+        Create(nodes, backup);
+        site.InAnyOrder(nodes, node => node.Serve());
         if (crashesEarly)
             CrashNearProposal(absent);
         // A node that has nothing but the backup elects no node with a life, so the others need the third vote.
@@ -36,11 +38,15 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         Write(others, "first", count: 1);
         if (!crashesEarly)
             AwaitCatchUp(absent, others);
-        Array.ForEach(nodes, node => node.Stop());
+        site.InAnyOrder(nodes, node => node.Stop());
 
-        Begin(others, backup);
+        Create(others, backup);
+        // After a second founding, the manual lets a node of the first life win. After a second restore, it must not.
+        var startsEarly = backup is not null && site.Reorders();
+        site.InAnyOrder(startsEarly ? nodes : others, node => node.Serve());
         Write(others, "second", count: 4);
-        absent.Serve();
+        if (!startsEarly)
+            absent.Serve();
         site.World.Sleep(site.ElectionTimeout * 4);
         RequireOneHistory(absent, others, mayJoin: crashesEarly);
         Array.ForEach(nodes, node => node.Stop());
@@ -62,7 +68,7 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         });
     }
 
-    private void Begin(Machine[] nodes, Backup? backup)
+    private void Create(Machine[] nodes, Backup? backup)
     {
         var founders = new Configuration(_machines!.Select(node => node.Member));
         foreach (var node in nodes)
@@ -81,15 +87,13 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
             node.Run(platform => StoreBackup.RestoreAsync(
                 node.Open(RestoreActs.Source), RestoreActs.Name, node.Options, founders, platform.Disk));
         }
-
-        Array.ForEach(nodes, node => node.Serve());
     }
 
     /// <summary>Stops a node between the first leader's entry and the moment at which its life is durable.</summary>
     private void CrashNearProposal(Machine node)
     {
         var raft = node.Server!.Replica.Raft;
-        var origin = raft.LastIndex;
+        var origin = LogIndex.Max(raft.Snapshot.Index, new LogIndex(1));
         site.World.Await($"the first entry on {node.Address}", () => raft.LastIndex > origin);
         site.World.Sleep(site.Choose.Between("delay", TimeSpan.Zero, site.Configuration.Faults.FlushLatency * 8));
         node.Stop();

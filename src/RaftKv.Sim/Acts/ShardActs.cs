@@ -58,6 +58,7 @@ internal sealed class ShardActs(Site site)
         if (!returns)
             (machine.Id, machine.Directory) = (site.NewId(), site.NewDirectory());
         site.Say($"lets node {machine.Id} at {machine.Address} join the store");
+        site.Provision(machine);
         Site.Assign(machine, site.Cluster);
         // A wrong number counts only until the node has the map.
         machine.Serve(site.Cluster.Shards + site.Choose.Choose("wrong number", 2), joins: true, [.. Nodes]);

@@ -135,7 +135,7 @@ internal sealed class Site
     public T[] Pick<T>(IEnumerable<T> items, int count) => [.. items.OrderBy(_ => Choose.Bits("order")).Take(count)];
 
     /// <summary>A machine that is not in the cluster; null if there is none.</summary>
-    public Machine? Spare() => Machines.Except(Cluster.Nodes).FirstOrDefault();
+    public Machine? Spare() => this.Shuffled(Machines.Except(Cluster.Nodes)).FirstOrDefault();
 
     /// <summary>Writes what the operator does to the trace.</summary>
     public void Say(string what)
@@ -163,6 +163,9 @@ internal sealed class Site
 
     /// <summary>Installs the newest release on a machine.</summary>
     public static void Upgrade(Machine machine) => machine.Protocol = ProtocolVersions.Supported.Newest;
+
+    /// <summary>Gives a new member the newest release that any member has. The log may need it by now.</summary>
+    public void Provision(Machine machine) => machine.Protocol = Cluster.Nodes.Max(node => node.Protocol);
 
     /// <summary>Installs the newest release on all machines.</summary>
     public void UpgradeAll()
@@ -216,7 +219,11 @@ internal sealed class Site
     }
 
     /// <summary>Repeats a command of the operator's client until it succeeds.</summary>
-    public void Insist(string what, Func<Clerk, Task> command) => Insist(what, () => Ask(command) is null);
+    public void Insist(string what, Func<Clerk, Task> command)
+    {
+        this.Hesitate();
+        Insist(what, () => Ask(command) is null);
+    }
 
     /// <summary>Runs a command of the operator's client once.</summary>
     /// <param name="command">The command.</param>
@@ -259,6 +266,7 @@ internal sealed class Site
     /// <summary>Starts a node of the cluster, which must not refuse.</summary>
     public void Serve(Machine machine, bool joins = false)
     {
+        this.Hesitate();
         Assign(machine, Cluster);
         machine.Serve(Cluster.Shards, joins, Cluster.Nodes);
     }

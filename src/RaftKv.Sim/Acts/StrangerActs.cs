@@ -50,8 +50,7 @@ internal sealed class StrangerActs(Site site, BackupActs backups, DamageActs dam
     private void Call(Machine node)
     {
         site.Say($"runs another cluster that names our nodes as its members, and restarts {node.Address} slowly");
-        node.Stop();
-        Found(site.Stranger);
+        site.InAnyOrder<Action>([node.Stop, () => Found(site.Stranger)], step => step());
         StartSlowly(node, () => site.Serve(node));
         site.World.Sleep(site.ElectionTimeout * 2);
         if (node.Server?.Node.RefusedServers.Latest.Count > 0)

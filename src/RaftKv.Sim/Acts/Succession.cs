@@ -1,5 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Acts;
@@ -7,6 +9,17 @@ namespace RaftKv.Sim.Acts;
 /// <summary>The steps that a restore and a recovery share: one cluster ends, and another takes its place.</summary>
 internal static class Succession
 {
+    /// <summary>Judges the calls of etcd's clients, because the next cluster may lack some of them.</summary>
+    /// <returns>The end of an order that explains them; null if there is none.</returns>
+    public static Instant? EndHistory(EtcdWorkload etcd, BackupActs backups)
+    {
+        backups.Finish();
+        var last = etcd.EndHistory();
+        foreach (var backup in backups.Saved)
+            backup.History ??= last;
+        return last;
+    }
+
     /// <summary>Stops all nodes of the cluster, and installs the newest release.</summary>
     /// <returns>The newest version of the map that a node has known; 0 without shards.</returns>
     public static long StopAll(Site site, BackupActs backups)
@@ -16,7 +29,7 @@ internal static class Succession
         var version = nodes.Max(node => node.Shards?.Map?.Version ?? 0);
         site.Retired.AddRange(
             nodes.Where(KnownCluster.IsVoter).Select(node => (node, node.Directory, node.Id, site.Cluster)));
-        nodes.ForEach(node => node.Stop());
+        site.InAnyOrder(nodes, node => node.Stop());
         site.UpgradeAll();
         // Each answer that the clients get from now on must come from the next cluster.
         foreach (var link in site.World.Network.Links)

@@ -33,6 +33,11 @@ internal interface IWorkload
     /// <returns>Says whether that client has ended.</returns>
     Func<bool> Visit(string name);
 
+    /// <summary>Lets the clients give up the calls that a server may be working on.</summary>
+    void CancelCalls(SimNode server)
+    {
+    }
+
     /// <summary>Allows a request of the operator's own Clerk to take effect. No check sees its answer.</summary>
     void Excuse(KvRequest request)
     {

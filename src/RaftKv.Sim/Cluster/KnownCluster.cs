@@ -120,7 +120,7 @@ internal sealed class KnownCluster
     }
 
     /// <summary>The members can read a new entry, whatever release they run.</summary>
-    public void RequireReadable(string replica, in LogEntry entry)
+    public void RequireReadable(string replica, in LogEntry entry, Configuration readers)
     {
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
             && members.HasNotes && Nodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
@@ -131,7 +131,7 @@ internal sealed class KnownCluster
         // Since etcd's rules, each version of the protocol has brought one version of commands.
         var needed = ProtocolVersions.WithEtcdRules + version - EtcdCommand;
         if (version >= EtcdCommand
-            ? Nodes.Exists(node => node.Protocol < needed && IsVoter(node))
+            ? Nodes.Exists(node => node.Protocol < needed && readers.Members.Any(each => Runs(node, each)))
             : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)
                 && KvCommand.Decode(entry.Data).Request.NeedsHistory)
             throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");
@@ -142,4 +142,6 @@ internal sealed class KnownCluster
         machine.Server?.Replica.Raft is { } raft && raft.Configuration.IsVoter(raft.Id);
 
     public override string ToString() => _name;
+
+    private static bool Runs(Machine node, Member member) => ReplicaId.NodeOf(member.Id).Value == node.Id;
 }

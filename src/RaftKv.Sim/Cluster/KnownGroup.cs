@@ -152,7 +152,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
                     $"{name} has entry {entry.Index} of term {entry.Term}, which no leader of {cluster} has made");
             }
 
-            cluster.RequireReadable(name, entry);
+            cluster.RequireReadable(name, entry, raft.ConfigurationAt(entry.Index));
             var copy = entry with { Data = entry.Data.ToArray() };
             _steps.Add((entry.Index, entry.Term), new LogStep(StepAt(index, log.TermAt(index)), copy));
         }

@@ -12,24 +12,27 @@ namespace RaftKv.Sim.Faults;
 internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.MembershipEvery, Concern.Membership)
 {
-    protected override void Strike()
+    /// <summary>Asks for one change now.</summary>
+    public void Change(IDecisions choose)
     {
-        if (cluster.Leader(Choose) is not { } leader)
+        if (cluster.Leader(choose) is not { } leader)
             return;
         var raft = leader.Server!.Replica.Raft;
-        var changes = Draw(raft.Id, raft.Configuration.Members);
+        var changes = Draw(choose, raft.Id, raft.Configuration.Members);
         if (changes.Count > 0)
             cluster.ChangeMembership(leader, changes);
     }
 
-    private List<MemberChange> Draw(NodeId leader, IReadOnlyList<Member> members)
+    protected override void Strike() => Change(Choose);
+
+    private List<MemberChange> Draw(IDecisions choose, NodeId leader, IReadOnlyList<Member> members)
     {
         NodeId[] voters = [.. members.Where(member => member.VotesInNew).Select(member => member.Id)];
         NodeId[] learners =
         [
             .. members.Where(member => member.Role == MemberRole.Learner).Select(member => member.Id),
         ];
-        switch (Choose.Choose("change", 10))
+        switch (choose.Choose("change", 10))
         {
             case < 3:
                 return [.. Add(1)];
@@ -42,7 +45,7 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
                     .. voters.Select(id => new MemberChange(MemberChangeKind.Remove, id)),
                 ];
             case 6:
-                return [.. Add(2 + Choose.Choose("more", 2))];
+                return [.. Add(2 + choose.Choose("more", 2))];
             case 7:
                 return [new(MemberChangeKind.Remove, leader)];
             case 8:
@@ -52,6 +55,8 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
             default:
                 return [];
         }
+
+        NodeId Any(NodeId[] ids) => ids[choose.Choose("member", ids.Length)];
     }
 
     /// <summary>Starts new servers, as long as there are unused hosts.</summary>
@@ -60,6 +65,4 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
         for (; count > 0 && cluster.AddServer() is { } added; count--)
             yield return new(MemberChangeKind.AddLearner, added.Id, added.Address);
     }
-
-    private NodeId Any(NodeId[] ids) => ids[Choose.Choose("member", ids.Length)];
 }

@@ -16,6 +16,7 @@ internal sealed class SeedFaults
         _run = run;
         _cluster = cluster;
         var world = run.World;
+        var membership = new MembershipFaults(world, cluster, configuration);
         _injectors =
         [
             new PartitionFaults(world, cluster.Hosts, configuration.Faults),
@@ -37,12 +38,14 @@ internal sealed class SeedFaults
             },
             new DiskHangFaults(world, cluster, configuration, clients),
             new DiskLossFaults(world, cluster, configuration),
-            new MembershipFaults(world, cluster, configuration),
+            membership,
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),
             new PoorLinkFaults(world, cluster, configuration),
             new IdleStretches(world, cluster, configuration),
             new StrangerFaults(world, cluster, configuration),
+            new Upgrades(world, cluster, configuration),
+            new WaitFaults(world, cluster, configuration, clients, membership),
             new ReadProbes(world, cluster, configuration),
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
         ];

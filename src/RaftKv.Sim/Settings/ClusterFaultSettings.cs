@@ -8,6 +8,12 @@ internal sealed record ClusterFaultSettings
     /// <summary>The moments at which faults strike; see <see cref="Faults.AimedFaults"/>.</summary>
     public Moment AimedAt { get; init; }
 
+    /// <summary>How rare <see cref="Faults.WaitFaults"/> are: they hit one in so many new waits. 0: none.</summary>
+    public int WaitsPerFault { get; init; }
+
+    /// <summary>The oldest protocol that a founder may have; see <see cref="Faults.Upgrades"/>. 0: none.</summary>
+    public int UpgradesFrom { get; init; }
+
     /// <summary>Mean time between slow links; zero: none.</summary>
     public TimeSpan SlowLinkEvery { get; init; }
 

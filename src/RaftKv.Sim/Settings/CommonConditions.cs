@@ -1,4 +1,5 @@
 using RaftKv.Sim.World;
+using RaftKv.Wire;
 using static RaftKv.Sim.Settings.Swarm;
 
 namespace RaftKv.Sim.Settings;
@@ -16,10 +17,11 @@ internal static class CommonConditions
     {
         // Only an idle log lets a server that was cut off win, which is what a read lease must prevent.
         var isIdleAtTimes = choose.Choose("idle", drawn.Raft.LeaseReads && drawn.Etcd is null ? 3 : 6) == 1;
-        var faults = MayHaveMoreFaults(drawn) ? DrawDelays(drawn, choose) : drawn.ClusterFaults;
+        var hostsClass = drawn.Kind >= SeedKind.General && choose.Choose("class", SeedsPerClass) == 0;
+        drawn = drawn with { HostsClass = hostsClass ? true : null };
+        var faults = MayHaveMoreFaults(drawn) ? DrawMoreFaults(drawn, choose) : drawn.ClusterFaults;
         return drawn with
         {
-            HostsClass = drawn.Kind >= SeedKind.General && choose.Choose("class", SeedsPerClass) == 0 ? true : null,
             ChecksState = true,
             // With etcd's flags, the operator attaches new services to a node for each of its calls.
             ChecksLeaks = drawn.Operator is not { UsesEtcdFlags: true } && choose.Choose("leaks", 4) == 1,
@@ -43,11 +45,16 @@ internal static class CommonConditions
     }
         && (drawn.Operator is null || !drawn.Faults.IsCalm);
 
-    private static ClusterFaultSettings DrawDelays(SeedConfiguration drawn, IDecisions choose)
+    private static ClusterFaultSettings DrawMoreFaults(SeedConfiguration drawn, IDecisions choose)
     {
         var hasFarServer = drawn.Operator is null && choose.Choose("far server", 8) == 1;
+        var upgrades = drawn.Operator is null && choose.Choose("upgrades", 5) == 1;
+        var oldest = drawn.HostsClass is true ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
         return drawn.ClusterFaults with
         {
+            UpgradesFrom = upgrades ? oldest : 0,
+            // Rivals need several leaders in a row.
+            WaitsPerFault = drawn.ClusterFaults.RivalPercent > 0 ? 0 : Pick(choose, "waits", 0, 0, 8, 24),
             LateApplyEvery = choose.Choose("late apply", 4) == 1 ? drawn.Faults.Duration / 6 : default,
             PoorLinkEvery = choose.Choose("poor links", 6) == 1 ? drawn.Faults.Duration / 4 : default,
             LosesLeaderWithDisk = drawn.ClusterFaults.DiskLossAfter > TimeSpan.Zero && Often(choose, "lost leader"),

@@ -48,6 +48,9 @@ internal sealed record OperationSettings
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
     public bool HasUsers { get; init; }
 
+    /// <summary>The mean time after which those two exchange their permissions; zero: never.</summary>
+    public TimeSpan UsersChangeEvery { get; init; }
+
     /// <summary>
     /// The only keys that one user may not read, and the other not write: bit n for key n. Then many requests lack
     /// exactly one permission. 0: the users have few permissions.
@@ -62,7 +65,7 @@ internal sealed record OperationSettings
     {
         var (election, isFaultFree) = (cluster.ElectionTimeout, choose.Choose("calm", 4) == 3);
         var others = choose.Choose("other groups", 10);
-        var (nodes, keys) = (Pick(choose, "nodes", 3, 3, 3, 3, 3, 1, 4, 5), Pick(choose, "keys", 3, 13, 13, 40));
+        var (nodes, keys) = (Pick(choose, "nodes", 3, 3, 3, 3, 3, 2, 1, 4, 5), Pick(choose, "keys", 3, 13, 13, 40));
         var hasShards = others < 3;
         var faults = DrawFaults(cluster.ClusterFaults, choose, mayLoseDisk: nodes >= 3 && others > 5);
         // With shards, the first group is the controller, whose members the other nodes must find.
@@ -223,6 +226,7 @@ internal sealed record OperationSettings
         Operations = DrawGaps(old.Operations!, choose) with
         {
             HasUsers = true,
+            UsersChangeEvery = old.ElectionTimeout * Pick(choose, "changes of users", 0, 2, 5),
             Keys = KeysOfUsers,
             Leases = Math.Max(3, old.Operations!.Leases),
             ChangesMembers = false,

@@ -26,6 +26,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether some acts are <see cref="UnrestActs"/>.</summary>
     public bool ActsInUnrest { get; init; }
 
+    /// <summary>Whether the acts draw their <see cref="Sim.Acts.Ordering"/>.</summary>
+    public bool VariesOrder { get; init; }
+
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
 
@@ -39,9 +42,9 @@ internal sealed record OperatorSettings
         var hasUsers = shards == 0 && !hasEtcdClients && !usesEtcdFlags && choose.Choose("users", 3) == 2;
         var hasEveryOperation = hasUsers || (!hasEtcdClients && Often(choose, "every operation"));
         var newest = ProtocolVersions.Supported.Newest;
-        // The model of etcd describes no release before its rules.
-        var oldest = shards > 0 || hasEtcdClients || hasUsers ? ProtocolVersions.WithEtcdRules : 1;
-        var beginsOlder = !hasUsers && choose.Choose("old release", 3) == 2;
+        // The first release with shards, users and the etcd API has this protocol.
+        var oldest = shards > 0 || hasEtcdClients || hasUsers ? ProtocolVersions.WithTraces : 1;
+        var beginsOlder = choose.Choose("old release", 3) == 2;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isFaultFree = Often(choose, "calm");
@@ -50,13 +53,16 @@ internal sealed record OperatorSettings
             Operator = new OperatorSettings
             {
                 UsesEtcdFlags = usesEtcdFlags,
+                VariesOrder = true,
                 ActsInUnrest = Often(choose, "unrest"),
                 Acts = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
             },
             // kubeadm begins with one member.
-            Nodes = usesEtcdFlags ? Pick(choose, "founders", 3, 3, 1) : Pick(choose, "nodes", 3, 3, 3, 3, 3, 1),
+            Nodes = usesEtcdFlags
+                ? Pick(choose, "founders", 3, 3, 2, 1)
+                : Pick(choose, "nodes", 3, 3, 3, 3, 3, 2, 1),
             Shards = shards,
             SideGroups = 0,
             ClusterFaults = isFaultFree ? new() : DrawFaults(electionTimeout, choose),
@@ -79,7 +85,6 @@ internal sealed record OperatorSettings
                 // Without these two, a removed node disturbs the others.
                 PreVoters = -1,
                 QuorumCheckers = -1,
-                LeaseReads = false,
                 MaxAppendBytes = Math.Max(cluster.Raft.MaxAppendBytes, 1024),
                 MaxInflightBytes = 1 << 20,
                 MaxUncommittedBytes = 1 << 20,

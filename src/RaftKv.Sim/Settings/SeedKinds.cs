@@ -94,7 +94,7 @@ internal static class SeedKinds
     private static SeedConfiguration Snapshots(SeedConfiguration drawn, IDecisions choose)
     {
         var timeout = drawn.ElectionTimeout;
-        return Alone(drawn, Pick(choose, "nodes", 3, 3, 3, 5)) with
+        return Alone(drawn, Pick(choose, "nodes", 3, 3, 3, 2, 5)) with
         {
             Storage = drawn.Storage with
             {
@@ -195,7 +195,7 @@ internal static class SeedKinds
     /// <summary>Changes of members in quick succession, under leaders that do not last.</summary>
     private static SeedConfiguration Members(SeedConfiguration drawn, IDecisions choose)
     {
-        var alone = Alone(drawn, Pick(choose, "nodes", 3, 3, 4));
+        var alone = Alone(drawn, Pick(choose, "nodes", 3, 3, 2, 4));
         return alone with
         {
             Raft = drawn.Raft with { PreVoters = -1, QuorumCheckers = -1 },

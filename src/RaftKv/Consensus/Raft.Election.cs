@@ -112,6 +112,8 @@ public sealed partial class Raft
         // may vote, because it may have become a voter without knowing (dissertation §4.2.1).
         var granted = !IsBlank && (VotedFor == NodeId.None || VotedFor == message.From)
             && IsUpToDate(request.LastLogIndex, request.LastLogTerm);
+        if (!granted)
+            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
         if (granted)
         {
             VotedFor = message.From;
@@ -121,8 +123,6 @@ public sealed partial class Raft
         }
 
         Send(new Message(Id, message.From, Term, message.Number, new VoteReply(granted)), Gate());
-        if (!granted)
-            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
     }
 
     /// <summary>

@@ -45,6 +45,12 @@ internal sealed class ClerkUsers
     /// <summary>Since when each server knows the users, or waits for them before it answers.</summary>
     public TimeSpan? EnforcedSince { get; set; }
 
+    /// <summary>Whether the owner and the viewer have each other's role.</summary>
+    public bool AreExchanged { get; set; }
+
+    /// <summary>When, and at which revision, all servers had the last exchange; null while they may differ.</summary>
+    public (TimeSpan At, long Revision)? Settled { get; set; } = (TimeSpan.Zero, 0);
+
     /// <summary>Grants a right on the ranges between some keys.</summary>
     public static IEnumerable<Permission> AllBut(Right right, params KvKey[] gaps)
     {
@@ -72,14 +78,15 @@ internal sealed class ClerkUsers
     public UserStore ToStored() => new()
     {
         Enabled = true,
-        Users = { _users.Select(user => new User { Name = user.Name, Roles = { user.Name } }) },
+        Users = { _users.Select(each => new User { Name = each.Name, Roles = { RoleOf(each.Name, AreExchanged) } }) },
         Roles = { _users.Select(user => new Role { Name = user.Name, Permissions = { user.Permissions } }) },
     };
 
     /// <summary>The server may lag, so the keys of a lease at any earlier time can explain a denial.</summary>
     public void Denied(Call call, StoreOracle oracle)
     {
-        if (StatesOf(call, oracle, since: 0).All(state => IsPermitted(call, state)))
+        var states = StatesOf(call, oracle, since: 0);
+        if (states.All(state => RolesOf(call).All(role => IsPermitted(call, role, state))))
             oracle.Fail(EtcdProperties.Permissions, $"{call} is denied, but {UserOn(call.Host)} has the permission");
     }
 
@@ -88,7 +95,8 @@ internal sealed class ClerkUsers
         var isEnforced = call.At >= EnforcedSince;
         var since = call.IsStale ? 0 : call.PositionIn(store, 0);
         var oracle = store.Oracle;
-        if (isEnforced && !StatesOf(call, oracle, since).Any(state => IsPermitted(call, state)))
+        var states = StatesOf(call, oracle, since);
+        if (isEnforced && !states.Any(state => RolesOf(call).Any(role => IsPermitted(call, role, state))))
             oracle.Fail(EtcdProperties.Permissions, $"{call} is answered, but {UserOn(call.Host)} has no permission");
     }
 
@@ -98,9 +106,25 @@ internal sealed class ClerkUsers
             ? oracle.StatesSince(since)
             : [oracle.Present];
 
-    private bool IsPermitted(Call call, StoreState state)
+    private static string RoleOf(string user, bool areExchanged) => (user, areExchanged) switch
     {
-        var caller = new Caller(UserOn(call.Host));
+        ("owner", true) => "viewer",
+        ("viewer", true) => "owner",
+        _ => user,
+    };
+
+    /// <summary>The roles that may decide. An open watch needs the new one for each event after an exchange.</summary>
+    private string[] RolesOf(Call call)
+    {
+        var user = UserOn(call.Host);
+        var isCertain = Settled is var (at, revision)
+            && (call.At >= at || (call.Result.Events?.Changes is [.., var last] && last.Item.ModRevision > revision));
+        return isCertain ? [RoleOf(user, AreExchanged)] : [user, RoleOf(user, areExchanged: true)];
+    }
+
+    private bool IsPermitted(Call call, string role, StoreState state)
+    {
+        var caller = new Caller(role);
         if (caller.User == Accounts.Root)
             return true;
         var model = new EtcdState(state.ForEtcd(), _accounts);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -18,7 +19,9 @@ internal static class RestoredModel
     /// <param name="endOf">Gives the earliest end of a lease with a remaining time.</param>
     public static Instant Of(Instant judged, KvStateMachine log, long bump, Func<TimeSpan, long> endOf)
     {
-        var keys = judged.Since(log.Revision).Last().Keys;
+        var keys = judged.Since(Math.Min(log.Revision, judged.Revision)).Last().Keys;
+        while (keys.Revision < log.Revision)
+            keys = WithNextRevision(keys, log);
         // The first revision that can be read has no changes, so it needs one before it.
         keys = bump > 0
             ? keys.Bump(bump - 1).Skip().Compact(keys.Revision + bump)
@@ -34,6 +37,23 @@ internal static class RestoredModel
     /// <summary>The users and roles of a store.</summary>
     public static Accounts AccountsOf(KvStateMachine store) =>
         AccountsOf(StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!);
+
+    /// <summary>A recovery also keeps the entries that no client has seen, because they were not committed.</summary>
+    private static KeySpace WithNextRevision(KeySpace keys, KvStateMachine log)
+    {
+        var next = keys.Revision + 1;
+        var changes = log.ReadEvents(new KvScan(), next).Events!.Changes
+            .Where(change => change.Item.ModRevision == next && !change.Key.IsInternal).ToList();
+        foreach (var item in changes.Select(change => change.Item))
+        {
+            var key = ByteString.CopyFrom(item.Key.Span);
+            keys = item.Version == 0
+                ? keys.Delete(key, ByteString.Empty)
+                : keys.Put(key, ByteString.CopyFrom(item.Value.Span), item.Lease);
+        }
+
+        return changes.Count == 0 ? keys.Skip() : keys.Commit();
+    }
 
     private static Accounts AccountsOf(UserStore stored) => new()
     {

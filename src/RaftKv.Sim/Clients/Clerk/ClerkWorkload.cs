@@ -22,6 +22,7 @@ internal sealed class ClerkWorkload : IWorkload
     private readonly WaitingRequests _watches;
     private readonly TallyService? _tally;
     private readonly ClerkUsers? _users;
+    private readonly RoleExchanges? _exchanges;
     private readonly List<StoreClient> _clients = [];
     private readonly OrderedDictionary<GroupId, OperationMix> _mixes = [];
     private readonly Dictionary<GroupId, StoreOracle> _oracles = [];
@@ -41,6 +42,8 @@ internal sealed class ClerkWorkload : IWorkload
             cluster.Configure = settings.Configure;
             _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
+            if (_users is not null && settings.UsersChangeEvery > TimeSpan.Zero)
+                _exchanges = new RoleExchanges(_world, cluster, _users, settings.UsersChangeEvery);
         }
 
         run.NoteCheck(_users is null ? "Clerks against the oracle" : "Clerks and permissions against the oracle");
@@ -81,12 +84,14 @@ internal sealed class ClerkWorkload : IWorkload
     public void Start()
     {
         _clients.ForEach(client => client.Start());
+        _exchanges?.Start();
         Inspect();
     }
 
     public void Stop()
     {
         _isStopped = true;
+        _exchanges?.Stop();
         _clients.ForEach(client => client.Stop());
     }
 
@@ -107,6 +112,9 @@ internal sealed class ClerkWorkload : IWorkload
         var old = Store;
         old.Retire(Calls.SelectMany(calls => calls.Open));
         _oracles.Clear();
+        // The new cluster may have the roles of any earlier time.
+        if (_exchanges is not null)
+            _users!.Settled = null;
         var mix = AddStore(_cluster.Current.Groups, hasHistory: false);
         _clients.ForEach(client => client.Mix = mix);
         if (!keepsRevisions)
@@ -153,6 +161,8 @@ internal sealed class ClerkWorkload : IWorkload
 
         return () => open == 0;
     }
+
+    public void CancelCalls(SimNode server) => _clients.ForEach(client => client.CancelJobs());
 
     public void Excuse(KvRequest request) => Store.Excuse(request);
 
@@ -254,7 +264,7 @@ internal sealed class ClerkWorkload : IWorkload
             // Sessions may be scarce, so no client keeps its own until the others have ended.
             _clients.ForEach(client => client.CloseIfIdle());
             IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
-                && _users is not { EnforcedSince: null };
+                && _users is not { EnforcedSince: null } && _exchanges is not { IsBusy: true };
         }
 
         if (!IsDone)

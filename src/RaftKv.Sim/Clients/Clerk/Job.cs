@@ -24,6 +24,9 @@ internal sealed record Job(
     /// <summary>Whether the operation may end with a <see cref="KvRejectedException"/>.</summary>
     public bool MayBeRejected { get; set; }
 
+    /// <summary>Whether the operation is an incident. The others must run to their end.</summary>
+    public bool IsDrawn { get; set; }
+
     /// <summary>Whether no other server may answer in the place of the chosen one.</summary>
     public bool AsksOneServer { get; set; }
 

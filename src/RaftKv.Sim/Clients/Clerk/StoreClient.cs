@@ -92,6 +92,15 @@ internal sealed class StoreClient : RepeatingFaults
         await CloseAsync(job);
     }
 
+    /// <summary>Cancels the operations that the client has drawn.</summary>
+    public void CancelJobs() =>
+        _host.Post(() => _jobs.FindAll(job => job.IsDrawn).ForEach(job =>
+        {
+            // The end of one operation may end another.
+            if (_jobs.Contains(job))
+                job.Cancellation.Cancel();
+        }));
+
     public void CloseIfIdle()
     {
         if (_jobs.Count == 0 && !IsClosed)
@@ -180,6 +189,7 @@ internal sealed class StoreClient : RepeatingFaults
                 ? draw.Any(TimeSpan.FromMilliseconds(2), draw.Time(0, 3)) : Timeout.InfiniteTimeSpan,
             Platform.Time);
         var (job, verb) = (new Job(this, _connections[^1], draw, cancellation), "done ");
+        job.IsDrawn = incident is not null;
         _jobs.Add(job);
         try
         {

@@ -24,6 +24,9 @@ internal sealed class EtcdWorkload : IWorkload
     private Instant _start = Instant.Empty;
     private bool _isVisited;
 
+    /// <summary>Between two histories, no client compacts beyond the first: the second needs those changes.</summary>
+    private long _judgedRevision = long.MaxValue;
+
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
         (_run, _world, _cluster) = (run, run.World, cluster);
@@ -65,6 +68,8 @@ internal sealed class EtcdWorkload : IWorkload
     public void Start() => _hosts.ForEach(host => host.Start());
 
     public void Stop() => _notes.End = _world.Now;
+
+    public void CancelCalls(SimNode server) => _notes.Members.BreakCalls(server);
 
     /// <summary>The search takes a put for a call whose outcome is unknown.</summary>
     public void Excuse(KvRequest request)
@@ -115,6 +120,7 @@ internal sealed class EtcdWorkload : IWorkload
             _notes.Revision = Math.Max(_notes.Revision, upToDate.StateMachine.Revision);
             return _witness.Revision >= _notes.Revision;
         });
+        _judgedRevision = _witness.Revision;
         return JudgeHistory();
     }
 
@@ -127,6 +133,7 @@ internal sealed class EtcdWorkload : IWorkload
         var now = _world.Now.Ticks;
         var rules = new StoreRules(_notes.Configuration);
         _start = RestoredModel.Of(judged, log, bump, left => now + rules.ShortestTicks((long)left.TotalSeconds));
+        _judgedRevision = long.MaxValue;
         _witness.Restart(_start.Revision);
         _notes.Revision = _start.Revision;
         _notes.Members.ReplacedTicks = now;
@@ -230,12 +237,13 @@ internal sealed class EtcdWorkload : IWorkload
             return new UserOperations(operation).SetUpAsync();
         if (_notes.Configuration.Workload.Keys > EtcdSettings.FewKeys && (incident.Number == 1 || operation.OneIn(12)))
             return keys.FillAsync(incident);
+        var compactable = Math.Min(_witness.Revision, _judgedRevision);
         return operation.Weighted<Func<Task>>(
             (mix.Ranges, () => RangeOperations.RunAsync(operation, keys.Range())),
             (mix.Puts, () => operation.CallAsync(keys.Put(operation.Lease()))),
             (mix.Deletes, () => operation.CallAsync(keys.Delete())),
             (mix.Transactions, () => operation.CallAsync(keys.Transaction())),
-            (mix.Compactions, () => operation.CallAsync(keys.Compaction(_witness.Revision))),
+            (mix.Compactions, () => operation.CallAsync(keys.Compaction(compactable))),
             (mix.Leases, () => new LeaseOperations(operation).RunAsync()),
             (mix.Watches, () => operation.InBackground(Activity.Watch, new Watcher(operation).RunAsync)),
             (mix.Locks, () => new LockOperations(operation).RunAsync()),

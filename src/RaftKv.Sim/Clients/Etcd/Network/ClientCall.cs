@@ -104,6 +104,13 @@ internal sealed class ClientCall
     /// <summary>Tells the client that the server's process has ended.</summary>
     public void Reset() => Finish(_broken);
 
+    /// <summary>Ends the call on both sides at once.</summary>
+    public void Break()
+    {
+        End(_broken);
+        _served?.Leave();
+    }
+
     private void Arrive(IMessage response)
     {
         if (Exchange.HasEnded)
@@ -115,12 +122,6 @@ internal sealed class ClientCall
         else
             _served?.MakeRoom();
         _arrived.Set();
-    }
-
-    private void Break()
-    {
-        End(_broken);
-        _served?.Leave();
     }
 
     private bool End(EtcdError? error)

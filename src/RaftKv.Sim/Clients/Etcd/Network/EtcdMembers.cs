@@ -90,6 +90,13 @@ internal sealed class EtcdMembers
         }
     }
 
+    /// <summary>Lets a server learn in its next turn that all its callers have left.</summary>
+    public void BreakCalls(SimNode server)
+    {
+        foreach (var served in _calls.FindAll(each => each.Call.Loop.Index == server.Index && !each.Call.HasEnded))
+            served.Call.Client.Break();
+    }
+
     /// <summary>Stops a member's services in order, and then its process, which starts again soon.</summary>
     public void Restart(int member)
     {

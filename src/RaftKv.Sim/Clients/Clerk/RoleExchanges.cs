@@ -1,0 +1,78 @@
+using RaftKv.Client;
+using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>Lets two users of the Clerks exchange their roles again and again, while their calls are open.</summary>
+internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUsers users, TimeSpan meanInterval)
+    : RepeatingFaults(world, meanInterval, Concern.Workload, lane: 5)
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+
+    private readonly SimNode _host = world.AddNode("roles", _ => { });
+
+    public bool IsBusy { get; private set; }
+
+    protected override void Strike()
+    {
+        if (IsBusy || users.EnforcedSince is null)
+            return;
+        IsBusy = true;
+        users.Settled = null;
+        users.AreExchanged = !users.AreExchanged;
+        World.Scheduler.Record(null, TraceKind.Membership, 0, 0, $"the owner and the viewer exchange their roles");
+        _host.StartIfDown();
+        _host.Post(() => Exchange(_host.Platform!));
+    }
+
+    /// <summary>Returns no task, so that an exception fails the seed.</summary>
+    private async void Exchange(NodePlatform platform)
+    {
+        var known = cluster.Current;
+        if (await TrySwapAsync(platform))
+        {
+            var revision = known.Groups[0].Revision;
+            while (cluster.Current == known && !IsStopped && Lags(revision))
+                await Task.Delay(_pause, platform.Time);
+            if (cluster.Current == known && !IsStopped)
+                users.Settled = (World.Now, revision);
+        }
+
+        IsBusy = false;
+    }
+
+    /// <summary>A server that starts later answers no client before it has caught up.</summary>
+    private bool Lags(long revision) =>
+        cluster.ServersOf(cluster.Current.Groups[0]).Any(server => server.StateMachine.Revision < revision);
+
+    /// <summary>Each value has a new secret. So an attempt in doubt cannot take effect after a later one.</summary>
+    private async Task<bool> TrySwapAsync(NodePlatform platform)
+    {
+        var options = new ClerkOptions
+        {
+            ClusterId = SimCluster.ClusterId,
+            Endpoints = cluster.Addresses,
+            OperationTimeout = cluster.Machines[0].Options.Replica.Raft.ElectionTimeout * 6,
+        };
+        await using var clerk = new Clerk(platform, options);
+        try
+        {
+            var old = await clerk.GetAsync(UserRules.Key);
+            var next = users.ToStored();
+            next.Revision = StoredUsers.Parse(old.GetValueOrDefault().Span)!.Revision;
+            var value = StoredUsers.NextValue(next, platform.Entropy);
+            return (await clerk.CompareAndSwapAsync(UserRules.Key, old, value)).Swapped;
+        }
+        catch (ClerkException failure) when (failure is not KvRejectedException)
+        {
+            return false;
+        }
+    }
+}

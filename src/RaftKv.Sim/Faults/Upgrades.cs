@@ -1,0 +1,52 @@
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Gives each founder a release of its own, and upgrades it at any time, whatever else happens. A machine that is
+/// added has the newest release, because the log may need it by then.
+/// </summary>
+internal sealed class Upgrades : FaultInjector
+{
+    private static readonly int _newest = ProtocolVersions.Supported.Newest;
+
+    private readonly List<Machine> _older = [];
+    private readonly SeedConfiguration _configuration;
+
+    public Upgrades(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+        : base(world, Concern.Crash, lane: 7)
+    {
+        _configuration = configuration;
+        var oldest = configuration.ClusterFaults.UpgradesFrom;
+        if (oldest == 0 || oldest >= _newest)
+            return;
+        foreach (var machine in cluster.Machines)
+            machine.Protocol = oldest + Choose.Choose("release", _newest - oldest + 1);
+        _older.AddRange(cluster.Machines.Where(machine => machine.Protocol < _newest));
+    }
+
+    /// <summary>An upgrade is no incident that a reduction could remove: some calls wait for the last one.</summary>
+    public override void Start()
+    {
+        foreach (var machine in _older)
+        {
+            var downtime = Choose.Exponential("downtime", _configuration.ElectionTimeout / 2);
+            Later(Choose.Between("time", default, _configuration.Faults.Duration), () => Upgrade(machine, downtime));
+        }
+    }
+
+    private void Upgrade(Machine machine, TimeSpan downtime)
+    {
+        var host = machine.Host;
+        World.Scheduler.Record(
+            null, TraceKind.Fault, host.Index, 0, $"{host} is upgraded from protocol {machine.Protocol}");
+        machine.Protocol = _newest;
+        if (!host.IsRunning)
+            return;
+        host.Crash(isPowerLoss: false);
+        Later(downtime, host.StartIfDown);
+    }
+}
