@@ -12,14 +12,13 @@ namespace RaftKv.Scenarios.KeyValue;
 internal sealed class KvRig
 {
     private readonly Dictionary<ClientId, ClientId> _sessions = [];
-    private readonly KvStateMachine _inMemory;
 
     public KvRig(KvOptions options, int clients = 4, params IEnumerable<KvCommand> commands)
     {
         Limits = options.Limits;
         Machine = new KvStateMachine(OnDisk(options));
-        _inMemory = new KvStateMachine(options);
-        Machine.Restored += () => SnapshotTests.RestoreParts(_inMemory, [Snapshot]);
+        InMemory = new KvStateMachine(options);
+        Machine.Restored += () => SnapshotTests.RestoreParts(InMemory, [Snapshot]);
         for (var client = 1; client <= clients; client++)
             Apply(KvCommands.Open((ulong)client));
         foreach (var command in commands)
@@ -27,6 +26,9 @@ internal sealed class KvRig
     }
 
     public KvStateMachine Machine { get; }
+
+    /// <summary>The other replica, which has exactly the options of the test.</summary>
+    public KvStateMachine InMemory { get; }
 
     /// <summary>The limits that the leader gives each command.</summary>
     public KvLimits Limits { get; set; }
@@ -69,7 +71,7 @@ internal sealed class KvRig
         Index = Index.Next;
         var bytes = KvCommandCodec.Encode(own);
         var result = Machine.Apply(Index, bytes);
-        foreach (var replica in (ReadOnlySpan<KvStateMachine>)[_inMemory, .. replicas])
+        foreach (var replica in (ReadOnlySpan<KvStateMachine>)[InMemory, .. replicas])
             Xunit.Assert.Equal(KvResults.Describe(result), KvResults.Describe(replica.Apply(Index, bytes)));
         if (result.Session is { } opened)
             _sessions[command.ClientId] = opened.Client;

@@ -12,8 +12,6 @@ namespace RaftKv.Scenarios.Rigs;
 /// <summary>Replica n1 without a node. The test plays its peers, and this class its state machine.</summary>
 internal sealed class LabReplica(Rig rig) : IStateMachine<int>
 {
-    public const byte Unreadable = 0xFF;
-
     public static readonly NodeId Self = new(1);
 
     private long _messages;
@@ -32,17 +30,12 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
     /// <summary>No file opens before this task, so it holds up snapshots and not the log.</summary>
     public Task Opening { get; set; } = Task.CompletedTask;
 
-    public long StateBytes { get; set; }
-
-    public bool CanCutChanges { get; set; }
-
-    /// <summary>Runs a test with a started replica.</summary>
-    public static void Run(
-        Func<Rig, LabReplica, Task> test, int members = 3, Func<ReplicaOptions, ReplicaOptions>? configure = null) =>
+    /// <summary>Runs a test with a started replica of three.</summary>
+    public static void Run(Func<Rig, LabReplica, Task> test) =>
         Rig.Run(async rig =>
         {
             var lab = new LabReplica(rig);
-            await lab.StartAsync(members, configure);
+            await lab.StartAsync(members: 3);
             await test(rig, lab);
         });
 
@@ -58,8 +51,8 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
     }
 
     /// <summary>Makes a life for this replica. Only the test shows it messages and entries.</summary>
-    public ClusterLife NewLife(IDisk disk, LifeFile stored = default) =>
-        new(stored, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk });
+    public ClusterLife NewLife(IDisk disk) =>
+        new(default, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk });
 
     /// <summary>Lets n2 grant all votes.</summary>
     public async Task LeadAsync()
@@ -96,8 +89,6 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
     }
 
     public int Apply(LogIndex index, ReadOnlyMemory<byte> command) => command.Length;
-
-    public string? WhyUnreadable(ReadOnlyMemory<byte> command) => command.Span is [Unreadable] ? "unreadable" : null;
 
     public int Query(ReadOnlyMemory<byte> query) => query.Length;
 

@@ -25,7 +25,8 @@ public sealed class LateResponseTests
             using var client = new ServiceClient(rig.Platform, SimCluster.ClusterId, node.Options.Address);
             byte[] bytes = [.. "no reply of a store"u8];
 
-            var failure = await Record.ExceptionAsync(() => client.CallAsync(service, GroupId.First, bytes, Rig.Moment));
+            var failure = await Record.ExceptionAsync(
+                () => client.CallAsync(service, GroupId.First, bytes, Rig.Moment));
             var second = await client.CallAsync(service, GroupId.First, bytes, Rig.Moment * 3);
 
             Assert.IsType<ClerkOutcomeUnknownException>(failure);

@@ -1,0 +1,110 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.Etcd.Calls;
+using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Storage;
+using Xunit;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>Three members with etcd's flags: when each may begin to serve, and when it must end.</summary>
+public sealed class MemberLifeTests
+{
+    private static readonly TimeSpan _timeout = Rig.Ms(450);
+
+    [Fact]
+    public void A_lone_founder_says_why_it_waits_and_the_second_only_listens() => Rig.Run(async rig =>
+    {
+        var lab = new LabCluster(rig, 3);
+        var toListen = BlankServer.TimeToListen(lab.MemberOptionsOf(1, _timeout));
+        var first = StartAsync(lab, 1);
+        await rig.SleepAsync(toListen * 3);
+        Assert.Contains("a majority of the founders", $"{Assert.Single(rig.Lines)}");
+
+        var began = rig.Now;
+        await StartAsync(lab, 2);
+
+        Assert.InRange(rig.Now - began, toListen, toListen + Rig.Moment);
+        await rig.UntilAsync(() => first.IsCompleted, _timeout);
+    });
+
+    [Fact]
+    public void A_late_founder_with_another_token_is_refused() => Run(started: 2, (_, lab, _) =>
+        Fails.WithAsync<MissingStorageException>(
+            "another --initial-cluster", () => lab.StartMemberAsync(3, lab.PlanOf(3, token: "other"), _timeout)));
+
+    [Fact]
+    public void A_member_that_has_run_cannot_return_without_its_disk() => Run(started: 3, async (_, lab, nodes) =>
+    {
+        await nodes[2].StopAsync();
+
+        await Fails.WithAsync<MissingStorageException>(
+            "it has run", () => lab.StartMemberAsync(3, lab.PlanOf(3), _timeout, hasLostDisk: true));
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_that_no_leader_calls_ends_only_if_it_was_removed(bool isRemoved) =>
+        Run(started: 3, async (rig, lab, nodes) =>
+        {
+            await nodes[2].StopAsync();
+            await rig.SleepAsync(_timeout);
+            var leader = nodes[..2].Single(each => each.Server.Replica.Raft.Role == Role.Leader).Server;
+            if (isRemoved)
+                await leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.Remove, new NodeId(3))]);
+            await rig.SleepAsync(Rig.Moment);
+            leader.Dispose();
+
+            var node = await StartAsync(lab, 3);
+            var hasher = new QuickHasher(rig.Platform, () => 0);
+            var limits = new EtcdLimits { HasEtcdFlags = true };
+            using var services = new EtcdServices(node.Server, node.Options, rig.Platform, limits, hasher);
+            var removals = 0;
+            services.Removed += () => removals++;
+            await rig.SleepAsync(_timeout * 10);
+
+            Assert.Equal(isRemoved ? 1 : 0, removals);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_serves_until_its_removal_is_committed(bool isCommitted) => Rig.Run(async rig =>
+    {
+        using var server = await KvServer.StartAsync(new LabCluster(rig, 3).OptionsOf(3), rig.Platform);
+        using var state = new MemberState(server, _timeout);
+        var raft = server.Replica.Raft;
+        var others = new Configuration(raft.Configuration.Members.SkipLast(1), raft.Id, raft.Configuration.Founding);
+        var term = new Term(1);
+        var data = ConfigurationCodec.Encode(others);
+        LogEntry[] removal = [new(raft.LastIndex.Next, term, EntryKind.Configuration, data)];
+        var commit = isCommitted ? removal[0].Index : raft.LastIndex;
+
+        var append = new AppendEntries(raft.LastIndex, Term.Zero, commit, removal);
+        server.Replica.Receive(new Message(new NodeId(1), raft.Id, term, 1, append));
+        await rig.SleepAsync(_timeout * 2);
+
+        Assert.Equal(isCommitted, state.Ended.IsCancellationRequested);
+    });
+
+    private static Task<StoreNode> StartAsync(LabCluster lab, int id) =>
+        lab.StartMemberAsync(id, lab.PlanOf(id), _timeout);
+
+    private static void Run(int started, Func<Rig, LabCluster, StoreNode[], Task> test) => Rig.Run(async rig =>
+    {
+        var lab = new LabCluster(rig, 3);
+        var nodes = await Task.WhenAll(Enumerable.Range(1, started).Select(id => StartAsync(lab, id)));
+        foreach (var node in nodes)
+        {
+            Assert.True(await node.Publisher!.WaitUntilKnownAsync());
+            var raft = node.Server.Replica.Raft;
+            Assert.True(MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id))?.HasRun);
+        }
+
+        await test(rig, lab, nodes);
+    });
+}

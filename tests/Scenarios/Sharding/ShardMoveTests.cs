@@ -1,0 +1,140 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Sharding;
+using RaftKv.Sim.Cluster;
+using RaftKv.Storage;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sharding;
+
+/// <summary>A calm store with two shards on its founder, and a second node that has not joined yet.</summary>
+public sealed class ShardMoveTests
+{
+    private const int Shards = 2;
+    private const int Quota = 10_000;
+
+    /// <summary>The clients of all releases change the map under this number.</summary>
+    private const int ControllerGroup = 1000;
+
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+
+    private ShardHost _founder = null!;
+    private ShardHost _second = null!;
+
+    [Fact]
+    public void Shards_move_away_and_back_within_a_few_time_outs() => Run(async (rig, clerk, administrator) =>
+    {
+        await clerk.PutAsync("k", "v");
+
+        await AssertMovesAsync(administrator.JoinAsync([new(2, "host:2")]), onFounder: 1);
+        await AssertMovesAsync(administrator.LeaveAsync([1]), onFounder: 0);
+        await AssertMovesAsync(administrator.JoinAsync([new(1, "host:1")]), onFounder: 1);
+        await AssertMovesAsync(administrator.LeaveAsync([2]), onFounder: 2);
+
+        async Task AssertMovesAsync(Task change, int onFounder)
+        {
+            await rig.UntilAsync(() => change.IsCompletedSuccessfully, _timeout * 10);
+            await rig.SleepAsync(_timeout * 2);
+            Assert.Equal([onFounder, Shards - onFounder], [_founder.Shards.Count(), _second.Shards.Count()]);
+            Assert.Equal(1, (await clerk.ScanAsync(new KvScan())).Count);
+        }
+    });
+
+    [Fact]
+    public void The_shards_of_a_node_share_its_quota() => Run(async (rig, clerk, _) =>
+    {
+        await clerk.PutAsync("k", "v");
+        await rig.SleepAsync(_timeout);
+
+        var used = _founder.Shards.Single(shard => shard.StateMachine.KeyCount == 1);
+        var empty = _founder.Shards.Single(shard => shard != used);
+        Assert.Equal(Quota, used.Limits.MaxStoreBytes);
+        Assert.Equal(Quota - used.StateMachine.MemoryBytes, empty.Limits.MaxStoreBytes);
+    });
+
+    [Theory]
+    [InlineData("no shard", 0, 1)]
+    [InlineData("no shard", Shards + 1, 1)]
+    [InlineData("needs a node", 1)]
+    [InlineData("has not joined", Shards, 1, 2)]
+    public void An_impossible_move_is_refused(string cause, int shard, params int[] nodes) =>
+        Run((_, _, administrator) =>
+            Fails.WithAsync<KvRejectedException>(cause, () => administrator.MoveAsync(shard, nodes)));
+
+    [Fact]
+    public void Two_nodes_cannot_have_one_address() => Run((_, _, administrator) =>
+        Fails.WithAsync<KvRejectedException>("same address", () => administrator.JoinAsync([new(2, "host:1")])));
+
+    [Fact]
+    public void The_controller_stores_nothing_but_a_valid_map() => Run(async (_, clerk, administrator) =>
+    {
+        var map = await administrator.ReadAsync();
+        var node = map.Nodes[0];
+        await using var controller = clerk.For(new GroupId(ControllerGroup));
+        var put = KvRequest.Put(ShardMap.Key, map.Encode());
+        ShardMap[] wrong =
+        [
+            map with { Shards = [[1]] }, map with { Shards = [[1], []] }, map with { Nodes = [] },
+            map with { Nodes = [node, node] }, map with { Nodes = [node with { Id = 0 }] },
+            map with { Nodes = [node with { Address = " " }] },
+        ];
+        KvRequest[] others = [put with { Key = "k" }, put with { Lease = 1 }, KvRequest.Delete(ShardMap.Key)];
+
+        foreach (var write in wrong.Select(each => put with { Value = each.Encode() }).Concat(others))
+            await Assert.ThrowsAsync<KvRejectedException>(() => controller.ExecuteAsync(write).AsTask());
+    });
+
+    [Fact]
+    public void An_idle_store_leaves_its_disks_alone() => Run(async (rig, _, _) =>
+    {
+        var operations = 0;
+        rig.Host.DiskFaults.Operated = () => operations++;
+
+        await rig.SleepAsync(_timeout * 5);
+
+        Assert.Equal(0, operations);
+    });
+
+    [Fact]
+    public void An_orderly_stop_waits_for_the_commands_of_all_shards() => Run(async (rig, _, _) =>
+    {
+        rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Moment).Ticks;
+        var get = LabCluster.Command(KvRequest.Get("k"));
+        var commands = Task.WhenAll(_founder.Shards.Select(shard => shard.ProposeAsync(get).AsTask()));
+
+        await _founder.StopAsync();
+
+        Assert.Equal([KvStatus.Ok, KvStatus.Ok], (await commands).Select(reply => reply.Status));
+    });
+
+    private static async Task<ShardHost> StartAsync(LabCluster lab, int id)
+    {
+        var server = LabCluster.WithTimeout(lab.OptionsOf(id), _timeout);
+        server = server with
+        {
+            KeyValue = new() { Limits = new() { MaxStoreBytes = Quota, MaxValueBytes = 20 } },
+            Replica = id == 1 ? server.Replica : server.Replica with { FirstStart = FirstStart.Joins },
+        };
+        var options = new StoreNodeOptions(server, "data", fault => Assert.Fail($"{fault}"))
+        {
+            Shards = Shards,
+            Members = lab.Founders.Members,
+        };
+        return (await StoreNode.StartAsync(options, lab.PlatformOf(id))).Shards!;
+    }
+
+    private void Run(Func<Rig, Clerk, ShardAdministrator, Task> test) => Rig.Run(async rig =>
+    {
+        var lab = new LabCluster(rig, 1);
+        _founder = await StartAsync(lab, 1);
+        _second = await StartAsync(lab, 2);
+        await rig.SleepAsync(_timeout * 5);
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] };
+        await using var clerk = new Clerk(rig.Platform, options);
+        await using var administrator = new ShardAdministrator(clerk);
+        await test(rig, clerk, administrator);
+    });
+}
