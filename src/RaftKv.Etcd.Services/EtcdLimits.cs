@@ -30,17 +30,8 @@ internal sealed record EtcdLimits
     /// <summary>Whether a caller without a token is the user that its certificate names.</summary>
     public bool CertificatesLogIn { get; init; }
 
-    /// <summary>The most keys that one turn of the loop reads, sorts or hashes, unless a page is larger.</summary>
-    public int KeysPerTurn { get; init; } = 1_000;
-
-    /// <summary>The most requests, and the most watches, of one stream that one turn of the loop handles.</summary>
-    public int WatchesPerTurn { get; init; } = 200;
-
-    /// <summary>After so many revisions, the other watches of a stream wait for the next turn.</summary>
-    public int RevisionsPerTurn { get; init; } = 10_000;
-
-    /// <summary>After so many bytes of changes, the other watches of a stream wait for the next turn.</summary>
-    public int BytesPerTurn { get; init; } = 1024 * 1024;
+    /// <summary>The most requests of a stream of watches that wait for their answers.</summary>
+    public int WaitingWatchRequests { get; init; } = 200;
 
     /// <summary>The most renewals of one stream that are in progress.</summary>
     public int RenewalsAtATime { get; init; } = 256;

@@ -64,6 +64,11 @@ public abstract class Scenario
     /// <summary>Names a setting that a user has put outside its range; null if there is none.</summary>
     internal virtual string? ProblemOf(ScenarioSettings settings) => null;
 
+    /// <summary>Converts the settings of a schedule that an earlier release has written.</summary>
+    internal virtual void Convert(System.Text.Json.Nodes.JsonObject settings)
+    {
+    }
+
     /// <summary>
     /// Whether a sweep runs a seed again with its trace, which must not change the run. Reports rely on that.
     /// </summary>

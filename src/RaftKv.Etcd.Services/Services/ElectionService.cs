@@ -89,10 +89,8 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
             var (leader, revision) = await line.FirstAsync(request.Name, call, isPatient: true);
             if (leader is { } present && (present.Key, present.ModRevision) != (told?.Key, told?.ModRevision))
                 await TellAsync(present, revision);
-            await foreach (var change in line.ChangesAsync(request.Name, revision + 1, call))
+            await foreach (var change in line.ChangesAsync(request.Name, leader?.Key, revision + 1, call))
             {
-                if (leader is { } known && change.Key != known.Key)
-                    continue;
                 if (leader is null || change.IsDelete)
                     break;
                 await TellAsync(change.Item, change.Revision);

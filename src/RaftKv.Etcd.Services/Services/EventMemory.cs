@@ -19,8 +19,7 @@ internal sealed class EventMemory(Store store)
     public bool HasRoom => _account.BytesOf(MemoryUse.Events) < _account.ShareOf(MemoryUse.Events);
 
     /// <summary>The bytes of changes that a stream may read. The more streams wait, the less each takes.</summary>
-    public long BytesPerTurn =>
-        Math.Min(store.Limits.BytesPerTurn, 1 + (_account.ShareOf(MemoryUse.Events) / 4 / (_waiting.Count + 1)));
+    public long BytesPerTurn => 1 + (_account.ShareOf(MemoryUse.Events) / 4 / (_waiting.Count + 1));
 
     private TimeSpan StallTimeout => store.Limits.RequestTimeout / 5;
 

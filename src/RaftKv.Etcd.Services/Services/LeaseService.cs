@@ -123,7 +123,8 @@ internal sealed class LeaseService(Store store, CallAccess access)
         (response.TTL, response.GrantedTTL) = (Seconds(lease.Remaining), Seconds(lease.Ttl));
         var shownKeys = request.Keys ? lease.Keys : [];
         call.Access?.RequireLease(read, shownKeys);
-        response.Keys.AddRange(shownKeys.Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes)));
+        await store.ForEachAsync(
+            shownKeys, key => response.Keys.Add(UnsafeByteOperations.UnsafeWrap(key.Bytes)), call.Cancellation);
         return response;
     }
 
@@ -134,8 +135,10 @@ internal sealed class LeaseService(Store store, CallAccess access)
         await access.RequireLeasesAsync(list, result.Leases!.Select(lease => lease.Id), call);
         var response = new LeaseLeasesResponse { Header = store.Header(result.Revision) };
         // As in etcd, the lease that expires next comes first.
-        var leases = result.Leases!.OrderBy(lease => lease.Remaining);
-        response.Leases.AddRange(leases.Select(lease => new LeaseStatus { ID = lease.Id }));
+        var sorted = new SortedSet<(TimeSpan Remaining, long Id)>();
+        await store.ForEachAsync(result.Leases!, lease => sorted.Add((lease.Remaining, lease.Id)), call.Cancellation);
+        await store.ForEachAsync(
+            sorted, lease => response.Leases.Add(new LeaseStatus { ID = lease.Id }), call.Cancellation);
         return response;
     }
 }

@@ -25,6 +25,9 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     private readonly LocalCalls _calls = new(server.Node.Platform);
     private bool _isDisposed;
 
+    // The barrier that begins in the next turn. One that has begun may miss a write that a later caller has seen.
+    private Task<KvReply?>? _nextBarrier;
+
     /// <summary>Whether a request is such a read. Only a command of the log knows how long a lease lives.</summary>
     public static bool Includes(KvRequest request) =>
         request.IsReadOnly && request.Operation is not (KvOperation.ReadLeases or KvOperation.Watch);
@@ -35,9 +38,10 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         KvRequest request, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         using var span = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
-        var command = new KvCommand(request, default, _one, _one) { Consistency = consistency };
-        var reply = await RetryAsync(
-            static (server, command) => server.ExecuteAsync(command), command, cancellationToken);
+        if (consistency != ReadConsistency.Stale && await JoinBarrierAsync(cancellationToken) is null)
+            throw Unanswered();
+        var command = new KvCommand(request, default, _one, _one) { Consistency = ReadConsistency.Stale };
+        var reply = await RetryAsync(command, cancellationToken) ?? throw Unanswered();
         return reply.Status == KvStatus.Ok
             ? reply.Result
             : throw Failures.Of(ClerkFailures.Rejected(request, reply.Result), member.HasLeader);
@@ -47,8 +51,11 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     /// Passes a read barrier: waits until this member has applied every entry that was committed before the call.
     /// </summary>
     /// <exception cref="EtcdException">There was no leader in time.</exception>
-    public async ValueTask PassBarrierAsync(CancellationToken cancellationToken) =>
-        await RetryAsync(static (_, replica) => TryBarrierAsync(replica), server.Replica, cancellationToken);
+    public async ValueTask PassBarrierAsync(CancellationToken cancellationToken)
+    {
+        if (await JoinBarrierAsync(cancellationToken) is null)
+            throw Unanswered();
+    }
 
     /// <summary>Ends the reads that wait.</summary>
     public void Dispose()
@@ -57,27 +64,57 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         _calls.Dispose();
     }
 
-    private static async ValueTask<KvReply> TryBarrierAsync(Replica<KvResult> replica)
+    private EtcdException Unanswered() => _isDisposed ? EtcdException.Stopped()
+        : member.HasLeader ? Failures.TimedOut()
+        : EtcdException.NoLeader();
+
+    /// <summary>Waits for the one barrier of all callers of this turn. Each caller can give up alone.</summary>
+    private Task<KvReply?> JoinBarrierAsync(CancellationToken cancellationToken) =>
+        (_nextBarrier ??= RunNextBarrierAsync()).WaitAsync(cancellationToken);
+
+    private async Task<KvReply?> RunNextBarrierAsync()
     {
+        await Task.Yield();
+        _nextBarrier = null;
+        return await RetryAsync(command: null, CancellationToken.None);
+    }
+
+    private async ValueTask<KvReply> TryBarrierAsync()
+    {
+        var replica = server.Replica;
+        while (replica is { Raft.IsReplacingLeader: true, IsStopped: false })
+            await replica.NextLeader.WaitAsync();
         var outcome = await replica.ReadAsync();
         return new KvReply(outcome.Status == ReadStatus.Ready ? KvStatus.Ok : KvStatus.NotLeader);
     }
 
-    /// <returns>A reply with the status Ok or Rejected.</returns>
-    private async ValueTask<KvReply> RetryAsync<T>(
-        Func<KvServer, T, ValueTask<KvReply>> attempt, T argument, CancellationToken cancellationToken)
+    private async ValueTask<KvReply?> AttemptAsync(
+        KvCommand? command, TimeSpan left, CancellationToken cancellationToken)
+    {
+        var attempt = command is null ? TryBarrierAsync() : server.ExecuteAsync(command);
+        if (attempt.IsCompletedSuccessfully)
+            return attempt.Result;
+        var reply = attempt.AsTask();
+        var result = await _calls.WaitAsync(new(reply), left, cancellationToken);
+        // The time-out is for the cluster. A long read may take as long as its client waits.
+        while (result.Outcome == RpcOutcome.TimedOut && command?.Request.Views is { IsLongRead: true })
+            result = await _calls.WaitAsync(new(reply), timeout, cancellationToken);
+        return result.Reply;
+    }
+
+    /// <summary>Executes a read, or else passes a barrier.</summary>
+    /// <returns>A reply with the status Ok or Rejected; <see langword="null"/> if there was none in time.</returns>
+    private async ValueTask<KvReply?> RetryAsync(KvCommand? command, CancellationToken cancellationToken)
     {
         var time = server.Node.Time;
         var deadline = Deadline.After(time, timeout);
         var left = timeout;
         Backoff? backoff = null;
-        while (left > TimeSpan.Zero)
+        while (left > TimeSpan.Zero && !_isDisposed)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (_isDisposed)
-                throw EtcdException.Stopped();
-            var result = await _calls.WaitAsync(attempt(server, argument), left, cancellationToken);
-            if (result.Reply is { Status: KvStatus.Ok or KvStatus.Rejected } reply)
+            var reply = await AttemptAsync(command, left, cancellationToken);
+            if (reply is { Status: KvStatus.Ok or KvStatus.Rejected })
                 return reply;
             backoff ??= new Backoff(_shortestPause, _longestPause, server.Node.Platform.Entropy);
             var pause = backoff.Next();
@@ -86,6 +123,6 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
             left = pause < left ? Deadline.Until(time, deadline) : TimeSpan.Zero;
         }
 
-        throw member.HasLeader ? Failures.TimedOut() : EtcdException.NoLeader();
+        return null;
     }
 }

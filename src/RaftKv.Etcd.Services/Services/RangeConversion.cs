@@ -26,6 +26,7 @@ internal static class RangeConversion
     {
         Revision = Math.Max(request.Revision, 0),
         CountOnly = request.CountOnly,
+        KeysOnly = !RangeSelection.NeedsValues(request),
         Limit = RangeSelection.KeysToRead(request),
     };
 

@@ -7,7 +7,7 @@ namespace RaftKv.Etcd.Services;
 
 /// <summary>
 /// Executes the request of one call whose result may have any size. The result has the first page of each range, and
-/// this member reads the rest from its own state, a page in each turn of the loop.
+/// this member reads the rest from its own state, a slice in each turn of the loop.
 /// </summary>
 internal sealed class RangeReader(Store store, Call call) : IDisposable
 {
@@ -56,24 +56,23 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>Reads the keys of a page of the result, and those that follow it.</summary>
     /// <param name="page">The page.</param>
     /// <param name="limit">The most keys; 0: all.</param>
+    /// <param name="withValues">Whether the caller needs the values.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async IAsyncEnumerable<IReadOnlyList<KvItem>> ReadAsync(
-        KvPage page, long limit = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        KvPage page, long limit = 0, bool withValues = true,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         yield return page.Items;
-        var (limits, view) = (store.Server.Limits, page.Rest);
+        var view = page.Rest;
         var left = Math.Min(page.Count, limit > 0 ? limit : long.MaxValue) - page.Items.Count;
         while (left > 0 && view is not null)
         {
-            await store.SpendAsync(0, cancellationToken);
-            page = await store.ReadStateAsync(
-                () => view.Read((int)Math.Min(left, limits.MaxScanItems), limits.MaxScanBytes), cancellationToken)
+            var most = (int)Math.Min(left, store.Server.Limits.MaxScanItems);
+            var items = await store.ReadStateAsync(() => view.Read(most, withValues), cancellationToken)
                 // A snapshot has replaced the state. Clients retry a read after "leader changed".
                 ?? throw (_hasWritten ? Failures.TimedOut() : Failures.LeaderChanged());
-            store.Server.Turns.Spend(page.Count - page.Items.Count);
-            store.Server.Turns.Spend(new KvResult { Page = page });
-            left -= page.Items.Count;
-            yield return page.Items;
+            left -= items.Count;
+            yield return items;
         }
     }
 
@@ -181,11 +180,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
             answer.ResponseRange?.More = more;
             var list = answer.ResponseRange?.Kvs ?? answer.ResponseDeleteRange.PrevKvs;
             list.Clear();
-            foreach (var slice in keys.Chunk(store.Limits.KeysPerTurn))
-            {
-                list.AddRange(slice);
-                await store.SpendAsync(slice.Length, call.Cancellation);
-            }
+            await store.ForEachAsync(keys, list.Add, call.Cancellation);
         }
     }
 
@@ -204,7 +199,8 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         }
 
         long reserved = 0;
-        await foreach (var items in ReadAsync(page, RangeSelection.KeysToRead(request), call.Cancellation))
+        var limit = RangeSelection.KeysToRead(request);
+        await foreach (var items in ReadAsync(page, limit, RangeSelection.NeedsValues(request), call.Cancellation))
         {
             selection.Add(items);
             Reserve(reserved, reserved = selection.Bytes);
@@ -213,8 +209,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         }
 
         view.Dispose();
-        while (selection.Sort(store.Limits.KeysPerTurn))
-            await store.SpendAsync(store.Limits.KeysPerTurn, call.Cancellation);
+        await store.ForEachAsync(Enumerable.Range(0, selection.Unsorted), _ => selection.SortNext(), call.Cancellation);
         return selection.Finish();
     }
 

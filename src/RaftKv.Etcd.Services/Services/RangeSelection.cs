@@ -24,6 +24,9 @@ internal sealed class RangeSelection(RangeRequest request)
     /// <summary>The approximate memory of the selected keys.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The number of keys that wait for <see cref="SortNext"/>.</summary>
+    public int Unsorted => _unsorted?.Count ?? 0;
+
     /// <summary>Whether later keys cannot change the response.</summary>
     public bool IsComplete => _items.Count > _limit && _unsorted is null;
 
@@ -37,10 +40,12 @@ internal sealed class RangeSelection(RangeRequest request)
             ? 0
             : LimitOf(request) + 1;
 
+    public static bool NeedsValues(RangeRequest request) => !request.KeysOnly || request.SortTarget == SortTarget.Value;
+
     /// <summary>Adds the next keys of the range.</summary>
     public void Add(IReadOnlyList<KvItem> items)
     {
-        var needsValues = !request.KeysOnly || request.SortTarget == SortTarget.Value;
+        var needsValues = NeedsValues(request);
         foreach (var item in items)
         {
             if (!IsWithin(item.ModRevision, request.MinModRevision, request.MaxModRevision)
@@ -58,20 +63,19 @@ internal sealed class RangeSelection(RangeRequest request)
         }
     }
 
-    /// <summary>Sorts some keys, after all were added.</summary>
-    /// <returns>Whether there are more to sort.</returns>
-    public bool Sort(int most)
+    /// <summary>Sorts one key, after all were added.</summary>
+    public void SortNext()
     {
-        for (var i = 0; i < most && _unsorted is not null && _unsorted.TryDequeue(out _, out var item); i++)
-            _items.Add(item);
-        return _unsorted is { Count: > 0 };
+        _unsorted!.TryDequeue(out _, out var item);
+        _items.Add(item);
     }
 
     /// <summary>Ends the selection.</summary>
     /// <returns>The keys of the response, converted on each enumeration, and whether the limit left some out.</returns>
     public (IEnumerable<Protocol.KeyValue> Keys, bool More) Finish()
     {
-        Sort(int.MaxValue);
+        while (Unsorted > 0)
+            SortNext();
         var keys = Enumerable.Range(0, Math.Min(_items.Count, _limit))
             .Select(i => _items[_unsorted is null ? i : _items.Count - 1 - i])
             .Select(item => RangeConversion.ToKeyValue(request.KeysOnly ? item with { Value = default } : item));

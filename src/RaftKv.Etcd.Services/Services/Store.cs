@@ -47,7 +47,6 @@ internal sealed class Store
             node.Address,
             server.ExecuteAsync);
         server.HasEtcdApi = true;
-        server.Turns.KeysPerTurn = limits.KeysPerTurn;
         server.StateMachine.Applied += (_, _, _) => OnChange();
         server.StateMachine.Restored += OnChange;
         server.Replica.Notices.LeaderFound += () => FollowLeader(node.Address);
@@ -143,25 +142,38 @@ internal sealed class Store
         }
     }
 
-    /// <summary>Records work on some keys, and waits for the loop's next turn if this one has had enough.</summary>
-    public async ValueTask SpendAsync(int keys, CancellationToken cancellationToken)
+    /// <summary>Sorts or converts the items of a result, as many in each turn of the loop as it has room for.</summary>
+    public async ValueTask ForEachAsync<T>(IEnumerable<T> items, Action<T> step, CancellationToken cancellationToken)
     {
-        Server.Turns.Spend(keys);
-        while (Server.Turns.Wait() is { } turn)
-            await turn;
-        cancellationToken.ThrowIfCancellationRequested();
+        const int StepWork = 6;
+        var share = Server.Turns.LongReads;
+        foreach (var item in items)
+        {
+            if (!share.HasRoom)
+                await share.WaitAsync();
+            cancellationToken.ThrowIfCancellationRequested();
+            step(item);
+            share.Spend(StepWork);
+        }
     }
 
-    /// <summary>Reads this member's state, once it has history and is that of an applied entry.</summary>
+    /// <summary>Reads a slice of this member's state, once it has history and is that of an applied entry.</summary>
+    /// <param name="read">Reads until the slice is over.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="share">The share of the turn that pays; <see langword="null"/>: that of long reads.</param>
     /// <exception cref="EtcdException">The node has stopped.</exception>
-    public async ValueTask<T> ReadStateAsync<T>(Func<T> read, CancellationToken cancellationToken)
+    public async ValueTask<T> ReadStateAsync<T>(
+        Func<T> read, CancellationToken cancellationToken, TurnShare? share = null)
     {
+        share ??= Server.Turns.LongReads;
         if (!Server.StateMachine.HasHistory)
             await WaitUntilAsync(() => Server.StateMachine.HasHistory, cancellationToken);
-        if ((await Server.Replica.ReadStaleAsync()).Status != ReadStatus.Ready)
+        if (!await Server.Reader.WaitForRoomAsync(share))
             throw EtcdException.Stopped();
+        cancellationToken.ThrowIfCancellationRequested();
         try
         {
+            using var slice = share.BeginSlice();
             return read();
         }
         catch (IOException fault)

@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
 
@@ -80,12 +81,13 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         return (place.First, place.Revision);
     }
 
-    /// <summary>Reports the changes of all keys of a name, until a compaction has removed some.</summary>
-    public async IAsyncEnumerable<KvEvent> ChangesAsync(ByteString name, long from, Call call)
+    /// <summary>Reports the changes of one key of a name, or of all, until a compaction has removed some.</summary>
+    public async IAsyncEnumerable<KvEvent> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
     {
         var line = LineOf(name, call, isPatient: true);
+        var range = key is null ? line.Range : KvScan.Of(key);
         while (await store.AskAsync(
-            new ValueTask<KvEvents?>(line.ReadEventsAsync(line.Range, from, TimeSpan.MaxValue)), call.Cancellation)
+            new ValueTask<KvEvents?>(line.ReadEventsAsync(range, from, TimeSpan.MaxValue)), call.Cancellation)
             is { } events)
         {
             foreach (var change in events.Changes)
@@ -103,12 +105,41 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
 
     private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(NameOf(name), lease);
 
+    /// <summary>Waits on this member's state, which has reached the revision. So an idle wait costs nothing.</summary>
+    private async Task WaitForChangeAsync(KvKey[] keys, long revision, CancellationToken cancellationToken)
+    {
+        var server = store.Server;
+        var changed = new Signal();
+        var waits = await store.ReadStateAsync(Subscribe, cancellationToken, server.Turns.Watches);
+        try
+        {
+            await changed.WaitAsync(cancellationToken);
+        }
+        finally
+        {
+            Array.ForEach(waits, server.Watches.Cancel);
+        }
+
+        WaitingWatches.Waiting[] Subscribe()
+        {
+            var entries = keys.Select(server.StateMachine.State.Store.Find);
+            if (entries.Any(entry => entry is null || entry.ModRevision > revision))
+                changed.Set();
+            var next = store.Revision + 1;
+            return [.. keys.Select(key => server.Watches.Subscribe(KvScan.Of(key), next, _ => changed.Set()))];
+        }
+    }
+
     /// <param name="name">The name of the lock.</param>
     /// <param name="call">The call.</param>
     /// <param name="isPatient">Whether the call goes on without a leader, unless its client requires one.</param>
     private LockLine LineOf(ByteString name, Call call, bool isPatient = false)
     {
-        return new LockLine(NameOf(name), ReadAsync) { CountsEveryKey = true };
+        return new LockLine(NameOf(name), ReadAsync)
+        {
+            CountsEveryKey = true,
+            WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call.Cancellation),
+        };
 
         async ValueTask<KvResult> ReadAsync(KvRequest request)
         {

@@ -8,15 +8,14 @@ namespace RaftKv.Etcd.Services;
 /// <summary>One watch of a <see cref="WatchSet"/>. It has no queue, only a place in the history.</summary>
 /// <param name="id">Its id in the stream.</param>
 /// <param name="request">What to watch.</param>
-/// <param name="start">The first revision whose changes are wanted.</param>
-internal sealed class Watch(long id, WatchCreateRequest request, long start)
+/// <param name="reader">Its place in the history.</param>
+internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader reader)
 {
     /// <summary>The approximate memory of a watch and its wait, without the keys of its range.</summary>
     private const int ObjectsBytes = 768;
 
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput);
     private readonly bool _wantsDeletes = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete);
-    private readonly bool _wantsPrevious = request.PrevKv;
 
     // The fragments of a response whose last revision is not read to its end yet, and the size of the last one.
     private List<WatchResponse>? _unsent;
@@ -30,17 +29,16 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
     /// <summary>The approximate memory of the events in the next response, as objects and encoded.</summary>
     public long UnsentBytes { get; private set; }
 
-    public KvScan Range { get; } = RangeConversion.ToScan(request.Key, request.RangeEnd);
+    public KvScan Range => reader.Range;
 
     public bool WantsProgress { get; } = request.ProgressNotify;
 
     public bool WantsFragments { get; } = request.Fragment;
 
     /// <summary>The client has, or does not want, all changes before this revision.</summary>
-    public long Next { get; set; } = start;
+    public long Next => reader.Next;
 
-    /// <summary>How many records of the revision <see cref="Next"/> were read so far.</summary>
-    public long Seen { get; set; }
+    public KvEventReader Reader => reader;
 
     /// <summary>The latest wait for a change.</summary>
     public WaitingWatches.Waiting? Waiting { get; set; }
@@ -51,7 +49,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
     public bool HasEnded { get; set; }
 
     /// <summary>Whether the watch has read all its changes up to the store's present revision.</summary>
-    public bool IsCurrent => Waiting is { List: not null };
+    public bool IsCurrent => Waiting is { IsWaiting: true };
 
     /// <summary>The approximate memory of a watch without events.</summary>
     public static long MemoryOf(WatchCreateRequest request) =>
@@ -98,6 +96,6 @@ internal sealed class Watch(long id, WatchCreateRequest request, long start)
     {
         Type = change.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
         Kv = RangeConversion.ToKeyValue(change.Item),
-        PrevKv = _wantsPrevious && change.Previous is { } previous ? RangeConversion.ToKeyValue(previous) : null,
+        PrevKv = change.Previous is { } previous ? RangeConversion.ToKeyValue(previous) : null,
     };
 }

@@ -16,7 +16,7 @@ internal sealed class WatchService(Store store, WatchCounts counts)
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            using var watches = new WatchSet(store, _events, counts);
+            await using var watches = new WatchSet(store, _events, counts);
             counts.Streams++;
             try
             {
@@ -49,7 +49,8 @@ internal sealed class WatchService(Store store, WatchCounts counts)
         {
             await watches.WaitAsync(call.Cancellation);
             await _events.WaitForRoomAsync(call.Cancellation);
-            var sending = await store.ReadStateAsync(() => SendNextAsync(call, watches), call.Cancellation);
+            var sending = await store.ReadStateAsync(
+                () => SendNextAsync(call, watches), call.Cancellation, store.Server.Turns.Watches);
             await sending;
         }
     }

@@ -10,15 +10,23 @@ namespace RaftKv.Etcd.Services;
 /// of an event nor behind one.
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
-internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts) : IDisposable
+internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts) : IAsyncDisposable
 {
+    /// <summary>The work of a request or a response, without its events.</summary>
+    private const int MessageWork = 12;
+
     private readonly MemoryHold _memory = new(store.Server.Node.Memory, MemoryUse.Watches);
 
     // The responses to a revision that takes several turns to read.
     private readonly MemoryHold _unsent = new(store.Server.Node.Memory, MemoryUse.Answers);
-    private readonly Handoff<(WatchRequest Request, string? Denial)> _requests = new(store.Limits.WatchesPerTurn);
+    private readonly Handoff<(WatchRequest Request, string? Denial)> _requests =
+        new(store.Limits.WaitingWatchRequests);
+
     private readonly Dictionary<long, Watch> _watches = [];
     private readonly Queue<Watch> _behind = [];
+
+    // The watches that have not been looked at since progress was due.
+    private readonly Queue<Watch> _dueForProgress = [];
     private List<WatchResponse> _responses = [];
     private ITimer? _timer;
     private long _nextId;
@@ -49,28 +57,34 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
     }
 
     /// <summary>Ends all watches.</summary>
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
         _timer?.Dispose();
         if (_progressWait is { } waiting)
             Server.Watches.Cancel(waiting);
         foreach (var watch in _watches.Values.ToArray())
+        {
             End(watch);
+            Turns.Watches.Spend(1);
+            if (!Turns.Watches.HasRoom && _watches.Count > 0)
+                await Turns.Watches.WaitAsync();
+        }
     }
 
     private KvServer Server => store.Server;
+
+    private TurnBudget Turns => Server.Turns;
 
     private long Revision => store.Revision;
 
     /// <summary>Says that there may be something to send.</summary>
     private void Signal() => _requests.Added.Set();
 
-    /// <summary>Makes the next responses. There may be none. The state must be that of an applied entry.</summary>
+    /// <summary>Makes the responses of one slice, if any. The state must be that of an applied entry.</summary>
     public List<WatchResponse> Take()
     {
-        var limits = store.Limits;
         TakenBytes = 0;
-        while (_requests.Count > 0)
+        while (_requests.Count > 0 && !Turns.IsSliceOver)
         {
             var asked = _requests.Take();
             if (asked.Request.CreateRequest is { } create)
@@ -83,17 +97,18 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
             _leastProgress = store.Answered;
         }
 
-        var (revisions, bytes) = (0L, 0L);
-        var mostBytes = eventMemory.HasRoom ? eventMemory.BytesPerTurn : 0;
-        for (var i = 0; i < limits.WatchesPerTurn && revisions < limits.RevisionsPerTurn && bytes < mostBytes
-            && _behind.TryDequeue(out var watch); i++)
+        var bytesLeft = eventMemory.HasRoom ? eventMemory.BytesPerTurn : 0;
+        while (bytesLeft > 0 && _behind.TryDequeue(out var watch))
         {
+            Turns.Add(MessageWork);
             if (!watch.HasEnded)
-                Read(watch, ref revisions, ref bytes);
+                bytesLeft -= Read(watch);
+            if (Turns.IsSliceOver)
+                break;
         }
 
         ReportProgress();
-        if (_behind.Count > 0)
+        if (_behind.Count + _requests.Count > 0)
             Signal();
         // An idle stream must not keep its last events in memory.
         var responses = _responses;
@@ -117,7 +132,10 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         }
 
         var id = request.WatchId != 0 ? request.WatchId : FreeId();
-        var watch = new Watch(id, request, request.StartRevision > 0 ? request.StartRevision : Revision + 1);
+        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
+        var start = request.StartRevision > 0 ? request.StartRevision : Revision + 1;
+        var previous = request.PrevKv ? KvPrevious.BeforeRevision : KvPrevious.None;
+        var watch = new Watch(id, request, new KvEventReader(Server.StateMachine, range, start, previous));
         _watches.Add(id, watch);
         counts.Watches++;
         Send(id, new WatchResponse { Created = true });
@@ -134,39 +152,37 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         return _nextId++;
     }
 
-    private void Read(Watch watch, ref long revisions, ref long bytes)
+    /// <returns>The bytes of the changes.</returns>
+    private long Read(Watch watch)
     {
-        var result = Server.StateMachine.ReadEvents(watch.Range, watch.Next, watch.Seen, eventMemory.BytesPerTurn);
-        if (result.Events is not { } events)
+        var reader = watch.Reader;
+        if (reader.Refusal is not null)
         {
             Abandon(watch, Server.StateMachine.OldestRevision);
-            return;
+            return 0;
         }
 
-        var header = store.Header(events.Revision);
-        var added = watch.Add(events.Changes, header, store.Limits.MaxRequestBytes);
-        var unsent = _unsent.Bytes + added;
-        var hasRoom = events.Seen == 0 || _unsent.TryResize(unsent);
+        var changes = new List<KvEvent>();
+        var bytes = reader.Read(changes, eventMemory.BytesPerTurn);
+        var header = store.Header(reader.Next - 1);
+        var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
+        var hasRoom = !reader.IsWithinRevision || _unsent.TryResize(unsent);
         _unsent.Resize(unsent);
         if (!hasRoom)
         {
             // The revision does not fit into the memory. The client must list the keys, as after a compaction.
-            Abandon(watch, events.Revision + 2);
-            return;
+            Abandon(watch, reader.Next + 1);
+            return bytes;
         }
 
-        if (events.Seen == 0 && TakeResponse(watch, header) is { Count: > 0 } fragments)
+        if (!reader.IsWithinRevision && TakeResponse(watch, header) is { Count: > 0 } fragments)
         {
             _responses.AddRange(fragments);
             watch.IsSilent = false;
         }
 
-        // A large revision has used this turn up.
-        revisions += events.Seen > 0 ? store.Limits.RevisionsPerTurn : events.Revision + 1 - watch.Next;
-        bytes += events.Changes.Sum(
-            change => (long)change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0));
-        (watch.Next, watch.Seen) = (events.Revision + 1, events.Seen);
         Continue(watch);
+        return bytes;
     }
 
     /// <summary>Ends a watch that cannot get the changes before a revision.</summary>
@@ -196,6 +212,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
     {
         _unsent.Resize(_unsent.Bytes - watch.UnsentBytes);
         watch.TakeResponse(new ResponseHeader());
+        watch.Reader.Dispose();
     }
 
     /// <summary>Lets a watch read on, or wait for a change if it has read everything.</summary>
@@ -209,7 +226,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
 
         watch.Waiting = Server.Watches.Subscribe(watch.Range, watch.Next, next =>
         {
-            watch.Next = next;
+            watch.Reader.SkipTo(next);
             _behind.Enqueue(watch);
             Signal();
         });
@@ -219,27 +236,39 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
     {
         if (Revision < _leastProgress)
         {
-            if (_progressWait is not { List: not null })
+            if (_progressWait is not { IsWaiting: true })
                 _progressWait = Server.Watches.Subscribe(new KvScan(), Revision + 1, _ => Signal());
             return;
         }
 
-        if (_isProgressDue)
-        {
-            _isProgressDue = false;
-            foreach (var watch in _watches.Values)
-            {
-                if (watch is { WantsProgress: true, IsSilent: true, IsCurrent: true } && !IsAhead(watch))
-                    Send(watch.Id, new WatchResponse());
-                watch.IsSilent = true;
-            }
-        }
-
-        if (!_isProgressAsked || !_watches.Values.All(watch => watch.IsCurrent || watch.HasEnded))
+        ReportDueProgress();
+        if (!_isProgressAsked || _behind.Count > 0 || !_watches.Values.All(watch => watch.IsCurrent || watch.HasEnded))
             return;
         _isProgressAsked = false;
         if (!_watches.Values.Any(IsAhead))
             Send(-1, new WatchResponse());
+    }
+
+    private void ReportDueProgress()
+    {
+        if (_isProgressDue && _dueForProgress.Count == 0)
+        {
+            _isProgressDue = false;
+            foreach (var watch in _watches.Values.Where(watch => watch.WantsProgress))
+                _dueForProgress.Enqueue(watch);
+        }
+
+        while (_dueForProgress.TryDequeue(out var watch))
+        {
+            if (watch is { IsSilent: true, IsCurrent: true } && !IsAhead(watch))
+                Send(watch.Id, new WatchResponse());
+            watch.IsSilent = true;
+            if (Turns.IsSliceOver)
+                break;
+        }
+
+        if (_dueForProgress.Count > 0)
+            Signal();
     }
 
     /// <summary>
@@ -274,6 +303,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
 
     private void Send(long id, WatchResponse response)
     {
+        Turns.Add(MessageWork);
         (response.Header, response.WatchId) = (store.Header(Revision), id);
         _responses.Add(response);
     }

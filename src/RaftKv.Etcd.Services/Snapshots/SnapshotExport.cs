@@ -16,16 +16,15 @@ internal sealed class SnapshotExport : IDisposable
     private readonly KvRevisionReader _store;
     private readonly UserStore _users;
     private readonly int _pageBytes;
-    private readonly int _workPerStep;
     private readonly IEnumerator<int> _steps;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
     /// <param name="store">The keys and leases. This object disposes it.</param>
     /// <param name="users">The users at the same revision.</param>
-    /// <param name="limits">The sizes of pages and steps.</param>
+    /// <param name="limits">Has the size of a page.</param>
     public SnapshotExport(KvRevisionReader store, UserStore users, EtcdLimits limits)
     {
-        (_store, _users, _pageBytes, _workPerStep) = (store, users, limits.SnapshotPageBytes, limits.KeysPerTurn);
+        (_store, _users, _pageBytes) = (store, users, limits.SnapshotPageBytes);
         _steps = Run().GetEnumerator();
     }
 
@@ -41,14 +40,13 @@ internal sealed class SnapshotExport : IDisposable
     /// <summary>The end of the file.</summary>
     public byte[] Hash => _hash.GetCurrentHash();
 
-    /// <summary>Does the work of one turn of the loop.</summary>
-    /// <returns>The work, in keys.</returns>
-    public int Step()
+    /// <summary>Does the work of one slice.</summary>
+    /// <returns>See <see cref="IsComplete"/>.</returns>
+    public bool Step()
     {
-        var work = 0;
-        while (work < _workPerStep && !(IsComplete = !_steps.MoveNext()))
-            work += _steps.Current;
-        return work;
+        while (!IsComplete && !_store.Work.IsSliceOver)
+            IsComplete = !_steps.MoveNext();
+        return IsComplete;
     }
 
     public void Dispose()
@@ -64,15 +62,15 @@ internal sealed class SnapshotExport : IDisposable
     private IEnumerable<int> Run()
     {
         var counter = new BoltWriter(_pageBytes, null);
-        foreach (var work in _store.Index(_workPerStep).Concat(WriteBuckets(counter)))
-            yield return work;
+        foreach (var rows in _store.Index().Concat(WriteBuckets(counter)))
+            yield return rows;
         var meta = counter.End();
         DatabaseBytes = (long)meta.Pages * _pageBytes;
         Emit(meta.Encode());
         Emit((meta with { Transaction = 1 }).Encode());
         var writer = new BoltWriter(_pageBytes, Emit);
-        foreach (var work in WriteBuckets(writer))
-            yield return work;
+        foreach (var rows in WriteBuckets(writer))
+            yield return rows;
         if (writer.End() != meta)
             throw new InvalidOperationException("The store of a snapshot has changed between two reads.");
     }
@@ -91,7 +89,8 @@ internal sealed class SnapshotExport : IDisposable
             {
                 if (!key.IsEmpty)
                     writer.Add(key, value);
-                yield return KvRevisionReader.WorkOf(value.Length);
+                _store.Work.Visit();
+                yield return 1;
             }
 
             writer.EndBucket(Encoding.ASCII.GetBytes(bucket));

@@ -74,7 +74,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         while (!export.IsComplete)
         {
             // When a snapshot has replaced the state, clients retry after "leader changed".
-            var work = await store.ReadStateAsync(
+            await store.ReadStateAsync(
                 () => keys.IsClosed ? throw Failures.LeaderChanged() : export.Step(), call.Cancellation);
             while (export.Output.TryDequeue(out var pages))
             {
@@ -86,8 +86,6 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
                         await WriteAsync(chunk.AsMemory(0, used));
                 }
             }
-
-            await store.SpendAsync(work, call.Cancellation);
         }
 
         await WriteAsync(export.Hash);

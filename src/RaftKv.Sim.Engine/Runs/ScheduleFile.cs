@@ -106,6 +106,7 @@ internal sealed record ScheduleFile
                 throw new InvalidDataException(
                     $"{path} is a schedule of the scenario '{read.Scenario}', but this program runs "
                     + $"'{scenario.Name}'. Give it to the program that wrote it.");
+            scenario.Convert(read.Settings);
             var schedule = read.ScheduleOf(scenario);
             if (scenario.ProblemOf(schedule.Settings) is { } problem)
                 throw new InvalidDataException($"{path} cannot run: {problem}");

@@ -43,6 +43,9 @@ internal sealed class Scheduler(Trace trace)
     /// </summary>
     public Action<object>? WaitBegins { get; set; }
 
+    /// <summary>Called before each callback of a node.</summary>
+    public Action<SimLoop>? CallbackBegins { get; set; }
+
     /// <summary>Ends the run at the first trace line with this text; null: nothing does.</summary>
     public string? Until { get; set; }
 
@@ -241,6 +244,8 @@ internal sealed class Scheduler(Trace trace)
         SynchronizationContext.SetSynchronizationContext(loop);
         try
         {
+            if (loop is not null)
+                CallbackBegins?.Invoke(loop);
             RunOn(loop, work);
             if (Escapes?.Take() is { } escape)
                 throw new EscapeException(escape);

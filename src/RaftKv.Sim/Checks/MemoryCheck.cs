@@ -29,7 +29,7 @@ internal static class MemoryCheck
     /// </summary>
     public static void CheckValues(KvServer server, ValueMemory? memory)
     {
-        foreach (var entry in server.StateMachine.State.Store.InKeyOrder())
+        foreach (var entry in EntriesOf(server, server.StateMachine.State.Store))
         {
             var bytes = entry.ResidentBytes - KvEntry.ObjectsBytes - entry.Key.Length;
             var isRight = entry.Length >= memory?.SmallestBytes
@@ -64,11 +64,20 @@ internal static class MemoryCheck
         };
     }
 
+    /// <summary>Lists entries within a turn of the server, without charging it for the work.</summary>
+    private static KvEntry[] EntriesOf(KvServer server, IKvStore store)
+    {
+        var before = server.Turns.Total;
+        KvEntry[] entries = [.. store.InKeyOrder()];
+        server.Turns.Add(before - server.Turns.Total);
+        return entries;
+    }
+
     private static void Check(KvServer server)
     {
         var state = server.StateMachine.State;
-        Require(state.Memory.EntriesBytes, state.Store.InKeyOrder().Sum(entry => entry.ResidentBytes), "keys");
-        var deletedBytes = state.Deleted.InKeyOrder().Sum(entry => (long)entry.Key.Length);
+        Require(state.Memory.EntriesBytes, EntriesOf(server, state.Store).Sum(entry => entry.ResidentBytes), "keys");
+        var deletedBytes = EntriesOf(server, state.Deleted).Sum(entry => (long)entry.Key.Length);
         Require(state.Deleted.KeyBytes, deletedBytes, "deleted keys");
         foreach (var use in Enum.GetValues<MemoryUse>())
         {

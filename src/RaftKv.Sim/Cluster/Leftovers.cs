@@ -69,6 +69,7 @@ internal static class Leftovers
             (uncompacted, "entries that its last snapshot has not replaced"),
             (overdue, "sessions that have expired"),
             (store.State.Pins, "pins of its history"),
+            (store.PausedEventReaders.Count, "readers of its history"),
             (store.Awaited.Count, "views that wait for a write"),
             (watches, "watches"),
             (server.Replica.Proposals.Count, "proposals that wait"),
@@ -143,8 +144,8 @@ internal static class Leftovers
     {
         if (node.Rpc.Accepted.Count > host.Connections.Count)
             return $"{node.Rpc.Accepted.Count} accepted connections, but only {host.Connections.Count} are open";
-        if (node.Rpc.Replies.Waiting != 0)
-            return $"{node.Rpc.Replies.Waiting} replies that wait for a turn";
+        if (node.Rpc.Turns.Reads.Waiting != 0)
+            return $"{node.Rpc.Turns.Reads.Waiting} replies that wait for a turn";
         // A stranger owns the connections that it keeps open.
         var ofCluster = host.Connections.Where(connection => connection.RemoteAddress != StrangerFaults.HostName);
         foreach (var connections in ofCluster.GroupBy(connection => connection.RemoteHost))

@@ -28,6 +28,7 @@ internal sealed class SimCluster
     private readonly Dictionary<ulong, KnownCluster> _clusters = [];
     private readonly List<Machine> _machines = [];
     private readonly List<SimNode> _hosts = [];
+    private TurnLengths? _turnLengths;
 
     /// <summary>Adds the machines. Unless an operator founds the cluster, they do so when their hosts start.</summary>
     public SimCluster(SimWorld world, SeedConfiguration configuration)
@@ -129,6 +130,7 @@ internal sealed class SimCluster
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
+        (_turnLengths ??= new(_world)).Add(machine);
         machine.Serving += (node, platform) =>
         {
             if (node.Shards is null)

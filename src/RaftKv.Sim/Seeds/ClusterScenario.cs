@@ -48,6 +48,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;
 
+    internal override void Convert(System.Text.Json.Nodes.JsonObject settings) => FormerSettings.Remove(settings);
+
     internal override string? ProblemOf(ScenarioSettings settings) =>
         SettingRanges.ProblemOf((SeedConfiguration)settings);
 

@@ -52,7 +52,7 @@ internal static class SettingRanges
     {
         Sizes => name != nameof(Sizes.ChunksOfSmallState),
         WorkloadSettings { Clerks: 0 } => name == nameof(WorkloadSettings.AttemptTimeout),
-        _ => _positive.Contains(name) || name.EndsWith("PerTurn", StringComparison.Ordinal),
+        _ => _positive.Contains(name) || name == nameof(RaftKv.Etcd.EtcdLimits.WaitingWatchRequests),
     };
 
     private static bool IsOfProject(Type type) => type.Namespace?.Split('.')[0] == nameof(RaftKv);

@@ -166,9 +166,9 @@ internal sealed record EtcdSettings
         Etcd = drawn.Etcd! with
         {
             Mix = new() { Ranges = 15, Puts = 30, Deletes = 3, Transactions = 8, Compactions = 20, Snapshots = 2 },
-            Limits = drawn.Etcd.Limits with { KeysPerTurn = 1 },
             TurnTime = drawn.ElectionTimeout / 30,
         },
+        Sizes = drawn.Sizes with { SliceWork = 8 },
         Workload = drawn.Workload with { Keys = 10 },
         Storage = drawn.Storage with { Limits = drawn.Storage.Limits with { MaxScanItems = 1 } },
     };
@@ -226,10 +226,7 @@ internal sealed record EtcdSettings
         MaxRequestBytes = Pick(choose, "fragment bytes", 1 << 20, 300, 100),
         MaxTransactionOperations = keys > FewKeys ? 128 : Pick(choose, "transaction operations", 128, 128, 4),
         MaxRangeMemoryBytes = Pick(choose, "range memory", int.MaxValue, int.MaxValue, 300),
-        KeysPerTurn = Pick(choose, "keys per turn", 1000, keys > FewKeys ? 20 : 1, keys > FewKeys ? 100 : 3),
-        WatchesPerTurn = Pick(choose, "watches per turn", 200, 1, 2),
-        RevisionsPerTurn = Pick(choose, "revisions per turn", 10_000, 1, 3),
-        BytesPerTurn = Pick(choose, "bytes per turn", 1 << 20, 1, 50),
+        WaitingWatchRequests = Pick(choose, "watch requests", 200, 1, 2),
         RenewalsAtATime = Pick(choose, "renewals", 256, 1, 2),
         ProgressInterval = electionTimeout * Pick(choose, "progress interval", 1, 2, 4) / 2,
         RequestTimeout = electionTimeout * Pick(choose, "request time-out", 2, 5),

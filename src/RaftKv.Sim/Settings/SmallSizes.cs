@@ -18,7 +18,7 @@ internal static class SmallSizes
             ChunksOfSmallState = Pick(old.ChunksOfSmallState, 0, 0),
             FilesBehindReader = Pick(old.FilesBehindReader, 2),
             SnapshotBlockBytes = Pick(old.SnapshotBlockBytes, 1, 100),
-            SnapshotStepKeys = Pick(old.SnapshotStepKeys, 1, 3),
+            SliceWork = Pick(old.SliceWork, 1, 8, 40),
             FewChangedBytes = Pick(old.FewChangedBytes, 1),
             EntriesBetweenHashes = Pick(old.EntriesBetweenHashes, 1, 10),
             KeptHashes = Pick(old.KeptHashes, 2),
@@ -28,8 +28,8 @@ internal static class SmallSizes
             AppendsInRow = Pick(old.AppendsInRow, 1, 3),
             DroppedRecords = Pick(old.DroppedRecords, 1, 2),
             VisitedRecords = Pick(old.VisitedRecords, 1, 2, 10),
-            WatchesPerTurn = Pick(old.WatchesPerTurn, 1, 2),
-            ReplyBytesPerTurn = Pick(old.ReplyBytesPerTurn, 1, 200),
+            PausedReads = Pick(old.PausedReads, 1, 2),
+            MergedKeys = Pick(old.MergedKeys, 1, 3),
             WaitingReplies = Pick(old.WaitingReplies, 1),
         };
 
@@ -40,7 +40,6 @@ internal static class SmallSizes
     public static Sizes DrawLimits(Sizes old, IDecisions choose) => old with
     {
         ExpiredKeys = Swarm.Pick(choose, "expired keys", old.ExpiredKeys, 1, 3),
-        DeletedPerTurn = Swarm.Pick(choose, "deleted per turn", old.DeletedPerTurn, 1, 2, 5),
         ResultBytes = Swarm.Pick(choose, "result bytes", old.ResultBytes, 1, 100, 300),
         DeletedKeys = Swarm.Pick(choose, "deleted keys", old.DeletedKeys, old.DeletedKeys, 2, 10),
         FoundBytes = Swarm.Pick(choose, "found bytes", old.FoundBytes, old.FoundBytes, 1, 30),

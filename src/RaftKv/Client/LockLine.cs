@@ -17,6 +17,9 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     /// </summary>
     public bool CountsEveryKey { get; init; }
 
+    /// <summary>Waits without polling until one of some keys may have changed after a revision.</summary>
+    public Func<KvKey[], long, Task>? WaitForChange { get; init; }
+
     /// <summary>All keys below the name.</summary>
     public KvScan Range { get; } = new() { Prefix = new KvKey([.. name.Span, (byte)'/']) };
 
@@ -63,9 +66,12 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
         while (true)
         {
             var place = await ReadAsync(own, token);
-            if (!place.IsInLine || place.Before is not { } before || timeLeft() is var left && left == TimeSpan.Zero)
+            if (!place.IsInLine || place.Before is not { } before || timeLeft() == TimeSpan.Zero)
                 return place;
-            await ReadEventsAsync(KvScan.Of(before.Key), place.Revision + 1, left);
+            if (WaitForChange is { } wait)
+                await wait([before.Key, own], place.Revision);
+            else
+                await PollAsync(before.Key, own, place.Revision, timeLeft);
         }
     }
 
@@ -74,6 +80,21 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     public async Task<KvEvents?> ReadEventsAsync(KvScan part, long revision, TimeSpan wait) =>
         (await UnlessCompactedAsync(KvRequest.Watch(part, revision, wait < Clerk.WatchTurn ? wait : Clerk.WatchTurn)))
         ?.Events;
+
+    /// <summary>Waits for a change of two keys. Reading the whole line instead would cost n² for n callers.</summary>
+    private async Task PollAsync(KvKey before, KvKey own, long revision, Func<TimeSpan> timeLeft)
+    {
+        var next = revision + 1;
+        while (timeLeft() is var left && left > TimeSpan.Zero)
+        {
+            if (await ReadEventsAsync(KvScan.Of(before), next, left) is not { Changes.Count: 0 } quiet)
+                return;
+            next = quiet.Revision + 1;
+            var read = await execute(KvRequest.Scan(KvScan.Of(own)));
+            if (read.Page!.Items is not [var item] || item.ModRevision > revision)
+                return;
+        }
+    }
 
     private async Task<KvResult?> UnlessCompactedAsync(KvRequest request)
     {

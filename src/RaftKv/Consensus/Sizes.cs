@@ -29,9 +29,6 @@ internal sealed record Sizes
     /// <summary>The size of a block of a store's snapshot, unless one item is larger.</summary>
     public int SnapshotBlockBytes { get; init; } = 32 * 1024;
 
-    /// <summary>The most keys in one step of a snapshot, because many of them may write nothing.</summary>
-    public int SnapshotStepKeys { get; init; } = 1_000;
-
     /// <summary>So many bytes of changes may wait for the next snapshot, however small the state is.</summary>
     public int FewChangedBytes { get; init; } = 64 * 1024;
 
@@ -56,23 +53,23 @@ internal sealed record Sizes
     /// <summary>The records of compacted history that each command frees, beside those for its writes.</summary>
     public int DroppedRecords { get; init; } = 16;
 
-    /// <summary>The most keys or changes that one read of the history looks at, so that no turn is long.</summary>
+    /// <summary>The most keys that a page of the past looks at, because many of them may have been absent.</summary>
     public int VisitedRecords { get; init; } = 10_000;
 
-    /// <summary>The most watches that a server answers in one turn of its loop.</summary>
-    public int WatchesPerTurn { get; init; } = 200;
+    /// <summary>The work after which a request waits for a later turn of the loop: about half a millisecond.</summary>
+    public int SliceWork { get; init; } = 3_000;
 
-    /// <summary>The bytes of replies in one turn. A larger reply may exceed it, but is the last of its turn.</summary>
-    public int ReplyBytesPerTurn { get; init; } = 256 * 1024;
+    /// <summary>The most reads that keep a part of their result from one turn to the next.</summary>
+    public int PausedReads { get; init; } = 16;
+
+    /// <summary>The most changed keys whose records a watch merges. With more, it reads all records.</summary>
+    public int MergedKeys { get; init; } = 1_024;
 
     /// <summary>The most reads that wait for a turn with room for their replies.</summary>
     public int WaitingReplies { get; init; } = 16 * 1024;
 
     /// <summary>After so many keys, the other leases wait for the next command, so that a turn is not long.</summary>
     public int ExpiredKeys { get; init; } = 1_000;
-
-    /// <summary>The most keys of one revision that a turn deletes, takes back or shows to a watch.</summary>
-    public int DeletedPerTurn { get; init; } = 2_000;
 
     /// <summary>
     /// After so many bytes of keys and values, the result of a transaction or deletion of the etcd API has no more.

@@ -31,8 +31,8 @@ internal sealed class RpcReply
     /// <summary>Whether a response would be dropped, because the client has disconnected.</summary>
     public bool IsUnwanted => _connection is not { IsClosed: false };
 
-    /// <summary>Waits until the response may be made, see <see cref="ReplyBudget.Wait"/>.</summary>
-    public Task<bool>? WaitForTurn() => IsUnwanted ? null : _connection!.WaitForTurn();
+    /// <summary>The queue in which the reads of this connection wait for a <see cref="TurnShare"/>.</summary>
+    public Queue<Action>? WaitingReads => _connection?.WaitingReads;
 
     /// <summary>
     /// Says that this request waits as long as its client likes. So it must not keep other clients from getting its

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Wire;
 
@@ -23,7 +24,7 @@ internal sealed class RpcServer : IDisposable
         Refusals = new ThrottledWarnings(Logger, platform.Time, "Refused");
         Closings = new ThrottledWarnings(Logger, platform.Time, "Closed the connection from");
         Frames = new FrameWriter(options.MaxBodyBytes);
-        Replies = new ReplyBudget(platform.Loop, options.Sizes);
+        Turns = new TurnBudget(options.Sizes, turn => platform.Loop.Post(static turn => ((Action)turn!)(), turn));
         _listener = platform.Network.Listen(address, Accept);
         Accepted = new AcceptedConnections(options, platform.Time);
     }
@@ -65,7 +66,8 @@ internal sealed class RpcServer : IDisposable
 
     internal AcceptedConnections Accepted { get; }
 
-    internal ReplyBudget Replies { get; }
+    /// <summary>The budget of the node's turns. Replies count towards it.</summary>
+    internal TurnBudget Turns { get; }
 
     /// <summary>Registers the service for a route, or replaces it.</summary>
     public void Register(Route route, IRpcService service) => _services[route] = service;

@@ -15,7 +15,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private readonly FrameReader _reader = new(Hello.MaxBodyBytes);
     private readonly ITimer _strangerTimer;
     private readonly CancellationTokenSource _closing = new();
-    private Queue<TaskCompletionSource<bool>>? _waitingReads;
+    private Queue<Action>? _waitingReads;
     private MemoryShare? _share;
     private StallWatch _stalls;
     private Hello? _peer;
@@ -69,8 +69,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Cancelled when the connection closes. Read it only before that.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>Reads that wait for a later turn, see <see cref="ReplyBudget"/>.</summary>
-    public Queue<TaskCompletionSource<bool>> WaitingReads => _waitingReads ??= [];
+    /// <summary>Reads that wait for a later turn, see <see cref="KeyValue.TurnShare"/>.</summary>
+    public Queue<Action> WaitingReads => _waitingReads ??= [];
 
     /// <summary>See <see cref="IConnection.MayBeServer"/>.</summary>
     public bool MayBeServer => _connection.MayBeServer;
@@ -187,8 +187,6 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _closing.Dispose();
     }
 
-    internal Task<bool>? WaitForTurn() => _server.Replies.Wait(this);
-
     internal void Answer(ReadOnlySpan<byte> frame)
     {
         _unanswered--;
@@ -283,7 +281,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_connection.Send(frame))
         {
             _queuedBytes += frame.Length;
-            _server.Replies.Spend(frame.Length);
+            _server.Turns.Reads.Spend(KeyValue.WorkMeter.OfBytes(frame.Length));
             _server.Accepted.LimitMemory(this);
         }
         else if (!_closed)

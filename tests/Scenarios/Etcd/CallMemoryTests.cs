@@ -67,8 +67,9 @@ public sealed class CallMemoryTests
         var last = (WatchResponse)call.Responses[^1];
         Assert.Equal((true, deletion.Revision + 1), (last.Canceled, last.CompactRevision));
         Assert.Equal(0, api.Memory.BytesOf(MemoryUse.Answers));
-        // A Clerk reads a revision in one step.
-        Assert.Equal(KvStatus.Rejected, store.Leader.StateMachine.ReadEvents(new KvScan(), deletion.Revision).Status);
+        // A Clerk reads a revision in one reply.
+        var watch = KvRequest.Watch(new KvScan(), deletion.Revision, TimeSpan.Zero);
+        Assert.Equal(KvStatus.Rejected, (await store.Leader.Reader.WatchAsync(watch, client: null)).Status);
     });
 
     [Fact]

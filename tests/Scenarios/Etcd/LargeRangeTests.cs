@@ -26,11 +26,9 @@ public sealed class LargeRangeTests
             var found = new List<KeyValuePair<string, byte>>();
             using var views = new KvViews(_machine);
             var first = _machine.Query(KvRequest.Scan(new KvScan()) with { Views = views }).Page!;
-            KvPage? page = null;
-            do
+            for (var page = first.Items; page is not null; page = first.Rest?.Read(3))
             {
-                page = page is null ? first : first.Rest!.Read(3, 100)!;
-                found.AddRange(page.Items.Select(item => KeyValuePair.Create($"{item.Key}", item.Value.Span[0])));
+                found.AddRange(page.Select(item => KeyValuePair.Create($"{item.Key}", item.Value.Span[0])));
                 for (var i = 0; i < 4; i++)
                 {
                     var key = $"{random.Next(30)}";
@@ -41,7 +39,7 @@ public sealed class LargeRangeTests
 
                 Apply(KvRequest.Compact(_machine.Revision));
             }
-            while (page.Next is not null);
+
             Assert.Equal(expected, found);
         }
     }

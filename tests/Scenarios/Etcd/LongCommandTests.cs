@@ -10,7 +10,7 @@ public sealed class LongCommandTests
     private static readonly KvLimits _etcd = KvLimits.Default.ForEtcd(hasEtcdRules: true);
 
     private readonly KvStateMachine _whole = new(new KvOptions());
-    private readonly KvStateMachine _sliced = new(new KvOptions { Sizes = new() { DeletedPerTurn = 2 } });
+    private readonly KvStateMachine _sliced = new(new KvOptions { Sizes = new() { SliceWork = 20 } });
     private readonly ClientId _client;
     private ulong _applied;
     private long _timeMs;
@@ -81,7 +81,7 @@ public sealed class LongCommandTests
         Assert.Equal(
             ["abc", "", "abcd", "bcd", "a", "abc", "a"],
             views.Result!.Value.Results!.Select(part => string.Concat(
-                from item in (part.Page?.Items ?? []).Concat(part.Page?.Rest?.Read(10, int.MaxValue)!.Items ?? [])
+                from item in (part.Page?.Items ?? []).Concat(part.Page?.Rest?.Read(10) ?? [])
                 where item.Value.Length == (item.Key == "d" ? 0 : 100_000)
                 select $"{item.Key}")));
     }
@@ -102,25 +102,70 @@ public sealed class LongCommandTests
         Assert.Equal(2, _sliced.KeyCount);
     }
 
-    [Fact]
-    public void A_watch_reads_a_large_revision_in_slices()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_watch_reads_a_large_revision_in_slices(bool snapshotsReplaceTheState)
     {
         for (var i = 0; i < 7; i++)
             Apply(KvRequest.Put($"{i}", default));
         var revision = Apply(KvRequest.DeleteRange(new KvScan())).Revision;
         Apply(KvRequest.Put("later", default));
 
-        var (slices, seen) = (new List<string>(), 0L);
-        do
+        using var reader = new KvEventReader(_sliced, new KvScan(), revision, KvPrevious.BeforeChange);
+        var changes = new List<KvEvent>();
+        while (reader.Next == revision)
         {
-            var events = _sliced.ReadEvents(new KvScan(), revision, seen).Events!;
-            slices.Add(string.Concat(events.Changes.Select(change => change.Key)));
-            seen = events.Seen;
-            Assert.Equal(seen > 0 ? revision - 1 : revision, events.Revision);
+            var before = changes.Count;
+            using (_sliced.Turns.Watches.BeginSlice())
+                reader.Read(changes, long.MaxValue);
+            Assert.InRange(changes.Count - before, 0, 3);
+            if (snapshotsReplaceTheState && changes.Count > before)
+                KeyValue.SnapshotTests.RestoreParts(_sliced, [KeyValue.KvRig.Write(_whole.Cut())]);
         }
-        while (seen > 0);
 
-        Assert.Equal(["01", "23", "45", "6"], slices);
+        Assert.Equal("0123456", string.Concat(changes.Select(change => change.Key)));
+    }
+
+    [Fact]
+    public void A_long_read_keeps_its_revision_through_writes_and_compactions()
+    {
+        var random = new Random(1);
+        var slices = 0;
+        for (var round = 0; round < 200; round++)
+        {
+            for (var i = 0; i < 10; i++)
+                Apply(KvRequest.Put(Key(), new byte[i]));
+            var past = random.NextInt64(_whole.OldestRevision, _whole.Revision + 1);
+            var unchanged = KvCompare.Of("", KvTarget.ModRevision, KvRelation.Less, _whole.Revision + 1);
+            KvScan[] ranges = [Range(), Range() with { Revision = past }, Range() with { CountOnly = true }];
+            KvRequest[] parts = [.. ranges.Select(KvRequest.Scan), KvRequest.Get(Key())];
+            var read = KvRequest.Transact(new KvTransaction([unchanged with { Range = new KvScan() }], parts, []));
+            var expected = _whole.Query(read);
+
+            KvResult result;
+            KvExecution? paused;
+            using (_sliced.Turns.Reads.BeginSlice())
+                result = _sliced.BeginQuery(read, out paused);
+            for (; paused is { IsPaused: true }; slices++)
+            {
+                Apply(random.Next(2) == 0 ? KvRequest.Delete(Key()) : KvRequest.Append(Key(), "x"));
+                Apply(KvRequest.Compact(_whole.Revision));
+                using (_sliced.Turns.LongReads.BeginSlice())
+                    result = paused.Resume();
+            }
+
+            paused?.Slices.Release();
+            Assert.True(expected.Succeeded);
+            Assert.Equal(KvResultCodec.Encode(expected), KvResultCodec.Encode(result));
+        }
+
+        Assert.InRange(slices, 600, int.MaxValue);
+        Assert.Equal(0, _sliced.State.Pins);
+
+        KvKey Key() => $"{random.Next(10, 50)}";
+
+        KvScan Range() => new() { From = Key(), Limit = random.Next(10) };
     }
 
     /// <summary>Applies a request to both stores, and checks that they agree.</summary>

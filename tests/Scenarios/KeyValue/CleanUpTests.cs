@@ -55,7 +55,7 @@ public sealed class CleanUpTests
     {
         for (var round = 0; round < 50; round++)
             await store.ExecuteAsync(LabSession.Puts($"{round}/", 100, 10));
-        var reader = hasReader ? new KvView(store.State, new KvScan()) : null;
+        var reader = hasReader ? new KvView(store.State, new KvScan(), store.State.History.End) : null;
         await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
         var last = await store.ExecuteAsync(KvRequest.Put("k", default));
         await store.ExecuteAsync(KvRequest.Compact(last.Revision));

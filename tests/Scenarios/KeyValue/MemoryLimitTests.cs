@@ -34,7 +34,8 @@ public sealed class MemoryLimitTests
         Run([WithMemory(Limit, historyCounts)], async store =>
         {
             Assert.Equal(reason, (await FillAsync(store)).Refusal?.Reason);
-            Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare);
+            // The spare room of the history's open block does not grow with the store.
+            Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare + Sizes.Default.HistoryBlockBytes);
 
             var deletion = await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
             await store.ExecuteAsync(KvRequest.Compact(deletion.Revision));
@@ -164,7 +165,7 @@ public sealed class MemoryLimitTests
         });
 
     [Fact]
-    public void A_block_of_history_that_is_almost_empty_can_move_to_the_disk()
+    public void A_block_of_history_that_is_almost_empty_gives_its_room_back()
     {
         var values = new ValueMemory(long.MaxValue, () => throw new InvalidOperationException("Nothing moves."));
         var state = new KvState(new KvOptions { ValueMemory = values });
@@ -176,7 +177,8 @@ public sealed class MemoryLimitTests
 
         Put("large", 100_000);
 
-        Assert.Equal(Sizes.Default.HistoryBlockBytes, values.Bytes - before);
+        Assert.Equal(before, values.Bytes);
+        Assert.InRange(state.History.ResidentBytes, 100_000, 103_000);
 
         void Put(KvKey key, int bytes) => state.Write(key, state.Store.Find(key), new byte[bytes], KvChange.Replace, 0);
     }

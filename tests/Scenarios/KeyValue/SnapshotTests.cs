@@ -304,14 +304,15 @@ public sealed class SnapshotTests
                 var before = writer.WrittenCount;
                 more = cut.WriteNext(writer);
                 longest = Math.Max(longest, writer.WrittenCount - before);
-                for (var i = 0; i < 1_000; i++)
+                for (var i = 0; i < 10; i++)
                 {
                     var key = Name((int)((index * 7_919) % Keys));
                     Apply(index % 3 == 0 ? KvRequest.Delete(key) : KvRequest.Append(key, "new"u8.ToArray()));
                 }
             }
 
-            Assert.InRange(pieces, 2, 20);
+            // Each step reads a few values from the disk.
+            Assert.InRange(pieces, Keys / 2 / 8, Keys / 2 / 2);
             Assert.InRange(longest, 30_000, 40_000);
         }
 

@@ -119,16 +119,16 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
     private string? KeysProblem(KvStateMachine store)
     {
         var (all, events) = (RangeConversion.ToScan(_zero, _zero), new List<Event>());
-        for (long next = store.OldestRevision, seen = 0; next <= store.Revision;)
+        for (var next = store.OldestRevision; next <= store.Revision;)
         {
-            var read = store.ReadEvents(all, next, seen).Events!;
+            var read = store.ReadEvents(all, next, KvPrevious.BeforeRevision).Events!;
             events.AddRange(read.Changes.Select(change => new Event
             {
                 Type = change.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
                 Kv = RangeConversion.ToKeyValue(change.Item),
                 PrevKv = change.Previous is { } previous ? RangeConversion.ToKeyValue(previous) : null,
             }));
-            (next, seen) = (read.Revision + 1, read.Seen);
+            next = read.Revision + 1;
         }
 
         return store.Revision != _revision ? $"the restored store has revision {store.Revision}"

@@ -157,15 +157,13 @@ internal sealed class StoreDrill
         var revision = _draw.OneIn(2) ? 0 : Math.Clamp(_draw.Revision(), _store.OldestRevision, _store.Revision);
         var range = _draw.Range().WithoutInternalKeys() with { Revision = revision };
         var expected = CallText.Of(_oracle.Present.In(range, revision));
-        var view = new KvView(_store.State, range);
+        var position = revision == 0 ? _store.History.End : _store.History.FirstOf(revision + 1);
+        var view = new KvView(_store.State, range, position);
         var items = new List<KvItem>();
-        for (KvPage? page = null; page is not { Next: null }; items.AddRange(page.Items))
+        while (view.Read(mostItems: 1) is { } page)
         {
+            items.AddRange(page);
             Execute(_draw.OneIn(4) ? KvRequest.Compact(_store.Revision) : _draw.Request());
-            page = _draw.OneIn(2) ? view.Read(mostItems: 1, mostBytes: 1_000)! : view.Read(mostItems: 3, mostBytes: 1)!;
-            Require("the length of a page of a view", page.Items.Count, Math.Min(page.Items.Count, 1));
-            var visited = Math.Clamp(page.Count, page.Items.Count, _oracle.Sizes.VisitedRecords);
-            Require("the keys that it has looked at", page.Count, visited);
         }
 
         Require($"a view of {range}", CallText.Of(items), expected);

@@ -88,11 +88,11 @@ internal sealed class MoveCheck
     {
         var (revision, oldest) = (store.Revision + bump, bump > 0 ? store.Revision + bump : store.OldestRevision);
         List<string> lines = [$"the revisions {oldest} to {revision}", .. LogStep.Describe(store)];
-        for (long next = oldest, seen = 0; store.HasHistory && next <= store.Revision;)
+        for (var next = oldest; store.HasHistory && next <= store.Revision;)
         {
-            var read = store.ReadEvents(new KvScan(), next, seen).Events!;
+            var read = store.ReadEvents(new KvScan(), next, KvPrevious.BeforeRevision).Events!;
             lines.AddRange(read.Changes.Select(each => $"the change of {Text(each.Previous)} to {Text(each.Item)}"));
-            (next, seen) = (read.Revision + 1, read.Seen);
+            next = read.Revision + 1;
         }
 
         return lines;

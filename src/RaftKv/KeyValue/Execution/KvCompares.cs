@@ -5,59 +5,74 @@ namespace RaftKv.KeyValue;
 /// A Clerk's inner transaction sees the earlier writes of the outer one. Under <see cref="KvLimits.HasEtcdRules"/>,
 /// all compares see the state before the outermost transaction, so they are decided in advance.
 /// </remarks>
-internal sealed class KvCompares(KvState state, KvRun run)
+internal sealed class KvCompares(KvState state, KvRun run, KvSlices slices, KvScanner scanner)
 {
     // The outcomes that were decided in advance, in the order in which the transactions run.
     private readonly Queue<bool> _decided = [];
 
     /// <summary>Prepares the outermost transaction, before anything is written.</summary>
-    public void Begin(KvTransaction transaction)
+    public ValueTask BeginAsync(KvTransaction transaction)
     {
         _decided.Clear();
-        if (run.Limits.HasEtcdRules)
-            DecideInAdvance(transaction);
+        return run.Limits.HasEtcdRules ? DecideInAdvanceAsync(transaction) : default;
     }
 
     /// <summary>Whether the compares hold of the transaction that runs next.</summary>
-    public bool Decide(KvTransaction transaction) => run.Limits.HasEtcdRules ? _decided.Dequeue() : Holds(transaction);
+    public ValueTask<bool> DecideAsync(KvTransaction transaction) =>
+        run.Limits.HasEtcdRules ? new(_decided.Dequeue()) : HoldsAsync(transaction);
 
-    private void DecideInAdvance(KvTransaction transaction)
+    private async ValueTask DecideInAdvanceAsync(KvTransaction transaction)
     {
-        var holds = Holds(transaction);
+        var holds = await HoldsAsync(transaction);
         _decided.Enqueue(holds);
         foreach (var operation in holds ? transaction.Then : transaction.Else)
         {
             if (operation.Transaction is { } inner)
-                DecideInAdvance(inner);
+                await DecideInAdvanceAsync(inner);
         }
     }
 
     /// <summary>Looks at every compare, because a later one may refuse the request.</summary>
-    private bool Holds(KvTransaction transaction)
+    private async ValueTask<bool> HoldsAsync(KvTransaction transaction)
     {
         var holds = true;
         foreach (var compare in transaction.Compares)
-            holds &= Holds(compare);
+        {
+            await slices.PauseIfDue();
+            if (compare.Range is not { } range)
+            {
+                holds = holds && KvCondition.Holds(compare, state.Past.Find(compare.Key, slices.Position));
+                continue;
+            }
+
+            if (!run.Limits.HasEtcdRules)
+                await CheckSizeAsync(range);
+            holds = holds && !run.IsRefused && await HoldsForAllAsync(compare, range);
+        }
+
         return holds;
     }
 
-    private bool Holds(KvCompare compare)
+    private async ValueTask CheckSizeAsync(KvScan range)
     {
-        if (compare.Range is not { } range)
-            return KvCondition.Holds(state, compare, state.Store.Find(compare.Key));
-        var count = new KvScanner(state).Count(range);
-        if (count > state.Sizes.DeletedKeys && !run.Limits.HasEtcdRules)
+        var count = await scanner.CountAsync(range, slices.Position);
+        if (count > state.Sizes.DeletedKeys)
             run.Refuse(KvReason.TooManyKeys, count, state.Sizes.DeletedKeys);
-        if (count == 0)
-            return KvCondition.Holds(state, compare, null);
-        foreach (var entry in state.Store.InKeyOrder(range.First))
+    }
+
+    private async ValueTask<bool> HoldsForAllAsync(KvCompare compare, KvScan range)
+    {
+        var keys = new RangeCursor(state, range, slices.Position);
+        var hasKeys = false;
+        while (keys.MoveNext())
         {
-            if (run.IsRefused || !range.Reaches(entry.Key))
-                break;
-            if (!range.Hides(entry.Key) && !KvCondition.Holds(state, compare, entry))
+            var version = keys.Version;
+            if (version.Exists && !KvCondition.Holds(compare, version))
                 return false;
+            hasKeys |= version.Exists;
+            await slices.PauseIfDue();
         }
 
-        return true;
+        return hasKeys || KvCondition.Holds(compare, default);
     }
 }

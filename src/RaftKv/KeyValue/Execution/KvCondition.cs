@@ -3,12 +3,12 @@ namespace RaftKv.KeyValue;
 /// <summary>Decides a compare for one key.</summary>
 internal static class KvCondition
 {
-    public static bool Holds(KvState state, KvCompare compare, KvEntry? entry)
+    public static bool Holds(KvCompare compare, in KvVersion version)
     {
         int order;
         if (compare.Target != KvTarget.Value)
         {
-            var item = entry is null ? default : state.MetadataOf(entry);
+            var item = version.Exists ? version.Metadata : default;
             order = (compare.Target switch
             {
                 KvTarget.Version => item.Version,
@@ -19,15 +19,15 @@ internal static class KvCondition
         }
         else if (compare.Expected is not { } expected)
         {
-            order = entry is null ? 0 : 1;
+            order = version.Exists ? 1 : 0;
         }
-        else if (entry is null)
+        else if (!version.Exists)
         {
             return false;
         }
         else
         {
-            order = entry.LiveValue.Span.SequenceCompareTo(expected.Span);
+            order = version.CompareValueTo(expected.Span);
         }
 
         return compare.Relation switch

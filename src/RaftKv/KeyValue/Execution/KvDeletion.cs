@@ -1,51 +1,38 @@
 namespace RaftKv.KeyValue;
 
-/// <summary>
-/// Deletes the keys of a range or of a lease, a slice at a time. The size of the slices has no effect on the result.
-/// </summary>
-internal sealed class KvDeletion(KvState state)
+/// <summary>Deletes the keys of a range or of a lease, a slice at a time.</summary>
+internal sealed class KvDeletion(KvState state, KvSlices slices)
 {
-    private KvScan? _range;
-    private long _lease;
-    private int _left;
+    /// <summary>Finding the keys of a batch takes this part of a slice.</summary>
+    private const int BatchPart = 16;
 
-    /// <summary>Whether keys are left for the next slice.</summary>
-    public bool IsOpen => _range is not null || _lease != 0;
-
-    /// <summary>Begins a slice, and goes on with the open deletion if there is one.</summary>
-    public void BeginSlice()
+    public async ValueTask DeleteAsync(KvScan range)
     {
-        _left = state.Sizes.DeletedPerTurn;
-        if (_range is { } range)
-            Delete(range);
-        else if (_lease != 0)
-            EndLease(_lease);
+        var most = 1 + (state.Sizes.SliceWork / BatchPart);
+        List<KvEntry> batch;
+        do
+        {
+            // After each deletion, the enumeration would have to search its place again.
+            var entries = state.Store.InKeyOrder(range.First).TakeWhile(entry => range.Reaches(entry.Key));
+            batch = [.. entries.Where(entry => !range.Hides(entry.Key)).Take(most)];
+            foreach (var entry in batch)
+            {
+                await slices.PauseIfDue();
+                state.Delete(entry);
+            }
+        }
+        while (batch.Count == most);
     }
 
-    /// <summary>Deletes a range, as far as the slice goes.</summary>
-    public void Delete(KvScan range)
+    /// <summary>Deletes the keys of a lease, and then the lease.</summary>
+    public async ValueTask EndLeaseAsync(long id)
     {
-        // After each deletion, the enumeration would have to search its place again.
-        var slice = state.Store.InKeyOrder(range.First).TakeWhile(entry => range.Reaches(entry.Key))
-            .Where(entry => !range.Hides(entry.Key)).Take(_left + 1).ToList();
-        _range = slice.Count > _left ? range : null;
-        for (var i = 0; i < slice.Count && _left > 0; i++, _left--)
-            state.Delete(slice[i]);
-    }
-
-    /// <summary>Deletes the keys of a lease, as far as the slice goes, and then the lease.</summary>
-    public void EndLease(long id)
-    {
-        _lease = id;
         while (state.Leases.FirstKeyOf(id) is { } key)
         {
-            if (_left == 0)
-                return;
-            _left--;
+            await slices.PauseIfDue();
             state.Delete(state.Store.Find(key)!);
         }
 
         state.Leases.Remove(id);
-        _lease = 0;
     }
 }

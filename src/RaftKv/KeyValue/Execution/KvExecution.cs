@@ -5,8 +5,8 @@ namespace RaftKv.KeyValue;
 /// that depends on the state, its changes are taken back.
 /// </summary>
 /// <remarks>
-/// A request runs in slices, so that no turn of the loop is long. It pauses while it has keys left to delete, and
-/// while it has changes left to take back. The size of the slices has no effect on the result.
+/// A request runs in slices, so that no turn of the loop is long (see <see cref="KvSlices"/>). The size of the slices
+/// has no effect on the result.
 /// </remarks>
 internal sealed class KvExecution
 {
@@ -17,24 +17,27 @@ internal sealed class KvExecution
     private readonly KvCompares _compares;
     private readonly KvOperations _operations;
 
-    // The state before the request.
+    // The history before the request.
     private long _recordsBefore;
-    private long _memoryBefore;
 
-    // The result of the request, unless it is refused.
-    private KvResult _result;
+    // The request that has paused.
+    private Task<KvResult>? _paused;
 
     public KvExecution(KvState state)
     {
         _state = state;
-        _deletion = new KvDeletion(state);
-        _reads = new KvReads(state, _run);
-        _compares = new KvCompares(state, _run);
-        _operations = new KvOperations(state, _run, _reads, _compares, _deletion);
+        Slices = new KvSlices(state) { MayPause = true };
+        var scanner = new KvScanner(state, _run, Slices);
+        _deletion = new KvDeletion(state, Slices);
+        _reads = new KvReads(state, _run, Slices, scanner);
+        _compares = new KvCompares(state, _run, Slices, scanner);
+        _operations = new KvOperations(state, _run, Slices, _reads, _compares, _deletion);
     }
 
+    public KvSlices Slices { get; }
+
     /// <summary>Whether the request is not done yet, so its result means nothing. Call <see cref="Resume"/>.</summary>
-    public bool IsPaused { get; private set; }
+    public bool IsPaused => Slices.IsPaused;
 
     /// <summary>The changes that the request has made and not taken back.</summary>
     private long Changes => _state.History.Total - _recordsBefore;
@@ -50,28 +53,26 @@ internal sealed class KvExecution
             return new KvResult(KvStatus.Ok, _state.Store.Find(request.Key)?.Value) { Revision = _state.Revision };
         if (request.IsOfClass && _state.HasHistory)
             return _state.Class.Run(request) with { Revision = _state.Revision };
-        _recordsBefore = _state.History.Total;
-        _memoryBefore = _state.MemoryBytes;
         _run.Begin(request, limits, views);
         _reads.Begin();
-        _deletion.BeginSlice();
-        CheckPreconditions(request);
-        if (!_run.IsRefused)
-            _result = Begin(request, leaseId);
-        return EndSlice();
+        var running = RunAsync(request, leaseId);
+        if (running.IsCompleted)
+            return running.Result;
+        _paused = running.AsTask();
+        return default;
     }
 
     /// <summary>Runs the next slice of a request that has paused.</summary>
     public KvResult Resume()
     {
-        _deletion.BeginSlice();
-        if (_deletion.IsOpen)
-            return EndSlice();
-        if (_operations.HasPausedTransaction)
-            _result = _operations.Run(_run.Request);
-        else if (_run.Request.Operation == KvOperation.ExpireLeases)
-            _result = ExpireLeases();
-        return EndSlice();
+        Slices.Resume();
+        if (IsPaused)
+            return default;
+        var ended = new ValueTask<KvResult>(_paused!);
+        _paused = null;
+        return ended.IsCompleted
+            ? ended.Result
+            : throw new InvalidOperationException("Resume a request on the loop on which it has begun.");
     }
 
     private static KvResult AtRevision(in KvResult result, long revision)
@@ -101,47 +102,52 @@ internal sealed class KvExecution
         }
     }
 
-    private KvResult Begin(KvRequest request, long leaseId)
+    private async ValueTask<KvResult> RunAsync(KvRequest request, long leaseId)
     {
-        if (request.Operation == KvOperation.Transaction)
-            _compares.Begin(request.Transaction!);
-        return request.Operation switch
+        _recordsBefore = _state.History.Total;
+        var memoryBefore = _state.MemoryBytes;
+        CheckPreconditions(request);
+        if (request.Operation == KvOperation.Transaction && !_run.IsRefused)
+            await _compares.BeginAsync(request.Transaction!);
+        var result = _run.IsRefused ? default : await RunOperationAsync(request, leaseId);
+        // The changes since the beginning of a read are those of others.
+        if (!request.IsReadOnly)
         {
-            KvOperation.Scan => new KvResult(KvStatus.Ok) { Page = _reads.ScanAlone(request.Range!) },
-            KvOperation.Compact => Compact(request.Revision),
-            KvOperation.GrantLease => GrantLease(request.Lease != 0 ? request.Lease : leaseId, request.Time),
-            KvOperation.KeepLease => KeepLease(request.Lease),
-            KvOperation.RevokeLease => RevokeLease(request.Lease),
-            KvOperation.ExpireLeases => ExpireLeases(),
-            KvOperation.ReadLeases => ReadLeases(request.Lease),
-            _ => _operations.Run(request),
-        };
-    }
-
-    /// <summary>Ends the request, unless it needs another slice.</summary>
-    private KvResult EndSlice()
-    {
-        IsPaused = true;
-        if (_deletion.IsOpen)
-            return default;
-        if (_state.MemoryBytes > _memoryBefore)
-            CheckQuota();
-        if (_run.IsRefused)
-        {
-            var slice = Math.Min(Changes, _state.Sizes.DeletedPerTurn);
-            _state.TakeBack(_state.History.Total - slice);
+            if (_state.MemoryBytes > memoryBefore)
+                CheckQuota();
+            if (_run.IsRefused)
+                await TakeBackAsync();
             if (Changes > 0)
-                return default;
-            _result = Rejection();
+                _state.Revision++;
         }
 
-        if (Changes > 0)
-            _state.Revision++;
-        var result = AtRevision(_result, _state.Revision);
-        _result = default;
+        result = AtRevision(_run.IsRefused ? Rejection() : result, Slices.Revision);
         _run.End();
-        IsPaused = false;
         return result;
+    }
+
+    private ValueTask<KvResult> RunOperationAsync(KvRequest request, long leaseId) => request.Operation switch
+    {
+        KvOperation.Scan => ScanAsync(request.Range!),
+        KvOperation.Compact => new(Compact(request.Revision)),
+        KvOperation.GrantLease => new(GrantLease(request.Lease != 0 ? request.Lease : leaseId, request.Time)),
+        KvOperation.KeepLease => new(KeepLease(request.Lease)),
+        KvOperation.RevokeLease => RevokeLeaseAsync(request.Lease),
+        KvOperation.ExpireLeases => ExpireLeasesAsync(),
+        KvOperation.ReadLeases => new(ReadLeases(request.Lease)),
+        _ => _operations.RunAsync(request),
+    };
+
+    private async ValueTask<KvResult> ScanAsync(KvScan range) =>
+        new(KvStatus.Ok) { Page = await _reads.ScanAloneAsync(range) };
+
+    private async ValueTask TakeBackAsync()
+    {
+        while (Changes > 0)
+        {
+            await Slices.PauseIfDue();
+            _state.TakeBack(_state.History.Total - 1);
+        }
     }
 
     private void CheckQuota()
@@ -186,19 +192,22 @@ internal sealed class KvExecution
         ? new KvResult(KvStatus.Ok) { Succeeded = true, Leases = [renewed] }
         : new KvResult(KvStatus.Ok) { Leases = [] };
 
-    private KvResult RevokeLease(long id)
+    private async ValueTask<KvResult> RevokeLeaseAsync(long id)
     {
         var existed = _state.Leases.Contains(id);
-        _deletion.EndLease(id);
+        await _deletion.EndLeaseAsync(id);
         return new KvResult(KvStatus.Ok) { Succeeded = existed };
     }
 
     /// <summary>Ends the leases whose time is over, at one revision.</summary>
-    private KvResult ExpireLeases()
+    private async ValueTask<KvResult> ExpireLeasesAsync()
     {
-        while (!_deletion.IsOpen && _state.Leases.NextDueMs < _state.Sessions.NowMs
-            && Changes < _state.Sizes.ExpiredKeys)
-            _deletion.EndLease(_state.Leases.Next);
+        while (_state.Leases.NextDueMs < _state.Sessions.NowMs && Changes < _state.Sizes.ExpiredKeys)
+        {
+            await Slices.PauseIfDue();
+            await _deletion.EndLeaseAsync(_state.Leases.Next);
+        }
+
         return new KvResult(KvStatus.Ok);
     }
 

@@ -1,20 +1,33 @@
+using System.Collections;
+using System.Collections.Immutable;
+using Terms = (long Id, long TtlMs, long DueMs);
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
 /// The leases with their keys. A lease ends in the time of the log, see <see cref="KvCommand.TimeMs"/>. Leases change
 /// only when log entries are applied, and they are part of the snapshot.
 /// </summary>
-internal sealed class KvLeases
+/// <remarks>A reader shares the sets of leases and keys instead of copying them. A change copies its path.</remarks>
+internal sealed class KvLeases(WorkMeter work)
 {
     /// <summary>The approximate memory of a lease without its keys, and of the place of a key in it.</summary>
     private const int OverheadBytes = 200;
     private const int KeyBytes = 64;
 
+    /// <summary>The work of a change in a sorted set.</summary>
+    private const int TreeWork = 4;
+
+    /// <summary>Sharing a set visits all that has changed since it was last shared, so do it regularly.</summary>
+    private const int ChangesBetweenSharing = 1_024;
+
     private readonly Dictionary<long, Lease> _byId = [];
+    private readonly ImmutableSortedSet<Terms>.Builder _terms = ImmutableSortedSet.CreateBuilder<Terms>();
 
     // In the order in which they end.
     private readonly SortedSet<(long DueMs, long Id)> _due = [];
     private long _keys;
+    private long _changes;
 
     public int Count => _byId.Count;
 
@@ -29,9 +42,8 @@ internal sealed class KvLeases
     /// <summary>The lease that ends next.</summary>
     public long Next => _due.Min.Id;
 
-    /// <summary>All leases in order of their ids: the id, the time to live, and when it ends.</summary>
-    public IEnumerable<(long Id, long TtlMs, long DueMs)> All =>
-        _byId.OrderBy(lease => lease.Key).Select(lease => (lease.Key, lease.Value.TtlMs, lease.Value.DueMs));
+    /// <summary>All leases as they are now, in order of their ids.</summary>
+    public IReadOnlyList<Terms> All => _terms.ToImmutable();
 
     public bool Contains(long id) => _byId.ContainsKey(id);
 
@@ -44,6 +56,8 @@ internal sealed class KvLeases
             lease = new Lease();
         (lease.TtlMs, lease.DueMs) = (ttlMs, dueMs);
         _byId.Add(id, lease);
+        _terms.Add((id, ttlMs, dueMs));
+        CountChange(_terms);
         _due.Add((dueMs, id));
         Digest += DigestOf(id, ttlMs, dueMs);
     }
@@ -55,7 +69,7 @@ internal sealed class KvLeases
         if (!_byId.TryGetValue(id, out var lease))
             return null;
         Set(id, lease.TtlMs, nowMs + lease.TtlMs);
-        return Describe(id, lease, nowMs, []);
+        return Describe((id, lease.TtlMs, lease.DueMs), nowMs, []);
     }
 
     /// <summary>Removes a lease. It must have no keys.</summary>
@@ -63,6 +77,8 @@ internal sealed class KvLeases
     {
         if (!_byId.Remove(id, out var lease))
             return;
+        _terms.Remove((id, lease.TtlMs, lease.DueMs));
+        CountChange(_terms);
         _due.Remove((lease.DueMs, id));
         Digest -= DigestOf(id, lease.TtlMs, lease.DueMs);
     }
@@ -71,9 +87,15 @@ internal sealed class KvLeases
     public KvKey? FirstKeyOf(long id) => _byId.GetValueOrDefault(id)?.Keys.Min;
 
     /// <summary>Whether a lease has a key in a range.</summary>
-    public bool HasKeyIn(long id, KvScan range) =>
-        _byId.GetValueOrDefault(id)?.Keys is { Max: { } last } keys && range.First <= last
-        && range.Reaches(keys.GetViewBetween(range.First, last).Min!);
+    public bool HasKeyIn(long id, KvScan range)
+    {
+        if (_byId.GetValueOrDefault(id)?.Keys is not { } keys)
+            return false;
+        work.Visit(TreeWork);
+        var found = keys.IndexOf(range.First);
+        var first = found < 0 ? ~found : found;
+        return first < keys.Count && range.Reaches(keys[first]);
+    }
 
     /// <summary>Moves a key from one lease to another; 0: none.</summary>
     public void Move(KvKey key, long from, long to)
@@ -81,19 +103,31 @@ internal sealed class KvLeases
         if (from == to)
             return;
         if (from != 0 && _byId[from].Keys.Remove(key))
+        {
             _keys--;
+            CountChange(_byId[from].Keys);
+        }
+
         if (to != 0 && _byId[to].Keys.Add(key))
+        {
             _keys++;
+            CountChange(_byId[to].Keys);
+        }
     }
 
     /// <summary>Describes a lease with its keys; 0: all leases without them.</summary>
-    public IReadOnlyList<KvLease> Read(long id, long nowMs) =>
-        id == 0 ? [.. _byId.OrderBy(lease => lease.Key).Select(lease => Describe(lease.Key, lease.Value, nowMs, []))]
-        : _byId.TryGetValue(id, out var lease) ? [Describe(id, lease, nowMs, [.. lease.Keys])]
-        : [];
+    public IReadOnlyList<KvLease> Read(long id, long nowMs)
+    {
+        work.Visit();
+        if (id == 0)
+            return new LeaseList(All, nowMs);
+        return _byId.TryGetValue(id, out var lease)
+            ? [Describe((id, lease.TtlMs, lease.DueMs), nowMs, lease.Keys.ToImmutable())]
+            : [];
+    }
 
-    private static KvLease Describe(long id, Lease lease, long nowMs, IReadOnlyList<KvKey> keys) =>
-        new(id, TimeSpan.FromMilliseconds(lease.TtlMs))
+    private static KvLease Describe(Terms lease, long nowMs, IReadOnlyList<KvKey> keys) =>
+        new(lease.Id, TimeSpan.FromMilliseconds(lease.TtlMs))
         {
             Remaining = TimeSpan.FromMilliseconds(Math.Max(0, lease.DueMs - nowMs)),
             Keys = keys,
@@ -102,12 +136,32 @@ internal sealed class KvLeases
     private static ulong DigestOf(long id, long ttlMs, long dueMs) =>
         HashMixer.Mix((ulong)id, HashMixer.Mix((ulong)ttlMs, (ulong)dueMs));
 
+    private void CountChange<T>(ImmutableSortedSet<T>.Builder set)
+    {
+        work.Visit(TreeWork);
+        if (++_changes % ChangesBetweenSharing == 0)
+            set.ToImmutable();
+    }
+
+    /// <summary>Describes each lease only when it is read. The followers that apply a request never read it.</summary>
+    private sealed class LeaseList(IReadOnlyList<Terms> leases, long nowMs) : IReadOnlyList<KvLease>
+    {
+        public int Count => leases.Count;
+
+        public KvLease this[int index] => Describe(leases[index], nowMs, []);
+
+        public IEnumerator<KvLease> GetEnumerator() =>
+            leases.Select(lease => Describe(lease, nowMs, [])).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+
     private sealed class Lease
     {
         public long TtlMs { get; set; }
 
         public long DueMs { get; set; }
 
-        public SortedSet<KvKey> Keys { get; } = [];
+        public ImmutableSortedSet<KvKey>.Builder Keys { get; } = ImmutableSortedSet.CreateBuilder<KvKey>();
     }
 }

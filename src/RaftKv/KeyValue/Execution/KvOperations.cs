@@ -1,39 +1,29 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>Runs the operations on keys: those that can be part of a transaction, and transactions.</summary>
-/// <remarks>
-/// A deletion of many keys pauses when its slice ends. Each transaction around it then notes where it stands, and
-/// returns a result without meaning. When the deletion is done, <see cref="Run"/> continues from these notes.
-/// </remarks>
-internal sealed class KvOperations(KvState state, KvRun run, KvReads reads, KvCompares compares, KvDeletion deletion)
+internal sealed class KvOperations(
+    KvState state, KvRun run, KvSlices slices, KvReads reads, KvCompares compares, KvDeletion deletion)
 {
-    // The outermost transaction is on top.
-    private readonly Stack<Branch> _paused = [];
-
-    /// <summary>Whether a transaction has operations left after a deletion that has paused.</summary>
-    public bool HasPausedTransaction => _paused.Count > 0;
-
-    /// <summary>Runs an operation, or continues the transaction that has paused.</summary>
-    public KvResult Run(KvRequest request) => request.Operation switch
+    public ValueTask<KvResult> RunAsync(KvRequest request) => request.Operation switch
     {
-        KvOperation.Get => new KvResult(KvStatus.Ok, reads.Get(request.Key)),
-        KvOperation.Put => Put(request, state.Store.Find(request.Key)),
-        KvOperation.Append => Append(request),
-        KvOperation.Delete => Delete(request),
-        KvOperation.CompareAndSwap => Swap(request),
-        KvOperation.Scan => new KvResult(KvStatus.Ok) { Page = reads.Scan(request.Range!) },
-        KvOperation.DeleteRange => DeleteRange(request),
-        KvOperation.Transaction => Transact(request.Transaction!),
+        KvOperation.Get => new(new KvResult(KvStatus.Ok, reads.Get(request.Key))),
+        KvOperation.Put => PutAsync(request, state.Store.Find(request.Key)),
+        KvOperation.Append => new(Append(request)),
+        KvOperation.Delete => DeleteAsync(request),
+        KvOperation.CompareAndSwap => SwapAsync(request),
+        KvOperation.Scan => ScanAsync(request.Range!),
+        KvOperation.DeleteRange => DeleteRangeAsync(request),
+        KvOperation.Transaction => TransactAsync(request.Transaction!),
         _ => throw new ArgumentOutOfRangeException(nameof(request), request.Operation, "No such operation."),
     };
 
-    private KvResult Put(KvRequest request, KvEntry? entry)
+    private async ValueTask<KvResult> PutAsync(KvRequest request, KvEntry? entry)
     {
         if (entry is null && (request.KeepValue || request.KeepLease))
             return run.Refuse(KvReason.KeyNotFound);
         if (request.Lease != 0 && !state.Leases.Contains(request.Lease))
             return run.Refuse(KvReason.LeaseNotFound, request.Lease);
-        var previous = reads.Previous(request, entry);
+        var previous = request.ReturnPrevious ? await reads.PreviousAsync(request.Key, entry) : null;
         var lease = request.KeepLease ? entry!.Lease : request.Lease;
         if (request.KeepValue)
             state.Write(request.Key, entry, [], KvChange.Extend, lease);
@@ -52,64 +42,52 @@ internal sealed class KvOperations(KvState state, KvRun run, KvReads reads, KvCo
         return new KvResult(KvStatus.Ok);
     }
 
-    private KvResult Delete(KvRequest request)
+    private async ValueTask<KvResult> DeleteAsync(KvRequest request)
     {
         if (state.Store.Find(request.Key) is not { } entry)
             return new KvResult(KvStatus.Ok) { Page = request.ReturnPrevious ? new KvPage([], null) : null };
-        var previous = reads.Previous(request, entry);
+        var previous = request.ReturnPrevious ? await reads.PreviousAsync(request.Key, entry) : null;
         state.Delete(entry);
         return new KvResult(KvStatus.Ok) { Succeeded = true, Page = previous };
     }
 
-    private KvResult Swap(KvRequest request)
+    private async ValueTask<KvResult> SwapAsync(KvRequest request)
     {
         var entry = state.Store.Find(request.Key);
-        if (!KvCondition.Holds(state, new KvCompare(request.Key, request.Expected), entry))
+        if (!KvCondition.Holds(new KvCompare(request.Key, request.Expected), state.Past.Present(entry)))
             return new KvResult(KvStatus.Ok, entry?.Value);
-        return Put(request, entry) with { Succeeded = true };
+        return await PutAsync(request, entry) with { Succeeded = true };
     }
 
-    private KvResult DeleteRange(KvRequest request)
+    private async ValueTask<KvResult> DeleteRangeAsync(KvRequest request)
     {
         var range = request.Range!;
-        var count = new KvScanner(state).Count(range);
+        var count = state.Store.CountIn(range);
         if (count > state.Sizes.DeletedKeys && !run.Limits.HasEtcdRules)
             return run.Refuse(KvReason.TooManyKeys, count, state.Sizes.DeletedKeys);
-        var previous = request.ReturnPrevious ? reads.Previous(range, count) : new KvPage([], null);
+        var previous = request.ReturnPrevious ? await reads.PreviousAsync(range, count) : new KvPage([], null);
         if (!run.IsRefused)
-            deletion.Delete(range);
+            await deletion.DeleteAsync(range);
         return new KvResult(KvStatus.Ok) { Page = previous with { Count = count }, Succeeded = count > 0 };
     }
 
-    private KvResult Transact(KvTransaction transaction)
+    private async ValueTask<KvResult> ScanAsync(KvScan range) =>
+        new(KvStatus.Ok) { Page = await reads.ScanAsync(range) };
+
+    private async ValueTask<KvResult> TransactAsync(KvTransaction transaction)
     {
-        var branch = HasPausedTransaction ? _paused.Pop() : ChooseBranch(transaction);
-        for (var i = branch.Next; i < branch.Operations.Count && !run.IsRefused; i++)
+        var holds = await compares.DecideAsync(transaction);
+        var operations = holds ? transaction.Then : transaction.Else;
+        var results = new KvResult[operations.Count];
+        for (var i = 0; i < operations.Count && !run.IsRefused; i++)
         {
-            var operation = branch.Operations[i];
-            branch.Results[i] = Run(operation);
-            if (!deletion.IsOpen)
-                continue;
-            // A deletion has its result already. An inner transaction must be entered again.
-            var next = operation.Transaction is null ? i + 1 : i;
-            _paused.Push(branch with { Next = next });
-            return default;
+            await slices.PauseIfDue();
+            results[i] = await RunAsync(operations[i]);
         }
 
         // A single operation may read a value of any size.
-        if (branch.Operations.Count > 1)
+        if (operations.Count > 1)
             reads.CheckSize();
-        return new KvResult(KvStatus.Ok) { Succeeded = branch.Holds, Results = branch.Results };
+        return new KvResult(KvStatus.Ok) { Succeeded = holds, Results = results };
     }
-
-    private Branch ChooseBranch(KvTransaction transaction)
-    {
-        var holds = compares.Decide(transaction);
-        var operations = holds ? transaction.Then : transaction.Else;
-        return new Branch(holds, operations, new KvResult[operations.Count], Next: 0);
-    }
-
-    /// <summary>The branch of a transaction that runs, with the results before its next operation.</summary>
-    private readonly record struct Branch(
-        bool Holds, IReadOnlyList<KvRequest> Operations, KvResult[] Results, int Next);
 }

@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 /// result ends when it is full, and the caller reads the rest from its own replica (see <see cref="KvViews"/>). Results
 /// are paged under <see cref="KvLimits.HasEtcdRules"/>, unless an operator has limited transactions.
 /// </remarks>
-internal sealed class KvReads(KvState state, KvRun run)
+internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScanner scanner)
 {
     /// <summary>
     /// The extra bytes that each read key counts under <see cref="KvLimits.HasEtcdRules"/>, so that a result with
@@ -42,59 +42,58 @@ internal sealed class KvReads(KvState state, KvRun run)
     /// <summary>Reads a value within a transaction; <see langword="null"/> if the key is absent.</summary>
     public ReadOnlyMemory<byte>? Get(KvKey key)
     {
-        var entry = state.Store.Find(key);
-        return entry is not null && Admit(entry) ? entry.Value : default(ReadOnlyMemory<byte>?);
+        var version = state.Past.Find(key, slices.Position);
+        return version.Exists && Admit(version.ValueLength) ? version.Read().Value : default(ReadOnlyMemory<byte>?);
     }
 
-    /// <summary>Reads a key before it changes; <see langword="null"/> if the request does not ask for it.</summary>
-    public KvPage? Previous(KvRequest request, KvEntry? entry)
+    /// <summary>Reads a key before it changes.</summary>
+    public async ValueTask<KvPage> PreviousAsync(KvKey key, KvEntry? entry)
     {
-        if (!request.ReturnPrevious)
-            return null;
         if (_isPaged)
-            return ReadPaged(KvScan.Of(request.Key));
-        if (entry is null || !Admit(entry))
+            return await ReadPagedAsync(KvScan.Of(key));
+        if (entry is null || !Admit(entry.Length))
             return new KvPage([], null);
-        return new KvPage([state.ItemOf(entry)], null) { Count = 1 };
+        return new KvPage([state.Past.Present(entry).Read()], null) { Count = 1 };
     }
 
     /// <summary>Reads the keys of a range before they are deleted.</summary>
     /// <param name="range">The range.</param>
     /// <param name="count">The number of its keys. A single key may have any size.</param>
-    public KvPage Previous(KvScan range, long count)
+    public async ValueTask<KvPage> PreviousAsync(KvScan range, long count)
     {
         if (_isPaged)
-            return ReadPaged(range);
+            return await ReadPagedAsync(range);
         var items = new List<KvItem>();
         foreach (var entry in state.Store.InKeyOrder(range.First))
         {
             if (run.IsRefused || !range.Reaches(entry.Key))
                 break;
+            await slices.PauseIfDue();
             if (range.Hides(entry.Key))
                 continue;
             _readBytes += entry.Key.Length + entry.Length + ItemBytes;
             if (count > 1)
                 CheckSize();
-            items.Add(state.ItemOf(entry));
+            items.Add(state.Past.Present(entry).Read());
         }
 
         return new KvPage(items, null);
     }
 
     /// <summary>Reads the first page of a scan that is a request of its own.</summary>
-    public KvPage ScanAlone(KvScan range)
+    public async ValueTask<KvPage> ScanAloneAsync(KvScan range)
     {
-        var page = Read(new KvScanner(state), range, run.Limits.MaxScanItems, run.Limits.MaxScanBytes);
+        var page = await scanner.ReadAsync(range, run.Limits.MaxScanItems, run.Limits.MaxScanBytes);
         return WithRest(range, page);
     }
 
     /// <summary>Reads a range within a transaction.</summary>
-    public KvPage Scan(KvScan range)
+    public async ValueTask<KvPage> ScanAsync(KvScan range)
     {
         if (_isPaged || (run.Limits.HasEtcdRules && range.Revision != 0))
-            return ReadPaged(range);
+            return await ReadPagedAsync(range);
         var mostBytes = (int)Math.Max(1, MaxBytes - _readBytes);
-        var page = Read(new KvScanner(state, isReplicated: true), range, KvLimits.HighestScanItems, mostBytes);
+        var page = await scanner.ReadAsync(range, KvLimits.HighestScanItems, mostBytes, isReplicated: true);
         foreach (var item in page.Items)
             _readBytes += item.Key.Length + item.Value.Length + ItemBytes;
         // A transaction cannot be continued, so its scans must be complete.
@@ -111,10 +110,10 @@ internal sealed class KvReads(KvState state, KvRun run)
     /// Whether to read it. If earlier operations have read too much, the transaction will be refused at its end, and
     /// further values from the disk would only fill the memory.
     /// </returns>
-    private bool Admit(KvEntry entry)
+    private bool Admit(int valueLength)
     {
         var hadRoom = _readBytes <= MaxBytes;
-        _readBytes += entry.Length;
+        _readBytes += valueLength;
         return hadRoom;
     }
 
@@ -122,31 +121,14 @@ internal sealed class KvReads(KvState state, KvRun run)
     /// Reads as much of a range as the result has room for. It has none for the past, where a page ends at different
     /// keys on different replicas.
     /// </summary>
-    private KvPage ReadPaged(KvScan range)
+    private async ValueTask<KvPage> ReadPagedAsync(KvScan range)
     {
-        var scanner = new KvScanner(state);
         var page = _roomBytes > 0 && range.Revision == 0
-            ? Read(scanner, range, (int)(_roomBytes / EtcdItemBytes) + 1, (int)_roomBytes)
-            : ReadNothing(scanner, range);
+            ? await scanner.ReadAsync(range, (int)(_roomBytes / EtcdItemBytes) + 1, (int)_roomBytes)
+            : await scanner.ReadNothingAsync(range);
         foreach (var item in page.Items)
             _roomBytes -= item.Key.Length + item.Value.Length + EtcdItemBytes;
         return WithRest(range, page);
-    }
-
-    private KvPage Read(KvScanner scanner, KvScan range, int mostItems, int mostBytes)
-    {
-        var refusal = run.Refusal;
-        var page = scanner.Read(range, mostItems, mostBytes, ref refusal);
-        run.Refuse(refusal);
-        return page;
-    }
-
-    private KvPage ReadNothing(KvScanner scanner, KvScan range)
-    {
-        var refusal = run.Refusal;
-        var page = scanner.ReadNothing(range, ref refusal);
-        run.Refuse(refusal);
-        return page;
     }
 
     /// <summary>Adds a view of the keys that follow a page, if the caller wants views.</summary>
@@ -158,6 +140,6 @@ internal sealed class KvReads(KvState state, KvRun run)
             run.Refuse(KvReason.NoHistory);
         if (run.IsRefused)
             return page;
-        return page with { Rest = run.Views.Open(state, range with { From = page.Next! }) };
+        return page with { Rest = run.Views.Open(state, range with { From = page.Next! }, scanner.PositionOf(range)) };
     }
 }

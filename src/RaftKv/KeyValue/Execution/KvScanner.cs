@@ -1,200 +1,144 @@
 namespace RaftKv.KeyValue;
 
-/// <summary>Reads ranges of a state, now and in the past.</summary>
-/// <param name="state">The state.</param>
-/// <param name="isReplicated">Whether the end of a page decides the result of a write, on which all must agree.</param>
-internal readonly struct KvScanner(KvState state, bool isReplicated = false)
+/// <summary>Reads pages of ranges for a request, now and in the past. No page depends on the slices.</summary>
+internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
 {
-    /// <summary>The number of keys in a range now.</summary>
-    public long Count(KvScan range)
-    {
-        if (range.Single is { } key)
-            return state.Store.Find(key) is null ? 0 : 1;
-        var end = range.End is { } bound ? state.Store.CountBefore(bound) : state.Store.Count;
-        var within = Math.Max(0, end - (range.First.Length == 0 ? 0 : state.Store.CountBefore(range.First)));
-        return range.HidesInternalKeys ? within - CountHidden(range) : within;
-    }
+    private static readonly KvPage _empty = new([], null);
+
+    /// <summary>The position of a range's revision, see <see cref="KvPast"/>.</summary>
+    public long PositionOf(KvScan range) =>
+        range.Revision == 0 ? slices.Position : state.History.FirstOf(range.Revision + 1);
 
     /// <summary>Reads a page of a range.</summary>
-    public KvPage Read(KvScan range, int mostItems, int mostBytes, ref KvRefusal? refusal)
+    /// <param name="range">The range.</param>
+    /// <param name="mostItems">The most keys.</param>
+    /// <param name="mostBytes">The most bytes of keys and values, unless the first key has more.</param>
+    /// <param name="isReplicated">Whether the page decides the result of a write, on which all must agree.</param>
+    public ValueTask<KvPage> ReadAsync(KvScan range, int mostItems, int mostBytes, bool isReplicated = false)
     {
-        var most = range.Limit > 0 ? Math.Min(range.Limit, mostItems) : mostItems;
-        if (range.Revision == 0 || range.Revision == state.Revision)
-            return ReadNow(range, most, mostBytes);
-        refusal ??= RefusalOf(range);
-        return refusal is null ? ReadPast(range, most, mostBytes) : new KvPage([], null);
+        var isPresent = range.Revision == 0 || range.Revision == slices.Revision;
+        if (!isPresent && !CheckRevision(range))
+            return new(_empty);
+        var position = isPresent ? slices.Position : PositionOf(range);
+        if (range.CountOnly)
+            return CountOnlyAsync(range, position);
+        if (range.Single is { } key)
+        {
+            var version = state.Past.Find(key, position);
+            return new(version.Exists ? new KvPage([version.Read(!range.KeysOnly)], null) { Count = 1 } : _empty);
+        }
+
+        var page = new PageBuilder(range, mostItems, mostBytes);
+        return isPresent ? ReadPresentAsync(range, position, page) : ReadPastAsync(range, position, page, isReplicated);
     }
 
     /// <summary>Counts the keys of a range, and leaves all of them for a later page.</summary>
-    public KvPage ReadNothing(KvScan range, ref KvRefusal? refusal)
+    public async ValueTask<KvPage> ReadNothingAsync(KvScan range)
     {
-        if (range.Revision != 0)
-            refusal ??= RefusalOf(range);
-        var count = refusal is not null ? 0 : range.Revision == 0 ? Count(range) : CountPast(range);
+        var count = CheckRevision(range) ? await CountAsync(range, PositionOf(range)) : 0;
         return new KvPage([], count > 0 && !range.CountOnly ? range.First : null) { Count = count };
     }
 
-    /// <summary>Reads the changes in a range from a revision on.</summary>
-    /// <param name="range">The range.</param>
-    /// <param name="revision">The first revision.</param>
-    /// <param name="mostBytes">After so many bytes, the read ends before the next revision.</param>
-    /// <param name="mostOfRevision">The most memory for the changes of one revision.</param>
-    /// <param name="seen">
-    /// The number of records of the first revision to leave out. With it, the read may end within a large revision (see
-    /// <see cref="KvEvents.Seen"/>).
-    /// </param>
-    /// <returns>
-    /// The changes. There may be none yet, although there are some later. <see langword="null"/> if a revision needs
-    /// too much memory, and the read must not end within it.
-    /// </returns>
-    public KvEvents? ReadEvents(KvScan range, long revision, long mostBytes, long mostOfRevision, long? seen)
+    /// <summary>Counts a range at a position. It visits its keys or the later changes, whichever are fewer.</summary>
+    public async ValueTask<long> CountAsync(KvScan range, long position)
     {
-        var events = new List<KvEvent>();
-        var (bytes, visited, last) = (0L, 0, revision - 1);
-        var ofLast = 0;
-        var memoryOfLast = 0L;
-        for (var number = Skip(state.History.FirstOf(revision), seen ?? 0); number < state.History.End;
-            number = state.History.After(number))
+        var history = state.History;
+        var count = state.Store.CountIn(range);
+        var first = history.Existing(position);
+        var end = history.End;
+        if (first == end)
+            return count;
+        if (count + state.Deleted.CountIn(range) < history.CountFrom(first))
+            return await CountKeysAsync(new RangeCursor(state, range, position));
+        for (var number = first; number < end; number = history.After(number))
         {
-            var record = state.History.Read(number);
-            var isNext = record.Revision > last;
-            if (isNext && (bytes > mostBytes || visited > state.Sizes.VisitedRecords || (seen > 0 && visited > 0)))
-                return new KvEvents(events, last);
-            ofLast = isNext ? 0 : ofLast + 1;
-            memoryOfLast = isNext ? 0 : memoryOfLast;
-            if (seen is { } before && (ofLast == state.Sizes.DeletedPerTurn || memoryOfLast > mostOfRevision))
-                return new KvEvents(events, last - 1) { Seen = before + ofLast };
-            if (memoryOfLast > mostOfRevision)
-                return null;
-            (last, visited) = (record.Revision, visited + 1);
-            if (!range.Contains(record.KeyBytes))
-                continue;
-            var change = state.Past.EventOf(number);
-            // A transaction can change a key twice. etcd's previous value is the one from before the transaction.
-            for (var earlier = number; seen is not null && change.Previous?.ModRevision == last;)
-            {
-                earlier = state.History.PreviousOfKey(earlier);
-                change = change with { Previous = state.Past.EventOf(earlier).Previous };
-            }
-
-            events.Add(change);
-            var content = change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
-            bytes += content;
-            memoryOfLast += KvEvent.ObjectsBytes + content;
-        }
-
-        return new KvEvents(events, Math.Max(last, state.Revision));
-    }
-
-    private int CountHidden(KvScan range)
-    {
-        var bounds = range with { HidesInternalKeys = false };
-        return state.Store.InKeyOrder(new KvKey(KvKey.InternalPrefix)).TakeWhile(entry => entry.Key.IsInternal)
-            .Count(entry => bounds.Contains(entry.Key.Span));
-    }
-
-    /// <summary>The record so many places after another. It takes one step for each block of the history.</summary>
-    private long Skip(long number, long records)
-    {
-        for (long step; records > 0; records -= step)
-        {
-            step = Math.Min(records, state.History.LeftInBlock(number));
-            number = state.History.Existing(number + step);
-        }
-
-        return number;
-    }
-
-    private KvRefusal? RefusalOf(KvScan range) => range.Revision > state.Revision
-        ? new KvRefusal(KvReason.FutureRevision, (ulong)range.Revision, (ulong)state.Revision)
-        : range.Revision < state.OldestRevision
-        ? new KvRefusal(KvReason.Compacted, (ulong)range.Revision, (ulong)state.OldestRevision)
-        : null;
-
-    private KvPage ReadNow(KvScan range, int most, int mostBytes)
-    {
-        if (range.CountOnly)
-            return new KvPage([], null) { Count = Count(range) };
-        if (range.Single is { } key)
-            return state.Store.Find(key) is { } single
-                ? new KvPage([state.ItemOf(single)], null) { Count = 1 }
-                : new KvPage([], null);
-        var items = new List<KvItem>();
-        long bytes = 0;
-        foreach (var entry in state.Store.InKeyOrder(range.First))
-        {
-            if (!range.Reaches(entry.Key))
-                break;
-            if (range.Hides(entry.Key))
-                continue;
-            bytes += entry.Key.Length + entry.Length;
-            if (items.Count == most || (items.Count > 0 && bytes > mostBytes))
-                return new KvPage(items, entry.Key) { Count = Count(range) };
-            items.Add(state.ItemOf(entry));
-        }
-
-        return new KvPage(items, null) { Count = items.Count };
-    }
-
-    private KvPage ReadPast(KvScan range, int most, int mostBytes)
-    {
-        var count = CountPast(range);
-        var items = new List<KvItem>();
-        var (bytes, visited) = (0L, 0);
-        foreach (var (entry, isDeleted) in AllInKeyOrder(range.First))
-        {
-            if (items.Count == count || range.CountOnly || !range.Reaches(entry.Key))
-                break;
-            // Each replica forgets compacted deletions at its own pace.
-            if (isReplicated && isDeleted && entry.LastRecord < state.History.Start)
-                continue;
-            if (visited++ == state.Sizes.VisitedRecords)
-                return new KvPage(items, entry.Key) { Count = count };
-            if (range.Hides(entry.Key) || state.Past.ItemAt(entry, isDeleted, range.Revision) is not { } item)
-                continue;
-            bytes += item.Key.Length + item.Value.Length;
-            if (items.Count == most || (items.Count > 0 && bytes > mostBytes))
-                return new KvPage(items, entry.Key) { Count = count };
-            items.Add(item);
-        }
-
-        return new KvPage(items, null) { Count = count };
-    }
-
-    /// <summary>The number of keys in a range at an earlier revision: the present one without later changes.</summary>
-    private long CountPast(KvScan range)
-    {
-        var count = Count(range);
-        for (var number = state.History.FirstOf(range.Revision + 1); number < state.History.End;
-            number = state.History.After(number))
-        {
+            await slices.PauseIfDue();
             // Most changes are updates, whose records can stay on the disk.
-            var isDelete = state.History.IsDelete(number);
-            if ((isDelete || state.History.IsCreation(number)) && range.Contains(state.History.Read(number).KeyBytes))
+            var isDelete = history.IsDelete(number);
+            if ((isDelete || history.IsCreation(number)) && range.Contains(history.Read(number).KeyBytes))
                 count += isDelete ? 1 : -1;
         }
 
         return count;
     }
 
-    /// <summary>The present keys and those that the history knows, in order.</summary>
-    public IEnumerable<(KvEntry Entry, bool IsDeleted)> AllInKeyOrder(KvKey first)
+    /// <returns>Whether the request is still not refused.</returns>
+    private bool CheckRevision(KvScan range)
     {
-        using var present = state.Store.InKeyOrder(first).GetEnumerator();
-        using var deleted = state.Deleted.InKeyOrder(first).GetEnumerator();
-        var (hasPresent, hasDeleted) = (present.MoveNext(), deleted.MoveNext());
-        while (hasPresent || hasDeleted)
+        if (range.Revision > slices.Revision)
+            run.Refuse(KvReason.FutureRevision, range.Revision, slices.Revision);
+        else if (range.Revision != 0 && range.Revision < slices.OldestRevision)
+            run.Refuse(KvReason.Compacted, range.Revision, slices.OldestRevision);
+        return !run.IsRefused;
+    }
+
+    private async ValueTask<KvPage> CountOnlyAsync(KvScan range, long position) =>
+        _empty with { Count = await CountAsync(range, position) };
+
+    private async ValueTask<long> CountKeysAsync(RangeCursor keys)
+    {
+        long count = 0;
+        while (keys.MoveNext())
         {
-            if (hasPresent && (!hasDeleted || present.Current.Key < deleted.Current.Key))
-            {
-                yield return (present.Current, false);
-                hasPresent = present.MoveNext();
-            }
-            else
-            {
-                yield return (deleted.Current, true);
-                hasDeleted = deleted.MoveNext();
-            }
+            if (keys.Version.Exists)
+                count++;
+            await slices.PauseIfDue();
+        }
+
+        return count;
+    }
+
+    private async ValueTask<KvPage> ReadPresentAsync(KvScan range, long position, PageBuilder page)
+    {
+        var keys = new RangeCursor(state, range, position);
+        while (keys.MoveNext())
+        {
+            if (!page.TryAdd(keys.Version))
+                return new KvPage(page.Items, keys.Entry.Key) { Count = await CountAsync(range, position) };
+            await slices.PauseIfDue();
+        }
+
+        return new KvPage(page.Items, null) { Count = page.Items.Count };
+    }
+
+    private async ValueTask<KvPage> ReadPastAsync(KvScan range, long position, PageBuilder page, bool isReplicated)
+    {
+        var count = await CountAsync(range, position);
+        var keys = new RangeCursor(state, range, position) { VisitsDeleted = true };
+        var visited = 0;
+        while (page.Items.Count < count)
+        {
+            await slices.PauseIfDue();
+            if (!keys.MoveNext())
+                break;
+            // Each replica forgets compacted deletions at its own pace.
+            if (isReplicated && keys.IsDeleted && keys.Entry.LastRecord < Math.Min(state.History.Start, position))
+                continue;
+            if (visited++ == state.Sizes.VisitedRecords || !page.TryAdd(keys.Version))
+                return new KvPage(page.Items, keys.Entry.Key) { Count = count };
+        }
+
+        return new KvPage(page.Items, null) { Count = count };
+    }
+
+    private sealed class PageBuilder(KvScan range, int mostItems, int mostBytes)
+    {
+        private readonly int _mostItems = range.Limit > 0 ? Math.Min(range.Limit, mostItems) : mostItems;
+        private long _bytes;
+
+        public List<KvItem> Items { get; } = [];
+
+        /// <summary>Adds a key if it exists.</summary>
+        /// <returns>False if it belongs to the next page.</returns>
+        public bool TryAdd(in KvVersion version)
+        {
+            if (!version.Exists)
+                return true;
+            _bytes += version.Key.Length + (range.KeysOnly ? 0 : version.ValueLength);
+            if (Items.Count == _mostItems || (Items.Count > 0 && _bytes > mostBytes))
+                return false;
+            Items.Add(version.Read(withValue: !range.KeysOnly));
+            return true;
         }
     }
 }

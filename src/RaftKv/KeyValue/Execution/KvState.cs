@@ -10,7 +10,7 @@ namespace RaftKv.KeyValue;
 /// release any more. Until then, the state, its hash and its snapshots are those of older releases, and the history
 /// contains only the changes of the current command, so that they can be taken back.
 /// </remarks>
-internal sealed class KvState(KvOptions options, ScratchSpace? space)
+internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? space)
 {
     /// <summary>
     /// If more of the state than this part has changed since the last snapshot, the next one contains the whole state,
@@ -25,7 +25,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
 
     private readonly MemoryAccount _account = options.Memory ?? new MemoryAccount();
     private FrozenEntries? _cut;
-    private long _untidyWrites;
+    private long _recordsToDrop;
     private long _entriesBytes;
 
     // The first records of the history that the next cut of changes needs, and that the open one needs.
@@ -36,16 +36,26 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     private readonly List<long> _pins = [];
 
     public KvState(KvOptions options)
-        : this(options, options.ValueMemory is { } memory ? new ScratchSpace(memory) : null)
+        : this(options, new WorkMeter(options.Sizes))
+    {
+    }
+
+    private KvState(KvOptions options, WorkMeter work)
+        : this(options, work, options.ValueMemory is { } memory ? new ScratchSpace(memory) { Work = work } : null)
     {
     }
 
     public Sizes Sizes { get; } = options.Sizes;
 
+    public WorkMeter Work { get; } = work;
+
+    /// <summary>Grows with each change of a key, also with one that is taken back.</summary>
+    public long Changes { get; private set; }
+
     public IKvStore Store { get; } = options.Store switch
     {
-        KvStoreKind.HashMap => new HashMapStore(options.Sizes),
-        KvStoreKind.SkipList => new SkipListStore(),
+        KvStoreKind.HashMap => new HashMapStore(options.Sizes, work),
+        KvStoreKind.SkipList => new SkipListStore(work),
         _ => throw new ArgumentOutOfRangeException(nameof(options), options.Store, "No such store."),
     };
 
@@ -53,7 +63,7 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// Entries without a value for the keys whose deletion is the last change in the history. Reads of the past need
     /// them.
     /// </summary>
-    public SortedStore Deleted { get; } = new(options.Sizes);
+    public SortedStore Deleted { get; } = new(options.Sizes, work);
 
     /// <summary>The state's part in the account of the node.</summary>
     public StateMemory Memory => field ??= new StateMemory(this, _account);
@@ -61,11 +71,11 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// <summary>See <see cref="FrozenEntries.SavedBytes"/>.</summary>
     public long SavedBytes => _cut?.SavedBytes ?? 0;
 
-    public KvHistory History { get; } = new(options.Sizes, space);
+    public KvHistory History { get; } = new(options.Sizes, space, work);
 
     public KvPast Past => new(this);
 
-    public KvLeases Leases { get; } = new();
+    public KvLeases Leases { get; } = new(work);
 
     public KvAlarms Alarms { get; } = new();
 
@@ -144,7 +154,9 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public void Write(KvKey key, KvEntry? entry, ReadOnlySpan<byte> value, KvChange change, long lease)
     {
         _cut?.BeforeWrite(key, entry);
-        _untidyWrites++;
+        _recordsToDrop += DroppedPerWrite;
+        Changes++;
+        Work.Copy(value.Length);
         var last = entry is not null ? entry.LastRecord : Deleted.Count > 0 ? Deleted.Remove(key)?.LastRecord ?? 0 : 0;
         var record = History.Add(Revision + 1, key, entry, last, change);
         var (created, version) = entry is null ? (Revision + 1, 1)
@@ -172,8 +184,10 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public void Delete(KvEntry entry)
     {
         _cut?.BeforeWrite(entry.Key, entry);
-        var record = History.Add(Revision + 1, entry.Key, entry, entry.LastRecord, KvChange.Delete);
+        Changes++;
         Exclude(entry);
+        var coldValue = entry.TakeColdValue();
+        var record = History.Add(Revision + 1, entry.Key, entry, entry.LastRecord, KvChange.Delete, coldValue);
         entry.Drop();
         Store.Remove(entry.Key);
         if (!HasHistory)
@@ -191,10 +205,11 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     {
         while (History.Total > total)
         {
-            var number = History.TakeBack();
+            var number = History.Newest;
             var key = new KvKey(History.Read(number).KeyBytes);
             var before = History.Before(number, key, Store.Find(key));
             Set(key, before, HasHistory ? History.PreviousOfKey(number) : 0);
+            History.TakeBack();
         }
     }
 
@@ -205,6 +220,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     public void Set(KvKey key, KvItem? item, long lastRecord)
     {
         var entry = Store.Find(key);
+        Changes++;
+        Work.Copy(item?.Value.Length ?? 0);
         Leases.Move(key, entry?.Lease ?? 0, item?.Lease ?? 0);
         if (entry is not null)
             Exclude(entry);
@@ -236,27 +253,37 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
     /// <summary>Ends a command: frees compacted records, in proportion to the command's writes.</summary>
     public void TidyHistory()
     {
-        var records = Sizes.DroppedRecords + (DroppedPerWrite * _untidyWrites);
-        _untidyWrites = 0;
         if (!HasHistory)
         {
+            _recordsToDrop = 0;
             History.Clear();
             return;
         }
 
         if (KnowsChanges && HasTooManyChanges())
             MarkChanges(long.MaxValue);
-        DropCompacted(records);
+        _recordsToDrop += Sizes.DroppedRecords;
+        TryFinishTidying();
+    }
+
+    /// <summary>Goes on with <see cref="TidyHistory"/> if its slice has ended too early.</summary>
+    /// <returns>Whether it is done.</returns>
+    public bool TryFinishTidying()
+    {
+        if (_recordsToDrop > 0)
+            _recordsToDrop = DropCompacted(_recordsToDrop);
+        return _recordsToDrop == 0;
     }
 
     /// <summary>Frees compacted records, and the deleted keys that they end. No command may be in progress.</summary>
-    public void DropCompacted(long mostRecords)
+    /// <returns>How many of them it has left for the next slice.</returns>
+    public long DropCompacted(long mostRecords)
     {
-        for (var dropped = 0L; dropped < mostRecords; dropped++)
+        for (; mostRecords > 0 && !Work.IsSliceOver; mostRecords--)
         {
             var number = History.Drop();
             if (number == 0)
-                return;
+                return 0;
             if (!History.IsDelete(number))
                 continue;
             var key = new KvKey(History.Read(number).KeyBytes);
@@ -265,13 +292,8 @@ internal sealed class KvState(KvOptions options, ScratchSpace? space)
         }
 
         RecordsReleased?.Invoke();
+        return History.CanDrop ? mostRecords : 0;
     }
-
-    /// <summary>A present key.</summary>
-    public KvItem ItemOf(KvEntry entry) => Complete(entry.Metadata with { Value = entry.Value });
-
-    /// <summary>A present key without its value.</summary>
-    public KvItem MetadataOf(KvEntry entry) => Complete(entry.Metadata);
 
     /// <summary>The number of open views and readers.</summary>
     public int Pins => _pins.Count;

@@ -29,6 +29,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         options.Validate();
         (_options, _etcdLimits) = (options, options.Limits.ForEtcd(hasEtcdRules: true));
+        Turns = options.Turns ?? new TurnBudget(options.Sizes);
         Enter(new KvState(options));
     }
 
@@ -95,6 +96,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>A hash of the sessions with their remembered results.</summary>
     internal ulong SessionsHash => _state.Sessions.Digest;
 
+    /// <summary>The budget that pays for the work on this store.</summary>
+    internal TurnBudget Turns { get; }
+
     internal KvState State => _state;
 
     internal KvHistory History => _state.History;
@@ -124,6 +128,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>The writes whose callers are inside this node and want views.</summary>
     internal Dictionary<(ClientId, RequestId), KvViews> Awaited { get; } = [];
 
+    /// <summary>The readers that refer to the state. A slow watcher must not keep a replaced one in memory.</summary>
+    internal HashSet<KvEventReader> PausedEventReaders { get; } = [];
+
     bool IAppliesInSlices<KvResult>.IsApplying => _applying is not null;
 
     /// <inheritdoc/>
@@ -138,8 +145,13 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     bool IAppliesInSlices<KvResult>.TryApply(LogIndex index, ReadOnlyMemory<byte> command, out KvResult result)
     {
+        using var slice = Turns.Applying.BeginSlice();
+        result = default;
         if (_applying is null)
         {
+            if (!_state.TryFinishTidying())
+                return false;
+            _state.Work.Visit();
             _applying = KvCommandCodec.Decode(command);
             _unseen = _state.History.End;
             _result = _dispatch.Begin(index, _applying);
@@ -203,32 +215,46 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public KvResult Query(ReadOnlyMemory<byte> query) => Query(KvCommandCodec.Decode(query).Request);
 
     /// <summary>Answers a read-only request from the current state.</summary>
-    public KvResult Query(KvRequest request)
+    public KvResult Query(KvRequest request) => Query(request, mayPause: false);
+
+    /// <summary>Answers a read-only request, if it fits into the present slice.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="paused">
+    /// The rest of a longer read. Resume it while no command is applied in part, and release its slices at the end.
+    /// </param>
+    internal KvResult BeginQuery(KvRequest request, out KvExecution? paused)
     {
+        // Without history, the next command would destroy what the read needs.
+        var result = Query(request, mayPause: HasHistory);
+        paused = _reads.IsPaused ? _reads : null;
+        if (paused is null)
+            return result;
+        paused.Slices.Freeze(withPast: request is { Range.Revision: > 0 } or { Transaction.ReadsPast: true });
+        _reads = new KvExecution(_state);
+        return default;
+    }
+
+    private KvResult Query(KvRequest request, bool mayPause)
+    {
+        _reads.Slices.MayPause = mayPause;
         var limits = request.IsOfEtcd ? _etcdLimits : _options.Limits;
         return limits.Check.Of(request) is { } problem ? problem.ToResult()
             : request.IsReadOnly ? _reads.Run(request, limits, views: request.Views)
             : KvResult.Rejected($"{request.Operation} is not a read");
     }
 
-    /// <summary>
-    /// Reads the changes in a range from a revision on. It looks at a limited number of changes, so the result may have
-    /// none although there are some later.
-    /// </summary>
+    /// <summary>Reads a page of the changes in a range from a revision on, for a caller without a loop.</summary>
     /// <returns>The changes, or why they cannot be read.</returns>
-    internal KvResult ReadEvents(KvScan range, long revision, long? seen = null, long mostBytes = int.MaxValue)
+    internal KvResult ReadEvents(KvScan range, long revision, KvPrevious previous = KvPrevious.BeforeChange)
     {
-        if (!HasHistory)
-            return KvResult.Refused(KvStatus.Busy, KvReason.NoHistory);
-        if (revision < OldestRevision)
-            return KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)revision, (ulong)OldestRevision);
-        var pageBytes = _options.Limits.MaxScanBytes;
-        var mostOfRevision = seen is null ? _options.Memory?.ShareOf(MemoryUse.Events) ?? long.MaxValue : pageBytes;
-        var events = new KvScanner(_state).ReadEvents(
-            range, revision, Math.Min(mostBytes, pageBytes), mostOfRevision, seen);
-        return events is null
-            ? KvResult.Rejected($"the changes of one revision need more than {mostOfRevision} bytes of memory")
-            : KvResult.Applied(Revision) with { Events = events };
+        using var reader = new KvEventReader(this, range, revision, previous);
+        if (reader.Refusal is { } refusal)
+            return refusal;
+        var changes = new List<KvEvent>();
+        do
+            reader.Read(changes, _options.Limits.MaxScanBytes);
+        while (reader.IsWithinRevision);
+        return KvResult.Applied(Revision) with { Events = new KvEvents(changes, reader.Next - 1) };
     }
 
     /// <summary>The current value of a key; <see langword="null"/> if it is absent.</summary>
@@ -276,7 +302,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>Frees a slice of the compacted history. No command may be in progress.</summary>
     internal void DropCompacted()
     {
-        _state.DropCompacted(Sizes.DeletedPerTurn);
+        using var slice = Turns.Applying.BeginSlice();
+        _state.DropCompacted(long.MaxValue);
         MeasureHistory();
     }
 
@@ -292,6 +319,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private void Replace(KvState state)
     {
         _restore = null;
+        foreach (var reader in PausedEventReaders.ToArray())
+            reader.Dispose();
         _state.Close();
         Enter(state);
         _oldest = default;
@@ -303,6 +332,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private void Enter(KvState state)
     {
         _state = state;
+        state.Work.Budget = Turns;
         _dispatch = new KvDispatch(this);
         _reads = new KvExecution(state);
         _applying = null;

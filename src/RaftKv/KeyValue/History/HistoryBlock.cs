@@ -4,37 +4,43 @@ namespace RaftKv.KeyValue;
 /// Some records of a <see cref="KvHistory"/>, one after the other. Records never change. The bytes of a full block can
 /// move to the disk.
 /// </summary>
-/// <param name="recordsBefore">The number of records in earlier blocks.</param>
-/// <param name="bytesBefore">The bytes of the records in earlier blocks.</param>
-/// <param name="capacity">The length of the block.</param>
-/// <param name="expectedRecords">How many records fit before the index of the block must grow.</param>
-internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int capacity, int expectedRecords = 0)
+internal sealed class HistoryBlock
 {
-    /// <summary>The memory of a record that stays when its bytes move: links, offset, and room to grow.</summary>
-    public const int IndexBytes = 44;
+    /// <summary>The memory of a record that stays when its bytes move: its links and its offset.</summary>
+    public const int IndexBytes = 36;
 
     /// <summary>The memory of a block without its records.</summary>
-    public const int ObjectBytes = 400;
+    private const int ObjectBytes = 232;
 
     private const int FewRecords = 4;
 
-    private byte[] _bytes = new byte[capacity];
+    private byte[] _bytes = [];
 
     // Has the records instead if they may move to the disk.
     private MovableBytes? _movable;
+    private ColdValues? _coldValues;
 
     // One more than records: the end of the last one.
-    private int[] _offsets = new int[expectedRecords + FewRecords];
-    private HistoryLinks[] _links = new HistoryLinks[expectedRecords + FewRecords];
+    private int[] _offsets = new int[FewRecords];
+    private HistoryLinks[] _links = new HistoryLinks[FewRecords];
 
     public int Capacity => _bytes.Length;
 
-    public long RecordsBefore => recordsBefore;
+    /// <summary>The number of records in earlier blocks.</summary>
+    public long RecordsBefore { get; private init; }
 
-    public long BytesBefore => bytesBefore;
+    /// <summary>The bytes of the records in earlier blocks.</summary>
+    public long BytesBefore { get; private init; }
+
+    /// <summary>The <see cref="ResidentBytes"/> of earlier blocks.</summary>
+    public long ResidentBefore { get; private init; }
+
+    /// <summary>The memory that cannot move to the disk.</summary>
+    public long ResidentBytes =>
+        ObjectBytes + ((long)IndexBytes * _links.Length) + _bytes.Length + (_coldValues?.ResidentBytes ?? 0);
 
     /// <summary>The number of records.</summary>
-    public int Count { get; set; }
+    public int Count { get; private set; }
 
     /// <summary>The revision of the first record.</summary>
     public long FirstRevision { get; set; }
@@ -51,12 +57,16 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
         {
             var bytes = block.Peek();
             for (; place < count; place++)
-                yield return (block.Record(place, bytes), block.Links(place).Previous);
+                yield return (block.WholeRecord(place, bytes), block.Links(place).Previous);
             place = 0;
         }
     }
 
-    public int OffsetOf(int place) => _offsets[place];
+    /// <summary>The bytes of all records before one, in this block and earlier ones.</summary>
+    public long BytesUpTo(int place) => BytesBefore + _offsets[place] + (_coldValues?.BytesBefore(place) ?? 0);
+
+    /// <summary>The old value that belongs behind a record; <see langword="null"/> if the record is whole.</summary>
+    public MovableBytes? ColdValue(int place) => _coldValues?.Find(place);
 
     public ReadOnlyMemory<byte> Record(int place) => Record(place, _movable?.Read() ?? _bytes);
 
@@ -70,11 +80,25 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
     public ref HistoryLinks Links(int place) => ref _links[place];
 
     /// <summary>Lets the records move to the disk, because no more are added.</summary>
-    public void Close(ScratchSpace? space)
+    /// <returns>The next block. It takes over the index with its spare room, and this one keeps a copy.</returns>
+    public HistoryBlock Close(ScratchSpace? space)
     {
         // A block that a large record has ended early may be almost empty.
+        if (Used < Capacity / 2)
+            _bytes = _bytes[..Used];
         if (space is not null && Capacity >= space.Memory.SmallestBytes)
             (_movable, _bytes) = (new MovableBytes(space, _bytes, Used), []);
+        var (offsets, links) = (_offsets, _links);
+        _offsets = offsets[..(Count + 1)];
+        _links = links[..(Count + 1)];
+        return new HistoryBlock
+        {
+            RecordsBefore = RecordsBefore + Count,
+            BytesBefore = BytesUpTo(Count),
+            ResidentBefore = ResidentBefore + ResidentBytes,
+            _offsets = offsets,
+            _links = links,
+        };
     }
 
     /// <summary>Lets records be added again.</summary>
@@ -85,7 +109,24 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
     }
 
     /// <summary>Frees the records' place on the disk.</summary>
-    public void Drop() => _movable?.Drop();
+    public void Drop()
+    {
+        _movable?.Drop();
+        _coldValues?.DropFrom(0);
+    }
+
+    /// <summary>Removes the records from one on.</summary>
+    public void Truncate(int count)
+    {
+        Count = count;
+        _coldValues?.DropFrom(count);
+    }
+
+    /// <summary>Gives an empty block its room.</summary>
+    public void Allocate(int capacity) => _bytes = new byte[capacity];
+
+    /// <summary>Keeps the old value of the last record outside the block.</summary>
+    public void AddColdValue(MovableBytes value) => (_coldValues ??= new()).Add(Count - 1, value);
 
     /// <summary>Adds the record that has been written to <see cref="Free"/>.</summary>
     public void Add(int bytes, in HistoryLinks links)
@@ -100,6 +141,14 @@ internal sealed class HistoryBlock(long recordsBefore, long bytesBefore, int cap
         _offsets[Count + 1] = _offsets[Count] + bytes;
         Count++;
     }
+
+    private ReadOnlyMemory<byte> WholeRecord(int place, byte[] bytes)
+    {
+        var record = Record(place, bytes);
+        if (ColdValue(place) is not { } value)
+            return record;
+        return (byte[])[.. record.Span, .. value.Peek().AsSpan(0, value.Length)];
+    }
 }
 
 /// <summary>
@@ -111,7 +160,7 @@ internal struct HistoryLinks
     public long Previous;
     public long Next;
 
-    /// <summary>An earlier record, see <see cref="KvHistory.FirstAfter"/>.</summary>
+    /// <summary>An earlier record, see <see cref="KvHistory.FirstFrom"/>.</summary>
     public long Jump;
 
     /// <summary>The number of earlier records of the key, as far as they were kept.</summary>

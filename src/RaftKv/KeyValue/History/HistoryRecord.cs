@@ -32,10 +32,9 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
     public ReadOnlySpan<byte> KeyBytes => Bytes.Span[Key];
 
     /// <summary>The room that <see cref="Write"/> needs.</summary>
-    public static int MostBytes(byte form, KvKey key, KvEntry? old) =>
-        (8 * SpanWriter.MaxVarintBytes) + 2 + key.Length + (form == Whole ? old!.Length : 0);
+    public static int MostBytes(KvKey key) => (8 * SpanWriter.MaxVarintBytes) + 2 + key.Length;
 
-    /// <summary>Writes a record with the old state of its key.</summary>
+    /// <summary>Writes a record up to the old value, which must follow in the form <see cref="Whole"/>.</summary>
     /// <returns>Its length.</returns>
     public static int Write(Span<byte> destination, byte form, bool isDelete, long revision, KvKey key, KvEntry? old)
     {
@@ -50,14 +49,11 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
         writer.Varint((ulong)old.ModRevision);
         writer.Varint((ulong)old.Version);
         writer.Varint((ulong)old.Lease);
-        if (form == Whole)
-            writer.Bytes(old.LiveValue.Span);
-        else
-            writer.Varint((ulong)old.Length);
+        writer.Varint((ulong)old.Length);
         return writer.Written;
     }
 
-    /// <summary>Reads the state before the change. It has a value only in the form <see cref="Whole"/>.</summary>
+    /// <summary>Reads the state before the change. Its value is empty unless the record contains it.</summary>
     public (KvItem State, int ValueLength) ReadOldState(KvKey key)
     {
         var bytes = Bytes[HeadBytes..];
@@ -69,10 +65,8 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
             Version = (long)reader.Varint("version"),
             Lease = (long)reader.Varint("lease"),
         };
-        if (Form != Whole)
-            return (state, (int)reader.Varint("length"));
-        var value = bytes[reader.Bytes("value")];
-        return (state with { Value = value }, value.Length);
+        var length = (int)reader.Varint("length");
+        return (state with { Value = bytes[reader.Offset..] }, length);
     }
 
     /// <summary>Reads the head.</summary>

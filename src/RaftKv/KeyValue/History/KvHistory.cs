@@ -19,11 +19,11 @@ namespace RaftKv.KeyValue;
 /// value takes a limited number of steps.
 /// </para>
 /// </remarks>
-internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
+internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work)
 {
     private const int PlaceBits = 16;
 
-    private readonly List<HistoryBlock> _blocks = [new HistoryBlock(0, 0, 0)];
+    private readonly List<HistoryBlock> _blocks = [new HistoryBlock()];
 
     // The number of the first block. 0 is no record.
     private long _firstBlock = 1;
@@ -42,6 +42,9 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <summary>The number after the last record.</summary>
     public long End => ((_firstBlock + _blocks.Count - 1) << PlaceBits) + Last.Count;
 
+    /// <summary>The last record. There must be one. Only the last block can be empty.</summary>
+    public long Newest => Last.Count > 0 ? End - 1 : End - (1L << PlaceBits) + _blocks[^2].Count - 1;
+
     /// <summary>The number of records since the beginning, without those that were taken back.</summary>
     public long Total => Last.RecordsBefore + Last.Count;
 
@@ -52,8 +55,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long Bytes => BytesFrom(Start);
 
     /// <summary>The memory that cannot move to the disk, also of records that are compacted but not dropped.</summary>
-    public long ResidentBytes => (HistoryBlock.IndexBytes * CountFrom(_first))
-        + ((long)HistoryBlock.ObjectBytes * _blocks.Count) + (space is null ? BytesFrom(_first) : Last.Capacity);
+    public long ResidentBytes => Last.ResidentBefore + Last.ResidentBytes - _blocks[0].ResidentBefore;
 
     /// <summary>Whether <see cref="Drop"/> has work.</summary>
     public bool CanDrop => _first < Math.Min(Start, Kept);
@@ -64,8 +66,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long CountFrom(long number) => Total - BlockOf(number).RecordsBefore - PlaceOf(number);
 
     /// <summary>The bytes of the records from one on.</summary>
-    public long BytesFrom(long number) =>
-        Last.BytesBefore + Last.Used - BlockOf(number).BytesBefore - BlockOf(number).OffsetOf(PlaceOf(number));
+    public long BytesFrom(long number) => Last.BytesUpTo(Last.Count) - BlockOf(number).BytesUpTo(PlaceOf(number));
 
     /// <summary>Adds a change.</summary>
     /// <param name="revision">The revision that the change makes.</param>
@@ -73,16 +74,23 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <param name="entry">The key's entry before the change; <see langword="null"/> if it is absent.</param>
     /// <param name="previous">The last record of the key; 0 if there is none.</param>
     /// <param name="change">The kind of change.</param>
+    /// <param name="coldValue">The value of a deleted entry, which the history takes over without reading it.</param>
     /// <returns>The number of the record.</returns>
-    public long Add(long revision, KvKey key, KvEntry? entry, long previous, KvChange change)
+    public long Add(
+        long revision, KvKey key, KvEntry? entry, long previous, KvChange change, MovableBytes? coldValue = null)
     {
         var form = entry is null ? HistoryRecord.Absent
             : change != KvChange.Extend ? HistoryRecord.Whole
             : FormOfExtension(previous < Start ? 0 : previous);
         var isDelete = change == KvChange.Delete;
-        var block = RoomFor(HistoryRecord.MostBytes(form, key, entry), revision);
-        var bytes = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);
-        return Link(block, bytes, previous, revision, form, isDelete);
+        var value = form == HistoryRecord.Whole && coldValue is null ? entry!.LiveValue.Span : [];
+        var block = RoomFor(HistoryRecord.MostBytes(key) + value.Length, revision);
+        var head = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);
+        value.CopyTo(block.Free[head..]);
+        var number = Link(block, head + value.Length, previous, revision, form, isDelete);
+        if (coldValue is not null)
+            block.AddColdValue(coldValue);
+        return number;
     }
 
     /// <summary>Adds a record from a snapshot.</summary>
@@ -100,6 +108,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     /// <summary>Reads a record's head.</summary>
     public HistoryRecord Read(long number)
     {
+        work.Visit();
         var bytes = BlockOf(number).Record(PlaceOf(number));
         var reader = new SpanReader(bytes.Span, "history");
         return HistoryRecord.Read(ref reader) with { Bytes = bytes };
@@ -116,7 +125,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
             return null;
         var (state, length) = record.ReadOldState(key);
         if (record.Form == HistoryRecord.Whole)
-            return state with { Value = Detach(state.Value) };
+            return state with { Value = ValueOf(number, state.Value, length) };
         // The old value is the beginning of every later one, up to the next record with a whole value.
         var next = number;
         do
@@ -127,7 +136,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         }
         while (LinksOf(next).Form != HistoryRecord.Whole);
         var (later, _) = Read(next).ReadOldState(key);
-        return state with { Value = Detach(later.Value[..length]) };
+        return state with { Value = ValueOf(next, later.Value, length) };
     }
 
     /// <summary>
@@ -137,7 +146,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long BeginBlock()
     {
         if (Last.Count > 0)
-            Append(new HistoryBlock(Total, Last.BytesBefore + Last.Used, 0));
+            _blocks.Add(Last.Close(space));
         return End;
     }
 
@@ -151,21 +160,21 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long NextOfKey(long number) => LinksOf(number).Next;
 
     /// <summary>
-    /// The first change of a key after a revision; 0 if there is none. It takes O(log n) steps, because each record has
+    /// The first change of a key from a record on; 0 if there is none. It takes O(log n) steps, because each record has
     /// a link that jumps over many earlier ones (Myers 1983).
     /// </summary>
     /// <param name="last">The last record of the key.</param>
-    /// <param name="revision">The revision.</param>
-    public long FirstAfter(long last, long revision)
+    /// <param name="position">The record. The history must keep it.</param>
+    public long FirstFrom(long last, long position)
     {
-        if (!IsAfter(last, revision))
+        if (last < position)
             return 0;
         while (true)
         {
             ref var links = ref LinksOf(last);
-            if (IsAfter(links.Jump, revision))
+            if (links.Jump >= position)
                 last = links.Jump;
-            else if (IsAfter(links.Previous, revision))
+            else if (links.Previous >= position)
                 last = links.Previous;
             else
                 return last;
@@ -186,37 +195,27 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
                 end = middle;
         }
 
-        return Existing(Math.Max(Start, ((_firstBlock + low) << PlaceBits) + first));
+        return Existing(Math.Max(_first, ((_firstBlock + low) << PlaceBits) + first));
     }
 
     /// <summary>The oldest revision of which only this many bytes of history follow, to compact to.</summary>
     public long RevisionWithin(long bytes)
     {
-        var position = Last.BytesBefore + Last.Used - bytes;
+        var position = Last.BytesUpTo(Last.Count) - bytes;
         var low = LastBlockWhere(block => block.BytesBefore <= position);
         var place = 0;
-        while (place < _blocks[low].Count && _blocks[low].BytesBefore + _blocks[low].OffsetOf(place) < position)
+        while (place < _blocks[low].Count && _blocks[low].BytesUpTo(place) < position)
             place++;
         var number = Existing(((_firstBlock + low) << PlaceBits) + place);
-        if (number == End)
-        {
-            // The last record alone is longer. Only the last block can be empty.
-            var last = Last.Count > 0 ? _blocks.Count - 1 : _blocks.Count - 2;
-            number = ((_firstBlock + last) << PlaceBits) + _blocks[last].Count - 1;
-        }
-
-        return RevisionOf(Math.Max(Start, number));
+        // The last record alone may be longer.
+        return RevisionOf(Math.Max(Start, number == End ? Newest : number));
     }
 
     /// <summary>The record after another, or <see cref="End"/>.</summary>
     public long After(long number) => Existing(number + 1);
 
-    /// <summary>The number of records from one on to the end of its block.</summary>
-    public int LeftInBlock(long number) => BlockOf(number).Count - PlaceOf(number);
-
     /// <summary>Removes the last record.</summary>
-    /// <returns>The record, which stays valid until the next one is added.</returns>
-    public long TakeBack()
+    public void TakeBack()
     {
         // Only the last block can be empty.
         if (Last.Count == 0)
@@ -229,8 +228,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         ref var links = ref LinksOf(number);
         if (links.Previous != 0)
             LinksOf(links.Previous).Next = 0;
-        Last.Count--;
-        return number;
+        Last.Truncate(Last.Count - 1);
     }
 
     /// <summary>
@@ -239,14 +237,14 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
     public long PreviousOfKey(long number) => LinksOf(number).Previous;
 
     /// <summary>Ends the part before a revision. <see cref="Drop"/> then frees its memory.</summary>
-    public void Compact(long revision) => Start = FirstOf(revision);
+    public void Compact(long revision) => Start = Existing(Math.Max(Start, FirstOf(revision)));
 
     /// <summary>Forgets everything. No entry may have a record.</summary>
     public void Clear()
     {
         while (_blocks.Count > 1)
             DropBlock();
-        Last.Count = 0;
+        Last.Truncate(0);
         _first = Start = End;
     }
 
@@ -275,9 +273,15 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
 
     private static int PlaceOf(long number) => (int)(number & ((1 << PlaceBits) - 1));
 
-    /// <summary>Copies a short value. Otherwise its reader would keep a whole block from the disk in memory.</summary>
-    private ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> value) =>
-        space is not null && value.Length < sizes.HistoryBlockBytes / 2 ? value.ToArray() : value;
+    /// <summary>The beginning of a record's old value, which is in the block or beside it.</summary>
+    private ReadOnlyMemory<byte> ValueOf(long number, ReadOnlyMemory<byte> inBlock, int length)
+    {
+        if (BlockOf(number).ColdValue(PlaceOf(number)) is { } cold)
+            return cold.Read().AsMemory(0, length);
+        // Copy a short value. Otherwise its reader would keep a whole block from the disk in memory.
+        var value = inBlock[..length];
+        return space is not null && length < sizes.HistoryBlockBytes / 2 ? value.ToArray() : value;
+    }
 
     private byte FormOfExtension(long previous)
     {
@@ -285,10 +289,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         return before > sizes.AppendsInRow ? HistoryRecord.Whole : (byte)(before + 1);
     }
 
-    /// <summary>The index of the last block that meets a condition, or else of the block of the start.</summary>
+    /// <summary>The index of the last block that meets a condition, or else 0.</summary>
     private int LastBlockWhere(Func<HistoryBlock, bool> holds)
     {
-        var low = (int)((Start >> PlaceBits) - _firstBlock);
+        var low = 0;
         var high = _blocks.Count - 1;
         while (low < high)
         {
@@ -302,17 +306,22 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
         return low;
     }
 
-    private bool IsAfter(long number, long revision) => number >= Start && RevisionOf(number) > revision;
-
-    private long RevisionOf(long number) => BlockOf(number).FirstRevision + LinksOf(number).Revision;
+    /// <summary>The revision that a change made.</summary>
+    public long RevisionOf(long number) => BlockOf(number).FirstRevision + LinksOf(number).Revision;
 
     /// <summary>The first record at or after a number, or <see cref="End"/>.</summary>
     public long Existing(long number) =>
-        PlaceOf(number) == BlockOf(number).Count && number < End ? ((number >> PlaceBits) + 1) << PlaceBits : number;
+        number < _first ? Existing(_first)
+        : PlaceOf(number) == BlockOf(number).Count && number < End ? ((number >> PlaceBits) + 1) << PlaceBits
+        : number;
 
     private HistoryBlock BlockOf(long number) => _blocks[(int)((number >> PlaceBits) - _firstBlock)];
 
-    private ref HistoryLinks LinksOf(long number) => ref BlockOf(number).Links(PlaceOf(number));
+    private ref HistoryLinks LinksOf(long number)
+    {
+        work.Visit();
+        return ref BlockOf(number).Links(PlaceOf(number));
+    }
 
     private HistoryBlock RoomFor(int bytes, long revision)
     {
@@ -320,19 +329,9 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
             && (Last.Count == 0 || revision - Last.FirstRevision <= ushort.MaxValue))
             return Last;
         var capacity = Math.Min(Math.Max(2 * Last.Capacity, 256), sizes.HistoryBlockBytes);
-        var expected = Last.Count + (Last.Count / 8);
-        var next = new HistoryBlock(Total, Last.BytesBefore + Last.Used, Math.Max(capacity, bytes), expected);
-        if (Last.Count > 0)
-            Append(next);
-        else
-            _blocks[^1] = next;
-        return next;
-    }
-
-    private void Append(HistoryBlock block)
-    {
-        Last.Close(space);
-        _blocks.Add(block);
+        BeginBlock();
+        Last.Allocate(Math.Max(capacity, bytes));
+        return Last;
     }
 
     private void DropBlock()
@@ -362,11 +361,13 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space)
             ref var last = ref LinksOf(previous);
             last.Next = number;
             links.Depth = last.Depth + 1;
-            if (last.Jump >= Start && LinksOf(last.Jump) is var far && far.Jump >= Start
+            if (last.Jump >= _first && LinksOf(last.Jump) is var far && far.Jump >= _first
                 && last.Depth - far.Depth == far.Depth - LinksOf(far.Jump).Depth)
                 links.Jump = far.Jump;
         }
 
+        work.Visit();
+        work.Copy(bytes);
         block.Add(bytes, links);
         return number;
     }

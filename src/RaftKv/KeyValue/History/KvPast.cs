@@ -1,46 +1,73 @@
 namespace RaftKv.KeyValue;
 
-/// <summary>Reads single keys as they were, from their present entries and the history.</summary>
+/// <summary>
+/// Finds single keys as they were. A <i>position</i> is the number of a record, and stands for the time before that
+/// change. The history must keep the records from there on.
+/// </summary>
 internal readonly struct KvPast(KvState state)
 {
-    private KvHistory History => state.History;
+    /// <summary>The present version of an entry; <see langword="null"/> is an absent key.</summary>
+    public KvVersion Present(KvEntry? entry) => entry is null ? default : new(state, entry, isDeleted: false, 0);
 
-    /// <summary>A key at an earlier revision; <see langword="null"/> if it was absent.</summary>
-    /// <param name="entry">Its entry in <see cref="Store"/> or <see cref="Deleted"/>.</param>
-    /// <param name="isDeleted">Whether the key is absent now.</param>
-    /// <param name="revision">The revision.</param>
-    public KvItem? ItemAt(KvEntry entry, bool isDeleted, long revision)
+    /// <summary>A key at a position.</summary>
+    public KvVersion Find(KvKey key, long position)
     {
-        var change = History.FirstAfter(entry.LastRecord, revision);
-        return change != 0 ? Before(change, entry.Key, isDeleted ? null : entry)
-            : isDeleted ? null
-            : state.ItemOf(entry);
+        if (state.Store.Find(key) is { } present)
+            return At(present, isDeleted: false, position);
+        return position < state.History.End && state.Deleted.Find(key) is { } deleted
+            ? At(deleted, isDeleted: true, position)
+            : default;
     }
 
-    /// <summary>Like <see cref="ItemAt"/>, for the time before a record. The history must keep that record.</summary>
-    public KvItem? ItemBefore(KvEntry entry, bool isDeleted, long position)
-    {
-        long change = 0;
-        for (var number = entry.LastRecord; number >= position; number = History.PreviousOfKey(number))
-            change = number;
-        return change != 0 ? Before(change, entry.Key, isDeleted ? null : entry)
-            : isDeleted ? null
-            : state.ItemOf(entry);
-    }
+    /// <summary>A present or deleted entry at a position.</summary>
+    public KvVersion At(KvEntry entry, bool isDeleted, long position) =>
+        new(state, entry, isDeleted, state.History.FirstFrom(entry.LastRecord, position));
 
     /// <summary>Describes a change in the history.</summary>
-    public KvEvent EventOf(long number)
+    public KvEvent EventOf(long number, KvPrevious previous = KvPrevious.BeforeChange)
     {
-        var record = History.Read(number);
+        var history = state.History;
+        var record = history.Read(number);
         var key = new KvKey(record.KeyBytes);
-        var entry = state.Store.Find(key);
-        var before = Before(number, key, entry);
-        if (record.IsDelete)
-            return new KvEvent(new KvItem(key, default) { ModRevision = record.Revision }, before);
-        var next = History.NextOfKey(number);
-        return new KvEvent(next == 0 ? state.ItemOf(entry!) : Before(next, key, entry)!.Value, before);
+        var deletion = new KvItem(key, default) { ModRevision = record.Revision };
+        if (record.IsDelete && previous == KvPrevious.None)
+            return new KvEvent(deletion, null);
+        var present = state.Store.Find(key);
+        var entry = present ?? state.Deleted.Find(key)!;
+        var isDeleted = present is null;
+        var before = previous switch
+        {
+            KvPrevious.None => default,
+            KvPrevious.BeforeChange => new KvVersion(state, entry, isDeleted, number),
+            _ => new KvVersion(state, entry, isDeleted, FirstInRevision(number)),
+        };
+        var after = new KvVersion(state, entry, isDeleted, history.NextOfKey(number));
+        return new KvEvent(record.IsDelete ? deletion : after.Read(), before.Exists ? before.Read() : null);
     }
 
-    private KvItem? Before(long number, KvKey key, KvEntry? entry) =>
-        History.Before(number, key, entry) is { } item ? state.Complete(item) : null;
+    /// <summary>The first change of the same key in a change's revision, but none before the key's creation.</summary>
+    private long FirstInRevision(long number)
+    {
+        var history = state.History;
+        while (!history.IsCreation(number))
+        {
+            var earlier = history.PreviousOfKey(number);
+            if (earlier < history.Start || history.RevisionOf(earlier) < history.RevisionOf(number))
+                break;
+            number = earlier;
+        }
+
+        return number;
+    }
+}
+
+/// <summary>Which earlier version of its key an event has.</summary>
+internal enum KvPrevious
+{
+    None,
+
+    BeforeChange,
+
+    /// <summary>A transaction can change a key twice. etcd shows the version from before the transaction.</summary>
+    BeforeRevision,
 }

@@ -12,21 +12,23 @@ internal sealed class KvRevisionReader : IDisposable
 {
     private const int IndexEntryBytes = 16;
 
+    /// <summary>The work of finding the place of a key among the others.</summary>
+    private const int SortWork = 2;
+
     private readonly KvState _state;
     private readonly long _first;
     private readonly long _records;
 
     // Each step sorts its own keys, so that none takes long.
     private readonly List<(long Revision, KvKey Key)[]> _runs = [];
-    private KvKey? _unindexed = KvKey.Empty;
 
     /// <param name="state">The state. It must have history.</param>
     public KvRevisionReader(KvState state)
     {
         (_state, _first, _records) = (state, state.History.Existing(state.History.Start), state.History.Count);
         (Revision, OldestRevision) = (state.Revision, state.OldestRevision);
-        Leases = [.. state.Leases.All.Select(lease => (lease.Id, lease.TtlMs))];
-        MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + Leases.Count);
+        Leases = state.Leases.All.Select(lease => (lease.Id, lease.TtlMs));
+        MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + state.Leases.Count);
         state.Pin(_first);
     }
 
@@ -37,7 +39,7 @@ internal sealed class KvRevisionReader : IDisposable
     public long OldestRevision { get; }
 
     /// <summary>The leases, in the order of their ids.</summary>
-    public IReadOnlyList<(long Id, long TtlMs)> Leases { get; }
+    public IEnumerable<(long Id, long TtlMs)> Leases { get; }
 
     /// <summary>The approximate memory of the reader with its complete index.</summary>
     public long MemoryBytes { get; }
@@ -45,12 +47,25 @@ internal sealed class KvRevisionReader : IDisposable
     /// <summary>Whether a snapshot has replaced the state, so that nothing more can be read.</summary>
     public bool IsClosed => _state.IsClosed;
 
-    /// <summary>Builds the index, a few keys in each step.</summary>
-    /// <returns>For each step, its work in the unit of <see cref="WorkOf"/>.</returns>
-    public IEnumerable<int> Index(int workPerStep)
+    /// <summary>Counts the work on the store.</summary>
+    public WorkMeter Work => _state.Work;
+
+    /// <summary>Builds the index, a slice in each step.</summary>
+    /// <returns>The number of keys in each step.</returns>
+    public IEnumerable<int> Index()
     {
-        while (_unindexed is not null)
-            yield return IndexRun(workPerStep);
+        var keys = new RangeCursor(_state, new KvScan(), _first);
+        var run = new List<(long Revision, KvKey Key)>();
+        while (keys.MoveNext())
+        {
+            Work.Visit(SortWork);
+            if (keys.Version is { Exists: true } version)
+                run.Add((version.Metadata.ModRevision, version.Key));
+            if (Work.IsSliceOver)
+                yield return EndRun(run);
+        }
+
+        yield return EndRun(run);
     }
 
     /// <summary>Reads all versions of all keys. A deletion has version 0. The index must be complete.</summary>
@@ -63,48 +78,27 @@ internal sealed class KvRevisionReader : IDisposable
             var run = _runs[lowest.Run];
             if (place + 1 < run.Length)
                 next.Enqueue(place + 1, (run[place + 1].Revision, lowest.Run));
-            var present = _state.Store.Find(run[place].Key);
-            var entry = present ?? _state.Deleted.Find(run[place].Key)!;
-            yield return _state.Past.ItemBefore(entry, present is null, _first)!.Value;
+            Work.Visit(SortWork);
+            yield return _state.Past.Find(run[place].Key, _first).Read();
         }
 
         for (long read = 0, number = _first; read < _records; read++)
         {
             number = read == 0 ? number : _state.History.After(number);
-            yield return _state.Past.EventOf(number).Item;
+            yield return _state.Past.EventOf(number, KvPrevious.None).Item;
         }
     }
-
-    /// <summary>The work for one value, in keys: a KiB counts as one more key.</summary>
-    public static int WorkOf(int bytes) => 1 + (bytes / 1024);
 
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose() => _state.Unpin(_first);
 
-    private int IndexRun(int mostWork)
+    private int EndRun(List<(long Revision, KvKey Key)> run)
     {
-        var (run, work, from) = (new List<(long Revision, KvKey Key)>(), 0, _unindexed!);
-        _unindexed = null;
-        foreach (var (entry, isDeleted) in new KvScanner(_state).AllInKeyOrder(from))
-        {
-            if (work >= mostWork)
-            {
-                _unindexed = entry.Key;
-                break;
-            }
-
-            // An unchanged key does not need its value, which may be on the disk.
-            var item = !isDeleted && entry.LastRecord < _first
-                ? _state.MetadataOf(entry)
-                : _state.Past.ItemBefore(entry, isDeleted, _first);
-            work += WorkOf(item?.Value.Length ?? 0);
-            if (item is { ModRevision: var revision })
-                run.Add((revision, entry.Key));
-        }
-
+        var count = run.Count;
         run.Sort();
-        if (run.Count > 0)
+        if (count > 0)
             _runs.Add([.. run]);
-        return work;
+        run.Clear();
+        return count;
     }
 }

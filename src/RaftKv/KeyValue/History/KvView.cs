@@ -8,51 +8,43 @@ internal sealed class KvView : IDisposable
 {
     private readonly KvState _state;
     private readonly long _position;
-    private KvScan? _unread;
+    private RangeCursor? _keys;
 
     /// <param name="state">The state. It must have history.</param>
-    /// <param name="range">The range, at its revision or as it is now. Its limit has no effect.</param>
-    public KvView(KvState state, KvScan range)
+    /// <param name="range">The range. Its revision and its limit have no effect.</param>
+    /// <param name="position">The place of the history, see <see cref="KvPast"/>.</param>
+    public KvView(KvState state, KvScan range, long position)
     {
-        _position = range.Revision == 0 ? state.History.End : state.History.FirstOf(range.Revision + 1);
-        (_state, _unread) = (state, range);
-        state.Pin(_position);
+        _state = state;
+        _position = position;
+        _keys = new RangeCursor(state, range, position);
+        state.Pin(position);
     }
 
-    /// <summary>Reads the next page, which may be empty. Its count is the number of keys that were looked at.</summary>
+    /// <summary>Reads the next keys, as far as the slice goes. There may be none yet.</summary>
     /// <returns><see langword="null"/> if a snapshot has replaced the state, or the view has ended.</returns>
-    public KvPage? Read(int mostItems, int mostBytes)
+    public List<KvItem>? Read(int mostItems, bool withValues = true)
     {
-        if (_unread is not { } range || _state.IsClosed)
+        if (_keys is null || _state.IsClosed)
             return null;
         var items = new List<KvItem>();
-        var (bytes, visited) = (0L, 0);
-        foreach (var (entry, isDeleted) in new KvScanner(_state).AllInKeyOrder(range.First))
+        while (_keys.MoveNext())
         {
-            if (!range.Reaches(entry.Key))
-                break;
-            if (items.Count == mostItems || bytes >= mostBytes || visited == _state.Sizes.VisitedRecords)
-            {
-                _unread = range with { From = entry.Key };
-                return new KvPage(items, entry.Key) { Count = visited };
-            }
-
-            visited++;
-            if (range.Hides(entry.Key) || _state.Past.ItemBefore(entry, isDeleted, _position) is not { } item)
-                continue;
-            bytes += item.Key.Length + item.Value.Length;
-            items.Add(item);
+            if (_keys.Version is { Exists: true } version)
+                items.Add(version.Read(withValues));
+            if (items.Count == mostItems || _state.Work.IsSliceOver)
+                return items;
         }
 
         Dispose();
-        return new KvPage(items, null) { Count = visited };
+        return items;
     }
 
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose()
     {
-        if (_unread is not null)
+        if (_keys is not null)
             _state.Unpin(_position);
-        _unread = null;
+        _keys = null;
     }
 }

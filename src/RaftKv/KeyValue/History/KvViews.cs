@@ -10,7 +10,12 @@ internal sealed class KvViews(KvStateMachine machine) : IDisposable
 {
     private List<KvView>? _views;
     private (ClientId, RequestId)? _command;
-    private bool _isDisposed;
+
+    /// <summary>Whether the caller has its result, or has given up.</summary>
+    public bool IsDisposed { get; private set; }
+
+    /// <summary>Whether the request is a read that takes several turns, and no longer waits for the cluster.</summary>
+    public bool IsLongRead { get; set; }
 
     /// <summary>
     /// The result of a write, with its views; <see langword="null"/> until this replica has applied the write, and if a
@@ -28,18 +33,18 @@ internal sealed class KvViews(KvStateMachine machine) : IDisposable
     }
 
     /// <summary>Opens a view; <see langword="null"/> if the caller has given up.</summary>
-    public KvView? Open(KvState state, KvScan range)
+    public KvView? Open(KvState state, KvScan range, long position)
     {
-        if (_isDisposed)
+        if (IsDisposed)
             return null;
-        (_views ??= []).Add(new KvView(state, range));
+        (_views ??= []).Add(new KvView(state, range, position));
         return _views[^1];
     }
 
     /// <summary>Ends all views.</summary>
     public void Dispose()
     {
-        _isDisposed = true;
+        IsDisposed = true;
         _views?.ForEach(view => view.Dispose());
         if (_command is { } command)
             machine.Awaited.Remove(command);

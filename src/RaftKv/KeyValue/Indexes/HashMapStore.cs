@@ -11,6 +11,7 @@ internal sealed class HashMapStore : IKvStore
     private const int FewBuckets = 16;
 
     private readonly EntryTable _entries;
+    private readonly WorkMeter _work;
     private readonly int _segmentBits;
     private readonly SortedEntries _sorted;
 
@@ -21,10 +22,11 @@ internal sealed class HashMapStore : IKvStore
     // The largest power of two up to _buckets, minus one.
     private int _mask;
 
-    public HashMapStore(Sizes sizes)
+    public HashMapStore(Sizes sizes, WorkMeter work)
     {
+        _work = work;
         (_entries, _segmentBits) = (new EntryTable(sizes.TablePageBits), sizes.TablePageBits);
-        _sorted = new SortedEntries(_entries, sizes.SortedRunKeys);
+        _sorted = new SortedEntries(_entries, sizes.SortedRunKeys, work);
         _buckets = Math.Min(FewBuckets, SegmentLength);
         (_segments, _mask) = ([new int[_buckets]], _buckets - 1);
     }
@@ -74,6 +76,8 @@ internal sealed class HashMapStore : IKvStore
 
     private KvEntry? Find(KvKey key, uint hash)
     {
+        // The length of a bucket differs between processes, so it must not count.
+        _work.Visit();
         for (var number = Bucket(IndexOf(hash)); number != 0; number = _entries.Next(number))
         {
             var entry = _entries[number];

@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 /// Entries in a skip list (Pugh 1990) with fan-out 4. The heights of towers come from a generator with a fixed seed, so
 /// equal histories build equal lists in every process.
 /// </summary>
-internal sealed class SkipListStore : IKvStore
+internal sealed class SkipListStore(WorkMeter work) : IKvStore
 {
     private const int MaxHeight = 16;
 
@@ -83,17 +83,25 @@ internal sealed class SkipListStore : IKvStore
     public IEnumerable<KvEntry> InKeyOrder(KvKey? from = null)
     {
         for (var node = Descend(from ?? KvKey.Empty, remember: false); node is not null; node = node.Next[0])
+        {
+            work.Visit();
             yield return node.Entry!;
+        }
     }
 
     /// <summary>Finds the first node at or after a key. If requested, stores the path to it.</summary>
     private Node? Descend(KvKey key, bool remember)
     {
+        work.Visit();
         var (node, place) = (_head, 0);
         for (var level = _height - 1; level >= 0; level--)
         {
             for (; node.Next[level] is { } next && next.Entry!.Key < key; node = next)
+            {
+                work.Visit();
                 place += node.Widths[level];
+            }
+
             if (remember)
                 (_path[level], _places[level]) = (node, place);
         }

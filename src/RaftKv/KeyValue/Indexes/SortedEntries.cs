@@ -4,9 +4,12 @@ namespace RaftKv.KeyValue;
 /// The numbers of entries in key order, in runs of a limited length. An addition or removal moves the numbers of one
 /// run only, so it is fast whatever the number of entries.
 /// </summary>
-internal sealed class SortedEntries(EntryTable entries, int runLength)
+internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter work)
 {
     private readonly List<Run> _runs = [];
+
+    // The lengths of the runs. When a run comes or goes, the next count builds them again.
+    private PrefixSums? _lengths;
 
     // Changes when the position of an enumeration may have moved.
     private long _changes;
@@ -26,12 +29,14 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
         {
             // If keys arrive in order, for example from a snapshot, leave a full run behind.
             var kept = index == _runs.Count - 1 && slot == runLength ? runLength : runLength / 2;
+            _lengths = null;
             _runs.Insert(index + 1, run.SplitAt(kept, runLength));
             if (slot > kept || kept == runLength)
                 (run, slot) = (_runs[index + 1], slot - kept);
         }
 
         run.Insert(slot, number);
+        _lengths?.Add(index, 1);
     }
 
     /// <summary>The number of a key's entry; 0 if there is none.</summary>
@@ -56,9 +61,11 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
         _changes++;
         var number = run[slot];
         run.RemoveAt(slot);
+        _lengths?.Add(index, -1);
         if (run.Count == 0)
         {
             _runs.RemoveAt(index);
+            _lengths = null;
             return number;
         }
 
@@ -72,10 +79,14 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
     {
         if (_runs.Count == 0)
             return 0;
-        var (index, count) = PositionOf(key);
-        for (var i = 0; i < index; i++)
-            count += _runs[i].Count;
-        return count;
+        if (_lengths is null)
+        {
+            work.Copy((long)sizeof(int) * _runs.Count);
+            _lengths = new PrefixSums([.. _runs.Select(run => run.Count)]);
+        }
+
+        var (index, slot) = PositionOf(key);
+        return _lengths.SumBefore(index) + slot;
     }
 
     /// <summary>
@@ -96,6 +107,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
                 continue;
             }
 
+            work.Visit();
             var entry = entries[_runs[index][slot++]];
             yield return entry;
             if (changes == _changes)
@@ -114,6 +126,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
     /// </summary>
     private (int Run, int Slot) PositionOf(KvKey key)
     {
+        work.Visit();
         var (low, high) = (0, _runs.Count - 1);
         // A deletion of a range takes the first key of a run again and again, and adds it behind the last deleted one.
         if (_recent <= high && _runs[_recent].Count > 0 && entries[_runs[_recent][0]].Key == key)
@@ -122,6 +135,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
             return (high, last.Count);
         while (low < high)
         {
+            work.Visit();
             var middle = high - ((high - low) / 2);
             if (entries[_runs[middle][0]].Key <= key)
                 low = middle;
@@ -137,6 +151,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
         var (low, high) = (0, run.Count);
         while (low < high)
         {
+            work.Visit();
             var middle = (low + high) / 2;
             if (entries[run[middle]].Key < key)
                 low = middle + 1;
@@ -155,6 +170,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength)
             return;
         _runs[index].Append(_runs[index + 1], runLength);
         _runs.RemoveAt(index + 1);
+        _lengths = null;
     }
 
     private sealed class Run

@@ -11,10 +11,10 @@ internal sealed class SortedStore : IKvStore
     private readonly EntryTable _entries;
     private readonly SortedEntries _sorted;
 
-    public SortedStore(Sizes sizes)
+    public SortedStore(Sizes sizes, WorkMeter work)
     {
         _entries = new EntryTable(sizes.TablePageBits);
-        _sorted = new SortedEntries(_entries, sizes.SortedRunKeys);
+        _sorted = new SortedEntries(_entries, sizes.SortedRunKeys, work);
     }
 
     /// <inheritdoc/>

@@ -183,6 +183,15 @@ internal sealed class KvEntry
         _movable = null;
     }
 
+    /// <summary>Gives the value away if it is on the disk only, like <see cref="Drop"/>.</summary>
+    public MovableBytes? TakeColdValue()
+    {
+        if (_movable is not { IsCold: true } cold)
+            return null;
+        _movable = null;
+        return cold;
+    }
+
     /// <summary>Forgets the value and the metadata of a deleted key.</summary>
     public void Clear()
     {

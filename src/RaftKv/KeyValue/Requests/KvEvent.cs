@@ -26,8 +26,4 @@ public sealed record KvEvent(KvItem Item, KvItem? Previous)
 /// <param name="Revision">
 /// There is no other change up to this revision. To continue, ask for the changes from the next revision on.
 /// </param>
-public sealed record KvEvents(IReadOnlyList<KvEvent> Changes, long Revision)
-{
-    /// <summary>How many records of the next revision were read so far, if the read has ended within it.</summary>
-    internal long Seen { get; init; }
-}
+public sealed record KvEvents(IReadOnlyList<KvEvent> Changes, long Revision);

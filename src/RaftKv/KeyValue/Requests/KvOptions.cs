@@ -60,6 +60,9 @@ public sealed record KvOptions
     /// <summary>The account of the node; <see langword="null"/>: the memory has no limit.</summary>
     internal MemoryAccount? Memory { get; init; }
 
+    /// <summary>The budget of the node's turns; <see langword="null"/>: the store has no loop.</summary>
+    internal TurnBudget? Turns { get; init; }
+
     /// <summary>The user's class that the store hosts; <see langword="null"/>: none.</summary>
     internal IHostedClass? Class { get; init; }
 

@@ -28,6 +28,9 @@ public sealed record KvScan
     /// <summary>Whether to count the keys and return none of them.</summary>
     public bool CountOnly { get; init; }
 
+    /// <summary>Whether the reader needs no values. It is not sent, so a result may have them anyway.</summary>
+    internal bool KeysOnly { get; init; }
+
     /// <summary>Whether the range has an option that older releases do not know.</summary>
     internal bool HasOptions => Revision != 0 || CountOnly;
 

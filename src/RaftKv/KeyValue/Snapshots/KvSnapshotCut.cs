@@ -49,6 +49,8 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     public bool WriteNext(IBufferWriter<byte> writer)
     {
+        // The writer takes one step in each turn, so it does not wait for room.
+        using var slice = _state.Work.Budget.LongReads.BeginSlice();
         var isComplete = _parts.Peek()();
         if (isComplete || _block.WrittenCount >= BlockBytes)
             EndBlock(_block, writer);
@@ -69,8 +71,9 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     private bool WriteEntries()
     {
-        for (var steps = 0; steps < _state.Sizes.SnapshotStepKeys && _block.WrittenCount < BlockBytes; steps++)
+        while (_block.WrittenCount < BlockBytes && !_state.Work.IsSliceOver)
         {
+            _state.Work.Visit();
             var step = _entries.MoveNext();
             if (_changes is not null)
                 KvSnapshot.WriteChange(step, _entries.Current, _block);
@@ -96,8 +99,9 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     private bool WriteHistory()
     {
-        while (_block.WrittenCount < BlockBytes)
+        while (_block.WrittenCount < BlockBytes && !_state.Work.IsSliceOver)
         {
+            _state.Work.Visit();
             if (_history is null || !_history.MoveNext())
                 return true;
             var (record, previous) = _history.Current;

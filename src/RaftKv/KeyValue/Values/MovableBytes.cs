@@ -28,6 +28,11 @@ internal sealed class MovableBytes
         Enter(bytes);
     }
 
+    public int Length => _length;
+
+    /// <summary>Whether a reader must wait for the disk.</summary>
+    public bool IsCold => _bytes is null;
+
     /// <summary>Returns the bytes, and keeps them in memory from now on.</summary>
     public byte[] Read()
     {

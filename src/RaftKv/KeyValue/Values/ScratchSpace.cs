@@ -20,6 +20,9 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 
     public ValueMemory Memory => memory;
 
+    /// <summary>Counts the reads as work.</summary>
+    public WorkMeter? Work { get; init; }
+
     /// <summary>Whether nobody needs the data any more.</summary>
     public bool IsClosed { get; private set; }
 
@@ -38,6 +41,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     public void Read(int place, Span<byte> destination)
     {
         Reads++;
+        Work?.ReadDisk(destination.Length);
         _file!.Read((long)place << UnitBits, destination);
     }
 

@@ -23,7 +23,7 @@ internal sealed class HistoryCleaner(KvServer server)
         if (_isScheduled || !server.StateMachine.History.CanDrop)
             return;
         _isScheduled = true;
-        server.Node.Loop.Post(static cleaner => ((HistoryCleaner)cleaner!).FreeSlice(), this);
+        server.Node.Loop.Post(_ => server.Turns.Applying.WhenRoom(FreeSlice), null);
     }
 
     private void FreeSlice()

@@ -87,6 +87,8 @@ internal sealed class InternalKeyFilter(KvStateMachine store)
 
     private long CountInternalKeys(KvScan range, long revision)
     {
+        // A compaction may have overtaken a long read.
+        revision = revision == 0 ? 0 : Math.Max(revision, store.OldestRevision);
         var overlap = InternalKeys.All with { From = range.First, To = range.End, Revision = revision };
         // A page may hold fewer keys than there are. Only a store with a history can count them.
         var page = store.Query(KvRequest.Scan(overlap with { CountOnly = store.HasHistory })).Page;

@@ -7,6 +7,15 @@ namespace RaftKv.Server;
 /// <summary>Answers the requests that do not enter the log, from this server's state: reads and watches.</summary>
 internal sealed class KvReader(KvServer server, Referral referral)
 {
+    private static readonly KvReply _disconnected = new(KvStatus.Busy, "the client has disconnected");
+    private static readonly KvReply _tooMany = new(KvStatus.Busy, "too many reads are waiting for this server");
+
+    // A paused read holds up to a page of memory, so only a few may exist. The others wait without their pages.
+    private readonly Queue<TaskCompletionSource> _waitingForPlace = [];
+    private int _freePlaces = server.StateMachine.Sizes.PausedReads;
+
+    private KvStateMachine Machine => server.StateMachine;
+
     /// <summary>Answers a read as soon as the state is recent enough for its consistency.</summary>
     public async ValueTask<KvReply> ReadAsync(KvCommand command, RpcReply? client)
     {
@@ -17,22 +26,39 @@ internal sealed class KvReader(KvServer server, Referral referral)
         var outcome = isStale
             ? await server.Replica.ReadStaleAsync()
             : await server.Replica.ReadAsync(byLease: command.Consistency == ReadConsistency.Lease);
-        // During the wait a snapshot may have begun to replace the state, so ask the replica again.
-        while (outcome.Status == ReadStatus.Ready
-            && (client is { } far ? far.WaitForTurn() : server.Turns.Wait()) is { } turn)
-            outcome = await turn ? await server.Replica.ReadStaleAsync() : outcome with { Status = ReadStatus.Busy };
+        if (outcome.Status != ReadStatus.Ready)
+            return outcome.Status == ReadStatus.Busy ? _tooMany : referral.To(outcome.Leader);
+        var share = server.Turns.Reads;
+        if (client is not null && share.Waiting + _waitingForPlace.Count >= Machine.Sizes.WaitingReplies)
+            return _tooMany;
+        if (!await WaitForRoomAsync(share, client?.WaitingReads))
+            return referral.To(NodeId.None);
         if (client is { IsUnwanted: true })
-            return new KvReply(KvStatus.Busy, "the client has disconnected");
-        var reply = outcome.Status switch
+            return _disconnected;
+        if (server.Gates.LacksHistory(command.Request))
+            return UpgradeGates.NoHistory;
+        KvResult result;
+        KvExecution? paused;
+        using (share.BeginSlice())
+            result = Machine.BeginQuery(command.Request, out paused);
+        return paused is null ? ReplyTo(command, result) : await FinishAsync(command, paused, client);
+    }
+
+    /// <summary>Waits until a share has room, and the state is that of an applied entry. Then read at once.</summary>
+    /// <returns>False if the server has stopped.</returns>
+    public async ValueTask<bool> WaitForRoomAsync(TurnShare share, Queue<Action>? queue = null)
+    {
+        while (!server.Replica.IsStopped)
         {
-            ReadStatus.Ready when server.Gates.LacksHistory(command.Request) => UpgradeGates.NoHistory,
-            ReadStatus.Ready => new KvReply(server.StateMachine.Query(command.Request) with { IsStale = isStale }),
-            ReadStatus.Busy => new KvReply(KvStatus.Busy, "too many reads are waiting for this server"),
-            _ => referral.To(outcome.Leader),
-        };
-        if (client is null)
-            server.Turns.Spend(reply.Result);
-        return reply;
+            if (!server.Replica.Snapshots.IsStateWhole)
+                await server.Replica.ReadStaleAsync();
+            else if (!share.HasRoom)
+                await share.WaitAsync(queue);
+            else
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Answers when there are changes, or when the time is over.</summary>
@@ -41,34 +67,90 @@ internal sealed class KvReader(KvServer server, Referral referral)
         if (server.Gates.LimitsOf(request).Check.Of(request) is { } problem)
             return new KvReply(problem.ToResult());
         var deadline = Deadline.After(server.Node.Time, request.Time);
-        var revision = request.Revision;
         var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
+        using var reader = new KvEventReader(Machine, request.Range!, request.Revision, KvPrevious.BeforeChange);
+        using var page = new EventPage(server, reader);
         while (true)
         {
-            // A snapshot may be replacing the state.
-            var ready = await server.Replica.ReadStaleAsync();
+            var isReady = await WaitForRoomAsync(server.Turns.Watches);
             if (disconnected.IsCancellationRequested)
-                return new KvReply(KvStatus.Busy, "the client has disconnected");
+                return _disconnected;
             // Without a leader, another server may know more.
-            if (ready.Status != ReadStatus.Ready || server.Replica.Raft.Leader == NodeId.None)
-                return referral.To(ready.Leader);
-            var result = server.StateMachine.ReadEvents(request.Range!, revision);
-            if (result.Events is not { Changes.Count: 0 } events)
-                return new KvReply(result);
-            if (events.Revision < server.StateMachine.Revision)
-            {
-                revision = events.Revision + 1;
-                await Task.Yield();
-            }
-            else if (server.Node.Time.GetTimestamp() >= deadline)
-            {
-                return new KvReply(result);
-            }
-            else
-            {
-                server.Chores.LookSoon();
-                revision = await server.Watches.WaitAsync(request.Range!, revision, deadline, disconnected);
-            }
+            if (!isReady || server.Replica.Raft.Leader == NodeId.None)
+                return referral.To(NodeId.None);
+            if (page.ReadSlice() is { } reply)
+                return reply;
+            if (reader.Next <= Machine.Revision)
+                continue;
+            if (server.Node.Time.GetTimestamp() >= deadline)
+                return page.ToReply();
+            server.Chores.LookSoon();
+            reader.SkipTo(await server.Watches.WaitAsync(request.Range!, reader.Next, deadline, disconnected));
         }
+    }
+
+    private static KvReply ReplyTo(KvCommand command, in KvResult result) =>
+        new(result with { IsStale = command.Consistency == ReadConsistency.Stale });
+
+    /// <summary>Runs the later slices of a read. It begins again whenever it has had to give up its state.</summary>
+    private async ValueTask<KvReply> FinishAsync(KvCommand command, KvExecution? paused, RpcReply? client)
+    {
+        var request = command.Request;
+        request.Views?.IsLongRead = true;
+        if (TakePlace() is { } place)
+        {
+            Abandon(ref paused);
+            await place;
+        }
+
+        try
+        {
+            while (await WaitForRoomAsync(server.Turns.LongReads))
+            {
+                if (client is { IsUnwanted: true } || request.Views is { IsDisposed: true })
+                    return _disconnected;
+                if (paused is { Slices.IsStateClosed: true })
+                    Abandon(ref paused);
+                using var slice = server.Turns.LongReads.BeginSlice();
+                var result = paused is null ? Machine.BeginQuery(request, out paused) : paused.Resume();
+                if (paused is not { IsPaused: true })
+                    return ReplyTo(command, result);
+            }
+
+            return referral.To(NodeId.None);
+        }
+        finally
+        {
+            Abandon(ref paused);
+            FreePlace();
+        }
+    }
+
+    private static void Abandon(ref KvExecution? paused)
+    {
+        paused?.Slices.Release();
+        paused = null;
+    }
+
+    /// <returns>The wait for a place; <see langword="null"/> if one was free.</returns>
+    private Task? TakePlace()
+    {
+        if (_freePlaces > 0)
+        {
+            _freePlaces--;
+            return null;
+        }
+
+        var place = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _waitingForPlace.Enqueue(place);
+        return place.Task;
+    }
+
+    private void FreePlace()
+    {
+        if (_waitingForPlace.TryDequeue(out var next))
+            next.SetResult();
+        else
+            _freePlaces++;
     }
 }

@@ -18,7 +18,6 @@ public sealed class KvServer : IDisposable
     private readonly ClusterClock _clock;
     private readonly RequestsInProgress _requests;
     private readonly Referral _referral;
-    private readonly KvReader _reader;
     private readonly KvProposer _proposer;
     private bool _isAlone;
 
@@ -32,9 +31,9 @@ public sealed class KvServer : IDisposable
         _requests = new RequestsInProgress(ProposeAsync);
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
-        Turns = new TurnBudget(node.Loop);
+        replica.Applier.Share = Turns.Applying;
         Memory = new MemoryGuard(this, options);
-        _reader = new KvReader(this, _referral);
+        Reader = new KvReader(this, _referral);
         _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         Chores = new LeaderChores(this, options, electionTimeout / 3);
@@ -70,8 +69,11 @@ public sealed class KvServer : IDisposable
     /// <summary>Requests that wait for changes.</summary>
     internal WaitingWatches Watches { get; }
 
-    /// <summary>Limits the work of callers inside the node.</summary>
-    internal TurnBudget Turns { get; }
+    /// <summary>Limits the work in each turn of the node's loop.</summary>
+    internal TurnBudget Turns => StateMachine.Turns;
+
+    /// <summary>Answers the requests that do not enter the log.</summary>
+    internal KvReader Reader { get; }
 
     /// <summary>Whether the node serves the etcd API from this store.</summary>
     internal bool HasEtcdApi { get; set; }
@@ -150,7 +152,8 @@ public sealed class KvServer : IDisposable
         Func<KvStateMachine, ReplicaObserver>? observer = null)
     {
         options.Validate();
-        var machine = new KvStateMachine(options with { Memory = node.Memory, IsServed = true });
+        var machine = new KvStateMachine(
+            options with { Memory = node.Memory, Turns = node.Rpc.Turns, IsServed = true });
         Replica<KvResult> started;
         try
         {
@@ -268,12 +271,12 @@ public sealed class KvServer : IDisposable
         if (StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
             return ValueTask.FromResult(new KvReply(KvStatus.Rejected, unknown));
         if (command.Operation == KvOperation.Watch)
-            return _reader.WatchAsync(command.Request, client);
+            return Reader.WatchAsync(command.Request, client);
         if (Replica is { Raft.IsReplacingLeader: true, IsStopped: false }
             && command.Consistency != ReadConsistency.Stale)
             return ExecuteAfterElectionAsync(command, client);
         if (command.Consistency != ReadConsistency.Log && command.Request.IsReadOnly)
-            return _reader.ReadAsync(command, client);
+            return Reader.ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return ValueTask.FromResult(_referral.To(Replica.Raft.Leader));
         if (WhyInvalid(command) is { } problem)

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -10,30 +9,34 @@ namespace RaftKv.Server;
 /// Requests that wait for changes. A change finds those that want it by its key, so a change that nobody wants costs
 /// little, however many wait. There are no queues of changes: a request that is woken reads them from the history.
 /// </summary>
-/// <remarks>
-/// Ranges with one key, and ranges of all keys with the same prefix, are found in a dictionary. All other ranges are
-/// searched one after the other.
-/// </remarks>
 internal sealed class WaitingWatches
 {
+    /// <summary>The work of resuming a request.</summary>
+    private const int AnswerWork = 8;
+
     private readonly NodeLoop _loop;
     private readonly TimeProvider _time;
     private readonly KvStateMachine _machine;
-    private readonly Dictionary<(KvKey Start, bool IsPrefix), LinkedList<Waiting>> _byStart = [];
 
-    // How many different prefixes of each length there are.
-    private readonly SortedDictionary<int, int> _prefixLengths = [];
-    private readonly LinkedList<Waiting> _others = [];
+    // A range may be without requests until the last one that was woken has its answer.
+    private readonly RangeTree<LinkedList<Waiting>> _ranges;
+
+    // The requests for a later revision than the next one. They enter the ranges when it comes.
+    private readonly SortedSet<Waiting> _early = new(Comparer<Waiting>.Create(
+        static (one, other) => (one.Revision, one.Number).CompareTo((other.Revision, other.Number))));
+
     private PriorityQueue<Waiting, long> _deadlines = new();
     private readonly Queue<Waiting> _woken = [];
 
     // All requests have been compared with the changes up to this revision.
     private long _seen;
+    private long _subscriptions;
     private bool _isPosted;
 
     public WaitingWatches(NodeLoop loop, TimeProvider time, KvStateMachine machine)
     {
         (_loop, _time, _machine) = (loop, time, machine);
+        _ranges = new(machine.Turns);
         machine.ShowChanges = OnChanged;
         machine.Restored += WakeAll;
     }
@@ -46,7 +49,7 @@ internal sealed class WaitingWatches
         _deadlines.TryPeek(out _, out var deadline) ? Deadline.Until(_time, deadline) : TimeSpan.MaxValue;
 
     /// <summary>The requests and subscribers that wait.</summary>
-    public IEnumerable<Waiting> All => _byStart.Values.Append(_others).SelectMany(list => list);
+    public IEnumerable<Waiting> All => _ranges.Values().SelectMany(list => list).Concat(_early);
 
     /// <summary>
     /// Waits for a change in a range. All changes before <paramref name="revision"/> have been read, and there are none
@@ -63,8 +66,8 @@ internal sealed class WaitingWatches
         var waiting = Subscribe(range, revision, completion.SetResult);
         waiting.NeedsLeader = true;
         // Most requests are woken long before their deadline. Forget those.
-        if (_deadlines.Count > 2 * Count + _machine.Sizes.WatchesPerTurn)
-            _deadlines = new(_deadlines.UnorderedItems.Where(item => item.Element.List is not null));
+        if (_deadlines.Count > 2 * Count)
+            _deadlines = new(_deadlines.UnorderedItems.Where(item => item.Element.IsWaiting));
         _deadlines.Enqueue(waiting, deadline);
         waiting.OnDisconnect = disconnected.Register(() => Wake(waiting, revision));
         return completion.Task;
@@ -80,14 +83,11 @@ internal sealed class WaitingWatches
     public Waiting Subscribe(KvScan range, long revision, Action<long> woken)
     {
         Moments.Reach(Moment.CallWaits);
-        var waiting = new Waiting(range, revision, woken);
-        var end = range.End;
-        if (range.Single is { } key)
-            Add(waiting, (key, false));
-        else if (end == range.First.After)
-            Add(waiting, (range.First, true));
+        var waiting = new Waiting(range, revision, woken) { Number = ++_subscriptions };
+        if (revision > _machine.Revision + 1)
+            _early.Add(waiting);
         else
-            (waiting.List = _others).AddLast(waiting.Place);
+            Enter(waiting);
         Count++;
         return waiting;
     }
@@ -99,7 +99,7 @@ internal sealed class WaitingWatches
     public void Expire()
     {
         var now = _time.GetTimestamp();
-        while (_deadlines.TryPeek(out var waiting, out var deadline) && (deadline <= now || waiting.List is null))
+        while (_deadlines.TryPeek(out var waiting, out var deadline) && (deadline <= now || !waiting.IsWaiting))
         {
             _deadlines.Dequeue();
             Wake(waiting, _seen + 1);
@@ -107,117 +107,106 @@ internal sealed class WaitingWatches
     }
 
     /// <summary>Wakes all requests and subscribers, because the state was replaced or this server stops.</summary>
-    public void WakeAll() => WakeAll(static _ => true);
-
-    /// <summary>Wakes the requests, because this server has no leader.</summary>
-    public void WakeRequests() => WakeAll(static waiting => waiting.NeedsLeader);
-
-    private void WakeAll(Func<Waiting, bool> which)
+    public void WakeAll()
     {
-        foreach (var waiting in All.Where(which).ToArray())
+        foreach (var waiting in All.ToArray())
             Wake(waiting, _seen + 1);
     }
 
+    /// <summary>Wakes the requests, because this server has no leader.</summary>
+    public void WakeRequests()
+    {
+        while (_deadlines.TryDequeue(out var waiting, out _))
+            Wake(waiting, _seen + 1);
+    }
+
+    /// <inheritdoc cref="KvStateMachine.ShowChanges"/>
     private long OnChanged(long first)
     {
-        var (history, left) = (_machine.History, _machine.Sizes.DeletedPerTurn);
-        for (var number = history.Existing(first); number < history.End; number = history.After(number))
+        var history = _machine.History;
+        while (_early.Min is { } early && early.Revision <= _machine.Revision)
         {
-            if (Count == 0)
-                break;
-            if (left-- == 0)
-                return number;
-            var record = history.Read(number);
-            var key = new KvKey(record.KeyBytes);
-            Wake((key, false), record.Revision);
-            foreach (var length in _prefixLengths.Keys.ToArray())
-            {
-                if (length > key.Length)
-                    break;
-                Wake((new KvKey(key.Span[..length]), true), record.Revision);
-            }
+            if (_machine.Turns.IsSliceOver)
+                return first;
+            _early.Remove(early);
+            Enter(early);
+        }
 
-            for (var place = _others.First; place is not null;)
-            {
-                var waiting = place.Value;
-                place = place.Next;
-                if (waiting.Revision <= record.Revision && waiting.Range.Contains(record.KeyBytes))
-                    Wake(waiting, record.Revision);
-            }
+        for (var number = history.Existing(first); number < history.End && Count > 0; number = history.After(number))
+        {
+            if (_machine.Turns.IsSliceOver || !TryWakeFor(history.Read(number)))
+                return number;
         }
 
         _seen = _machine.Revision;
         return history.End;
     }
 
-    private void Add(Waiting waiting, (KvKey Start, bool IsPrefix) start)
+    /// <returns>False if the slice has ended before all requests for the change were woken.</returns>
+    private bool TryWakeFor(in HistoryRecord change)
     {
-        ref var list = ref CollectionsMarshal.GetValueRefOrAddDefault(_byStart, start, out var exists);
-        if (!exists)
+        while (_ranges.FindAround(change.KeyBytes) is { } range)
         {
-            list = [];
-            if (start.IsPrefix)
-                CountPrefix(start.Start.Length, 1);
+            while (range.Value.First is { } first)
+            {
+                Wake(first.Value, change.Revision);
+                _machine.Turns.Add(1);
+                if (_machine.Turns.IsSliceOver)
+                    return false;
+            }
+
+            _ranges.Remove(range);
+            if (_machine.Turns.IsSliceOver)
+                return false;
         }
 
-        (waiting.List, waiting.Start) = (list, start);
-        list!.AddLast(waiting.Place);
+        return true;
     }
 
-    private void Wake((KvKey Start, bool IsPrefix) start, long revision)
+    private void Enter(Waiting waiting)
     {
-        if (!_byStart.TryGetValue(start, out var list))
-            return;
-        for (var place = list.First; place is not null;)
-        {
-            var waiting = place.Value;
-            place = place.Next;
-            if (waiting.Revision <= revision)
-                Wake(waiting, revision);
-        }
+        waiting.Node = _ranges.GetOrAdd(waiting.Range.First, waiting.Range.End);
+        waiting.Node.Value.AddLast(waiting.Place);
     }
 
     private void Wake(Waiting waiting, long revision)
     {
-        if (waiting.List is not { } list)
+        if (!waiting.IsWaiting)
             return;
-        list.Remove(waiting.Place);
-        waiting.List = null;
+        if (waiting.Node is { } range)
+            range.Value.Remove(waiting.Place);
+        else
+            _early.Remove(waiting);
+        waiting.IsWaiting = false;
         waiting.OnDisconnect.Unregister();
         Count--;
-        if (list.Count == 0 && waiting.Start is { } start)
-        {
-            _byStart.Remove(start);
-            if (start.IsPrefix)
-                CountPrefix(start.Start.Length, -1);
-        }
-
         waiting.Revision = Math.Max(waiting.Revision, revision);
         _woken.Enqueue(waiting);
-        if (_isPosted)
-            return;
-        _isPosted = true;
-        _loop.Post(static watches => ((WaitingWatches)watches!).AnswerSome(), this);
+        AnswerSoon();
     }
 
-    private void CountPrefix(int length, int change)
+    private void AnswerSoon()
     {
-        var count = _prefixLengths.GetValueOrDefault(length) + change;
-        if (count > 0)
-            _prefixLengths[length] = count;
-        else
-            _prefixLengths.Remove(length);
+        if (_isPosted || _woken.Count == 0)
+            return;
+        _isPosted = true;
+        _loop.Post(_ => _machine.Turns.Watches.WhenRoom(AnswerSome), null);
     }
 
     private void AnswerSome()
     {
-        _isPosted = false;
-        for (var i = 0; i < _machine.Sizes.WatchesPerTurn && _woken.TryDequeue(out var waiting); i++)
+        var share = _machine.Turns.Watches;
+        while (share.HasRoom && _woken.TryDequeue(out var waiting))
+        {
             waiting.Complete();
-        if (_woken.Count == 0 || _isPosted)
-            return;
-        _isPosted = true;
-        _loop.Post(static watches => ((WaitingWatches)watches!).AnswerSome(), this);
+            using var slice = share.BeginSlice();
+            _machine.Turns.Add(AnswerWork);
+            if (waiting.Node is { Value.Count: 0 } unused)
+                _ranges.Remove(unused);
+        }
+
+        _isPosted = false;
+        AnswerSoon();
     }
 
     /// <summary>A request that waits.</summary>
@@ -238,11 +227,13 @@ internal sealed class WaitingWatches
 
         public LinkedListNode<Waiting> Place { get; }
 
-        /// <summary>The list in which the request waits; <see langword="null"/> after it was woken.</summary>
-        public LinkedList<Waiting>? List { get; set; }
+        /// <summary>Orders the requests for one revision.</summary>
+        public long Number { get; init; }
 
-        /// <summary>How the list is found; <see langword="null"/> for other ranges.</summary>
-        public (KvKey Start, bool IsPrefix)? Start { get; set; }
+        public bool IsWaiting { get; set; } = true;
+
+        /// <summary>The range in whose list the request waits; <see langword="null"/> while it is early.</summary>
+        public RangeTree<LinkedList<Waiting>>.Node? Node { get; set; }
 
         public CancellationTokenRegistration OnDisconnect { get; set; }
 

@@ -24,6 +24,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private static readonly ProposalOutcome<TResult> _logTooLong = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
 
+    private static readonly Task<ReadOutcome> _ready = Task.FromResult(new ReadOutcome(ReadStatus.Ready, NodeId.None));
+
     private readonly ReplicaOptions _options;
     private readonly NodePlatform _platform;
     private readonly IStateMachine<TResult> _machine;
@@ -212,7 +214,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     public Task<ReadOutcome> ReadStaleAsync() =>
         HasStopped() ? Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, NodeId.None))
         : !Snapshots.IsStateWhole ? _pendingReads.Wait()
-        : Task.FromResult(new ReadOutcome(ReadStatus.Ready, NodeId.None));
+        : _ready;
 
     /// <summary>Transfers leadership if this replica leads. Takes little more than an election time-out.</summary>
     /// <param name="target">The new leader; none: the leader chooses a voter.</param>

@@ -9,6 +9,10 @@ internal sealed class ReplicaApplier<TResult>(
     ReplicaObserver? observer)
 {
     private readonly StateHashes _hashes = new(raft.Options.Sizes);
+    private bool _waitsForRoom;
+
+    /// <summary>The share of each turn that the stores of the node have for their commands.</summary>
+    public KeyValue.TurnShare? Share { get; set; }
 
     /// <summary>The last entry that the state machine has applied, or that its snapshot contains.</summary>
     public required LogIndex Applied { get; set; }
@@ -34,9 +38,9 @@ internal sealed class ReplicaApplier<TResult>(
             if (Life?.MayApply(entry) == false || !replica.Snapshots.Delay().IsCompleted)
                 break;
             var wasBegun = replica.Snapshots.Slices is { IsApplying: true };
-            if (!TryApply(entry, out var result))
+            if (Share is { HasRoom: false } || !TryApply(entry, out var result))
             {
-                inbox.ScheduleTurn();
+                ContinueLater();
                 break;
             }
 
@@ -59,6 +63,26 @@ internal sealed class ReplicaApplier<TResult>(
         }
 
         return !replica.IsStopped;
+    }
+
+    /// <summary>The groups of a node wait in a queue, so a long command of one does not hold up the others.</summary>
+    private void ContinueLater()
+    {
+        if (Share is not { HasRoom: false })
+        {
+            inbox.ScheduleTurn();
+        }
+        else if (!_waitsForRoom)
+        {
+            _waitsForRoom = true;
+            Share.WhenRoom(OnRoom);
+        }
+    }
+
+    private void OnRoom()
+    {
+        _waitsForRoom = false;
+        inbox.RunTurn();
     }
 
     /// <returns>Whether the entry is applied in full.</returns>

@@ -52,6 +52,13 @@ internal sealed class ReplicaInbox : IDisposable
         _loop.Post(static inbox => ((ReplicaInbox)inbox!).OnTurn(), this);
     }
 
+    /// <summary>Runs a turn at once. No turn of any replica may be running.</summary>
+    public void RunTurn()
+    {
+        if (!_isClosed)
+            _runTurn();
+    }
+
     /// <summary>Replaces the time at which <see cref="Input.TimePassed"/> arrives; the largest value: never.</summary>
     public void WakeAt(long deadline)
     {
@@ -80,7 +87,6 @@ internal sealed class ReplicaInbox : IDisposable
     private void OnTurn()
     {
         _isTurnScheduled = false;
-        if (!_isClosed)
-            _runTurn();
+        RunTurn();
     }
 }

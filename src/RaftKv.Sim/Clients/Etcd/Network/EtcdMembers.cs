@@ -159,8 +159,8 @@ internal sealed class EtcdMembers
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
-            server.Turns.PostTurn = (turn, state) =>
-                _run.World.After(_settings.TurnTime, () => port.Loop.Post(turn, state));
+            server.Turns.LongReads.PostTurn = turn =>
+                _run.World.After(_settings.TurnTime, () => port.Loop.Post(_ => turn(), null));
     }
 
     private void LookLater()

@@ -1,0 +1,50 @@
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Cluster;
+
+/// <summary>
+/// Holds each callback of a node to its <see cref="TurnBudget"/>. Work takes no simulated time, so no other check
+/// notices a loop that never pauses.
+/// </summary>
+internal sealed class TurnLengths(SimWorld world)
+{
+    public const string Property = "no turn exceeds its budget";
+
+    /// <summary>A slice ends after a whole step, which may search the indexes several times.</summary>
+    private const int SearchWork = 100;
+
+    private readonly Dictionary<int, Machine> _machines = [];
+
+    // The budget of the node whose callback runs, and its total before.
+    private TurnBudget? _budget;
+    private long _totalBefore;
+
+    public void Add(Machine machine)
+    {
+        _machines.Add(machine.Host.Index, machine);
+        if (_machines.Count > 1)
+            return;
+        world.Scheduler.CallbackBegins += OnBegin;
+        // Other checks read the state after a callback. That is no work of the node.
+        world.Scheduler.CallbackEnded = OnEnd + world.Scheduler.CallbackEnded;
+    }
+
+    private void OnBegin(SimLoop loop)
+    {
+        var server = _machines.GetValueOrDefault(loop.Index)?.Server;
+        // Until the store keeps history, a read cannot pause.
+        _budget = server is { StateMachine.HasHistory: true } ? server.Turns : null;
+        _totalBefore = _budget?.Total ?? 0;
+    }
+
+    private void OnEnd(SimLoop loop)
+    {
+        if (_budget is null)
+            return;
+        var work = _budget.Total - _totalBefore;
+        var most = _budget.TurnWork + SearchWork;
+        if (work > most)
+            world.Fail(Property, $"{loop} has done {work} units of work at once, but may do {most}");
+    }
+}

@@ -1,0 +1,69 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Lets a request pause between two steps when its slice is over. Nothing else changes the state while a command has
+/// paused. Commands do go on while a read has paused, so the read keeps to the position at which it began.
+/// </summary>
+/// <remarks>A request awaits nothing else, so <see cref="Resume"/> runs it to its next pause or to its end.</remarks>
+internal sealed class KvSlices(KvState state) : INotifyCompletion
+{
+    private Action? _nextStep;
+    private Frozen? _frozen;
+
+    /// <summary>Whether the request may pause at all.</summary>
+    public bool MayPause { get; set; }
+
+    public bool IsPaused => _nextStep is not null;
+
+    /// <summary>Whether a snapshot has replaced the state, so that the request cannot go on.</summary>
+    public bool IsStateClosed => state.IsClosed;
+
+    /// <summary>The position that is the present for the request, see <see cref="KvPast"/>.</summary>
+    public long Position => _frozen?.Position ?? state.History.End;
+
+    /// <summary>The revision at that position.</summary>
+    public long Revision => _frozen?.Revision ?? state.Revision;
+
+    /// <summary>The oldest revision that could be read at that position.</summary>
+    public long OldestRevision => _frozen?.OldestRevision ?? state.OldestRevision;
+
+    public bool IsCompleted => !state.Work.IsSliceOver || !MayPause;
+
+    /// <summary>Await the result between two steps. No <see cref="KvVersion"/> is valid afterwards.</summary>
+    public KvSlices PauseIfDue() => this;
+
+    public KvSlices GetAwaiter() => this;
+
+    public void GetResult()
+    {
+    }
+
+    public void OnCompleted(Action continuation) => _nextStep = continuation;
+
+    /// <summary>Continues the request that has paused.</summary>
+    public void Resume()
+    {
+        var step = _nextStep!;
+        _nextStep = null;
+        step();
+    }
+
+    /// <summary>Keeps the present readable for a read that has paused, and also the past if it needs that.</summary>
+    public void Freeze(bool withPast)
+    {
+        _frozen = new Frozen(Position, Revision, OldestRevision, withPast ? state.History.Start : Position);
+        state.Pin(_frozen.Pin);
+    }
+
+    /// <summary>Lets the history forget what the read needed.</summary>
+    public void Release()
+    {
+        if (_frozen is not null)
+            state.Unpin(_frozen.Pin);
+        _frozen = null;
+    }
+
+    private sealed record Frozen(long Position, long Revision, long OldestRevision, long Pin);
+}

@@ -1,0 +1,52 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// The values of a <see cref="HistoryBlock"/>'s records that were on the disk when their keys were deleted. They stay
+/// where they are, so a deletion reads none of them.
+/// </summary>
+internal sealed class ColdValues
+{
+    private const int SlotBytes = 24;
+
+    // In the order of the records, each with the length of the values up to and including it.
+    private readonly List<(int Place, long BytesSoFar, MovableBytes Value)> _values = [];
+
+    public long ResidentBytes => ((long)SlotBytes * _values.Capacity) + (MovableBytes.ObjectBytes * _values.Count);
+
+    public void Add(int place, MovableBytes value) => _values.Add((place, BytesBefore(place) + value.Length, value));
+
+    /// <summary>The value of a record; <see langword="null"/> if it is not here.</summary>
+    public MovableBytes? Find(int place)
+    {
+        var index = CountBefore(place);
+        return index < _values.Count && _values[index].Place == place ? _values[index].Value : null;
+    }
+
+    /// <summary>The length of the values of the records before one.</summary>
+    public long BytesBefore(int place) => CountBefore(place) is > 0 and var count ? _values[count - 1].BytesSoFar : 0;
+
+    /// <summary>Frees the values of the records from one on.</summary>
+    public void DropFrom(int place)
+    {
+        while (_values.Count > 0 && _values[^1].Place >= place)
+        {
+            _values[^1].Value.Drop();
+            _values.RemoveAt(_values.Count - 1);
+        }
+    }
+
+    private int CountBefore(int place)
+    {
+        var (low, high) = (0, _values.Count);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            if (_values[middle].Place < place)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+
+        return low;
+    }
+}

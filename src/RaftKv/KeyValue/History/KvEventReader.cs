@@ -1,0 +1,113 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// A watcher's place in the history. It reads the changes of a range a slice at a time, and keeps no record from being
+/// compacted. Read only while no command is applied in part.
+/// </summary>
+/// <param name="machine">The store.</param>
+/// <param name="range">The range.</param>
+/// <param name="revision">The first revision whose changes are wanted.</param>
+/// <param name="previous">The earlier version that each event needs.</param>
+internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long revision, KvPrevious previous)
+    : IDisposable
+{
+    /// <summary>The work of an event's objects, here and in the response.</summary>
+    private const int EventWork = 4;
+
+    private RangeRecords? _records;
+
+    // The changes of the revision Next that were returned, and those that the records have passed. The two differ
+    // when a snapshot has replaced the state within a revision.
+    private long _returned;
+    private long _passed;
+
+    public KvScan Range => range;
+
+    /// <summary>All changes before this revision have been read.</summary>
+    public long Next { get; private set; } = revision;
+
+    /// <summary>Whether some changes of the revision <see cref="Next"/> have been read, but perhaps not all.</summary>
+    public bool IsWithinRevision => _returned > 0;
+
+    /// <summary>Why the next changes cannot be read; <see langword="null"/> if they can.</summary>
+    public KvResult? Refusal => !machine.HasHistory ? KvResult.Refused(KvStatus.Busy, KvReason.NoHistory)
+        : Next >= machine.OldestRevision ? null
+        : KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)Next, (ulong)machine.OldestRevision);
+
+    /// <summary>Passes over revisions that have nothing in the range, after all earlier ones were read.</summary>
+    public void SkipTo(long next) => Next = next;
+
+    /// <summary>
+    /// Reads the next changes, if there is no <see cref="Refusal"/>. There may be none yet. It ends within a revision
+    /// only if that revision alone fills a slice.
+    /// </summary>
+    /// <param name="changes">Gets the changes.</param>
+    /// <param name="mostBytes">After so many bytes, the read ends before the next revision.</param>
+    /// <returns>The bytes of their keys and values.</returns>
+    public long Read(List<KvEvent> changes, long mostBytes)
+    {
+        if (_records is null)
+        {
+            _records = new RangeRecords(machine.State, range, Next);
+            _passed = 0;
+        }
+
+        var budget = machine.State.Work.Budget;
+        var beganWithinRevision = IsWithinRevision;
+        var workBeforeRevision = budget.Total;
+        long bytes = 0;
+        while (_records is not null)
+        {
+            if (Step(_records) is { } change)
+            {
+                changes.Add(change);
+                bytes += change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
+            }
+
+            if (!IsWithinRevision)
+                workBeforeRevision = budget.Total;
+            var ends = IsWithinRevision
+                ? budget.IsSliceOver && budget.Total - workBeforeRevision >= budget.SliceWork
+                : budget.IsSliceOver || bytes > mostBytes || beganWithinRevision;
+            if (ends)
+                break;
+        }
+
+        if (_records is not null)
+            machine.PausedEventReaders.Add(this);
+        return bytes;
+    }
+
+    /// <summary>Lets go of the state. The next read, if there is one, finds its place again.</summary>
+    public void Dispose()
+    {
+        _records = null;
+        machine.PausedEventReaders.Remove(this);
+    }
+
+    private KvEvent? Step(RangeRecords records)
+    {
+        KvEvent? change = null;
+        var state = machine.State;
+        var number = records.Step();
+        if (number != 0 && range.Contains(state.History.Read(number).KeyBytes))
+            _passed++;
+        if (_passed > _returned)
+        {
+            state.Work.Visit(EventWork);
+            change = state.Past.EventOf(number, previous);
+            Next = change.Revision;
+            _returned++;
+        }
+
+        if (records.NextRevision is var next && next > Next)
+        {
+            Next = next;
+            _returned = _passed = 0;
+        }
+
+        if (records.IsComplete)
+            Dispose();
+        return change;
+    }
+}

@@ -1,0 +1,38 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>Collects the reply to a Clerk's watch, a slice at a time. It has whole revisions only.</summary>
+internal sealed class EventPage(KvServer server, KvEventReader reader) : IDisposable
+{
+    private readonly List<KvEvent> _changes = [];
+    private readonly MemoryHold _memory = new(server.Node.Memory, MemoryUse.Answers);
+    private long _bytes;
+
+    /// <summary>Reads further changes.</summary>
+    /// <returns>The reply; <see langword="null"/> if it has no change yet, or only a part of a revision.</returns>
+    public KvReply? ReadSlice()
+    {
+        if (reader.Refusal is { } refusal)
+            return new KvReply(refusal);
+        using (server.Turns.Watches.BeginSlice())
+            _bytes += reader.Read(_changes, server.Limits.MaxScanBytes);
+        if (!reader.IsWithinRevision)
+            return _changes.Count > 0 ? ToReply() : null;
+        var memory = _bytes + (KvEvent.ObjectsBytes * _changes.Count);
+        var mostMemory = server.Node.Memory.ShareOf(MemoryUse.Events);
+        if (memory > mostMemory)
+            return Rejected($"the changes of one revision need more than {mostMemory} bytes of memory");
+        var mostBytes = server.Node.Options.Rpc.MaxBodyBytes;
+        if (_bytes > mostBytes)
+            return Rejected($"the result exceeds MaxBodyBytes: one revision has more than {mostBytes} bytes");
+        return _memory.TryResize(memory) ? null : new KvReply(KvStatus.Busy, "other large replies fill the memory");
+    }
+
+    public KvReply ToReply() =>
+        new(KvResult.Applied(server.StateMachine.Revision) with { Events = new KvEvents(_changes, reader.Next - 1) });
+
+    public void Dispose() => _memory.Dispose();
+
+    private static KvReply Rejected(string reason) => new(KvResult.Rejected(reason));
+}
