@@ -41,7 +41,7 @@ internal sealed partial class ClassHost(
         catch (MissingStorageException missing)
         {
             throw new IOException(
-                $"{options.DataDirectory}: {missing.Message} To found a new cluster, set Start to Init, but never for "
+                $"{options.DataDirectory}: {missing.Message} To create a new cluster, set Start to Init, but never for "
                 + "a cluster that has run. To join a cluster, set it to Join.",
                 missing);
         }

@@ -15,7 +15,7 @@ namespace RaftKv.Extensions;
 /// Programs of earlier releases share this format, and it has no room to say that an entry does not slide. An even id
 /// of its lease says that, because the store itself chooses only odd ones.
 /// </remarks>
-internal sealed class RaftKvCache(Clerk clerk, string prefix, TimeProvider clock) : IDistributedCache
+internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider clock) : IDistributedCache
 {
     private const int HeaderBytes = sizeof(long);
 

@@ -33,13 +33,14 @@ public static class RaftKvServices
     /// Registers an <see cref="IDistributedCache"/> in the store. It replaces an earlier one, such as the cache in
     /// memory that MVC and Razor Pages register.
     /// </summary>
-    /// <param name="services">The services, with a <see cref="Clerk"/>.</param>
+    /// <param name="services">The services, with a <see cref="Clerk"/> or else an <see cref="IClerk"/>.</param>
     /// <param name="prefix">The beginning of the keys in the store.</param>
     public static IServiceCollection AddRaftKvCache(this IServiceCollection services, string prefix = "cache/")
     {
         ArgumentNullException.ThrowIfNull(prefix);
         services.AddSingleton<IDistributedCache>(provider => new RaftKvCache(
-            provider.GetRequiredService<Clerk>(), prefix, provider.GetService<TimeProvider>() ?? TimeProvider.System));
+            provider.GetService<Clerk>() ?? provider.GetRequiredService<IClerk>(), prefix,
+            provider.GetService<TimeProvider>() ?? TimeProvider.System));
         return services;
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Consensus;
@@ -12,7 +13,7 @@ namespace RaftKv.Client;
 
 /// <summary>
 /// A private store for a unit test: the real server, in this process and in memory, without a directory or a port. Its
-/// time stands still, except in <see cref="AdvanceAsync"/>. Its Clerk has no methods of an administrator.
+/// time stands still, except in <see cref="AdvanceAsync"/>. Its Clerks have no methods of an administrator.
 /// </summary>
 public sealed class TestStore : IAsyncDisposable
 {
@@ -21,6 +22,7 @@ public sealed class TestStore : IAsyncDisposable
     private readonly ManualClock _clock = new();
     private readonly LoopThread _loop;
     private readonly Queue<(long Ticks, TaskCompletionSource Reached)> _goals = [];
+    private readonly ConcurrentDictionary<Clerk, TestChannel> _channels = [];
     private KvServer? _server;
 
     private TestStore()
@@ -29,22 +31,52 @@ public sealed class TestStore : IAsyncDisposable
         {
             BetweenTurns = MoveClock,
         };
-        var options = RaftKvClient.Options(_self.Address);
         Platform = new NodePlatform(
             _loop, _loop.Timers, new NoNetwork(), new MemoryDisk(), new OsEntropy(), NullLoggerFactory.Instance);
-        Clerk = Clerk.InNode(Platform, options, _self.Address, command => _server!.ExecuteAsync(command));
+        Clerk = CreateClerk();
     }
 
     /// <summary>A Clerk of the store. It is disposed with the store.</summary>
     public Clerk Clerk { get; }
+
+    /// <summary>The time that <see cref="AdvanceAsync"/> moves, for the cache and for your own code.</summary>
+    public TimeProvider Time => _loop.Timers;
 
     private NodePlatform Platform { get; }
 
     /// <summary>Starts an empty store.</summary>
     public static Task<TestStore> StartAsync() => StartAsync(new KvOptions());
 
+    /// <summary>Creates another Clerk, like that of a second instance. It is disposed with the store.</summary>
+    public Clerk CreateClerk()
+    {
+        ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
+        var channel = new TestChannel(Platform, command => _server!.ExecuteAsync(command));
+        var clerk = new Clerk(Platform, RaftKvClient.Options(_self.Address), (_, _, _) => channel);
+        _channels[clerk] = channel;
+        return clerk;
+    }
+
     /// <summary>
-    /// Lets time pass for the store and its Clerk, and completes when both have done what became due. A lease that
+    /// Makes the store unreachable for one of its Clerks. Its calls retry until their time-out, so advance the time
+    /// before you await one. Only the revocation of a lease fails at once, so that disposing a lock needs no time.
+    /// </summary>
+    /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
+    public void Disconnect(Clerk clerk) => Change(clerk, channel => channel.Disconnect());
+
+    /// <summary>Lets a Clerk reach the store again. Calls that wait for a retry go on when time passes.</summary>
+    /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
+    public void Reconnect(Clerk clerk) => Change(clerk, channel => channel.Reconnect());
+
+    /// <summary>
+    /// Applies a Clerk's next write of keys, but disconnects the Clerk before the answer. Unless you reconnect it
+    /// within its time-out, the write throws <see cref="ClerkOutcomeUnknownException"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
+    public void LoseNextAnswer(Clerk clerk) => Change(clerk, channel => channel.LosesNextAnswer = true);
+
+    /// <summary>
+    /// Lets time pass for the store and its Clerks, and completes when all have done what became due. A lease that
     /// nobody renews expires up to 100 ms after its time to live.
     /// </summary>
     public Task AdvanceAsync(TimeSpan time)
@@ -56,10 +88,11 @@ public sealed class TestStore : IAsyncDisposable
         return reached.Task;
     }
 
-    /// <summary>Disposes the Clerk, and stops the store.</summary>
+    /// <summary>Disposes the Clerks, and stops the store.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Clerk.DisposeAsync();
+        foreach (var clerk in _channels.Keys)
+            await clerk.DisposeAsync();
         _loop.Dispose();
         while (_goals.TryDequeue(out var goal))
             goal.Reached.SetException(new ObjectDisposedException(nameof(TestStore)));
@@ -79,6 +112,14 @@ public sealed class TestStore : IAsyncDisposable
         // The server elects itself and begins its history.
         await store.AdvanceAsync(TimeSpan.FromSeconds(2));
         return store;
+    }
+
+    private void Change(Clerk clerk, Action<TestChannel> change)
+    {
+        ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
+        if (!_channels.TryGetValue(clerk, out var channel))
+            throw new ArgumentException("This Clerk is not one of this test store.", nameof(clerk));
+        _loop.Post(_ => change(channel), null);
     }
 
     /// <summary>Moves the clock to the next timer when the loop is idle, so that timers fire in their order.</summary>

@@ -53,6 +53,7 @@ public sealed record ClerkOptions
     /// The time-out of an operation with all its attempts. Default 30 s. With <see cref="Timeout.InfiniteTimeSpan"/>,
     /// only the CancellationToken ends it.
     /// </summary>
+    /// <remarks>Any finite time-out or wait of a Clerk counts as 120 days if it is longer.</remarks>
     public TimeSpan OperationTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The first pause after all servers have failed. It doubles each time. Default 10 ms.</summary>

@@ -1,0 +1,31 @@
+using RaftKv.Client;
+
+namespace Samples;
+
+/// <summary>Lets one client of a private store lose its lock, and another one the answer to a write.</summary>
+internal static class LostLock
+{
+    public static async Task RunAsync(string[] args)
+    {
+        await using var store = await TestStore.StartAsync();
+        var rival = store.CreateClerk();
+        await using var first = await store.Clerk.LockAsync("printer");
+        store.Disconnect(store.Clerk);
+        await store.AdvanceAsync(TimeSpan.FromSeconds(11));
+        await using var second = await rival.LockAsync("printer");
+        Console.WriteLine($"still held: {first.IsHeld}, greater token: {second.Token > first.Token}");
+
+        store.Reconnect(store.Clerk);
+        store.LoseNextAnswer(rival);
+        var write = rival.PutAsync("order/7", "paid");
+        await store.AdvanceAsync(TimeSpan.FromMinutes(1));
+        try
+        {
+            await write;
+        }
+        catch (ClerkOutcomeUnknownException)
+        {
+            Console.WriteLine($"no answer, but the order is {await store.Clerk.GetStringAsync("order/7")}");
+        }
+    }
+}
