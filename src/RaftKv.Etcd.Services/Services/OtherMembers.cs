@@ -11,7 +11,8 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 internal sealed class OtherMembers : IDisposable
 {
-    private static readonly ServiceId _service = new(2379);
+    /// <summary>Answers an empty request with the URL. <c>raftkv client</c> asks for it, too.</summary>
+    public static readonly ServiceId Service = new(2379);
 
     private readonly Store _store;
     private readonly TimeSpan _timeout;
@@ -25,7 +26,7 @@ internal sealed class OtherMembers : IDisposable
     {
         (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
         _timeout = store.AttemptTimeout;
-        store.Server.Node.Serve(_service, (_, request) => AnswerAsync(request));
+        store.Server.Node.Serve(Service, (_, request) => AnswerAsync(request));
         store.Server.Replica.Notices.Changed += ForgetFormerAddresses;
     }
 
@@ -85,7 +86,7 @@ internal sealed class OtherMembers : IDisposable
                 new RpcOptions().ForOneCall(_timeout));
         }
 
-        var route = new Route(_service, GroupId.First);
+        var route = new Route(Service, GroupId.First);
         var result = await channel.CallAsync(route, request, _timeout, CancellationToken.None);
         // Otherwise the member does not respond, does not serve the etcd API, or belongs to another cluster.
         return result.Outcome == RpcOutcome.Replied ? result.Body : (ReadOnlyMemory<byte>?)null;

@@ -195,7 +195,8 @@ internal sealed class ClientOptions
             ? ClusterDirectory.Find(directory).ClusterId
             : parsed.GetValue(Cluster)!;
 
-    private TlsOptions? Tls(ParseResult parsed)
+    /// <summary>The certificates, from the command line or of the cluster in --data; null: no TLS.</summary>
+    public TlsOptions? Tls(ParseResult parsed)
     {
         if (parsed.GetValue(Data) is { } directory
             && !Array.Exists([CaFile, CertFile, KeyFile], file => parsed.GetResult(file) is { Implicit: false }))

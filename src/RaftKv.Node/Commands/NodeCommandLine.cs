@@ -18,7 +18,7 @@ internal static class NodeCommandLine
         string[] arguments, TextWriter output, TextWriter error, CancellationToken cancellationToken = default)
     {
         var root = CreateRoot();
-        CommandHelp.Replace(root, NodeExamples.All);
+        CommandHelp.Replace(root, NodeExamples.All, NodeExamples.GroupsOf);
         // A value may begin with @. Do not treat it as a file with more arguments.
         var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null };
         var parsed = root.Parse(EtcdCommand.Shield(CommandHelp.Translate(arguments)), syntax);
@@ -47,7 +47,12 @@ internal static class NodeCommandLine
         {
             return await parsed.InvokeAsync(configuration, cancellationToken);
         }
-        catch (Exception exception) when (exception is UsageException or ClerkRefusedException)
+        catch (ClerkRefusedException exception)
+        {
+            const string Advice = "--cluster-id names the cluster, and --cacert, --cert and --key give certificates.";
+            return await RefuseAsync(parsed, [exception.Message, Advice], error);
+        }
+        catch (UsageException exception)
         {
             return await RefuseAsync(parsed, [exception.Message], error);
         }

@@ -1,3 +1,6 @@
+using System.CommandLine;
+using RaftKv.Terminals;
+
 namespace RaftKv.Node.Commands;
 
 /// <summary>The examples in the help. A command shows the first few that use it, so the order matters.</summary>
@@ -21,6 +24,13 @@ internal static class NodeExamples
         raftkv client get photo --raw > photo.jpg
         raftkv client append greeting !
         raftkv client delete greeting
+        raftkv client delete cache/ --prefix
+        raftkv client user add alice --no-password
+        raftkv client user grant-role alice shop
+        raftkv client user list --endpoints http://127.0.0.1:2379 --user root
+        raftkv client role add shop
+        raftkv client role grant-permission shop readwrite shop/ --prefix
+        raftkv client auth enable
         raftkv client cas owner bob --expect alice
         raftkv client txn if owner=bob then put:door=open else get:owner
         raftkv client lease grant 30
@@ -40,4 +50,17 @@ internal static class NodeExamples
         raftkv certs pki --host host1 --host host2 --host host3
         raftkv bench --op put --clients 64 --seconds 10
         """;
+
+    /// <summary>The options of a node by topic. Options without one stay under the general heading.</summary>
+    public static IEnumerable<CommandHelp.Group> GroupsOf(Command command) => command.Name is "serve" or "init"
+        ?
+        [
+            new("The node and its cluster", "--config --id --member --cluster-id --data-directory --join --shards"),
+            new("Ports", "--listen- --http- --etcd-"),
+            new("TLS", "--ca-file --cert-file --key-file --client-ca-file --allow-plaintext"),
+            new("Raft", "--election- --heartbeat- --pre-vote --check-quorum --lease-reads --clock-"),
+            new("Data and limits", "--store --max- --keep- --compare- --value- --session- --snapshot- --segment-"),
+            new("Logging", "--log-"),
+        ]
+        : [];
 }

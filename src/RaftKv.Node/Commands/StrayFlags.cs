@@ -44,7 +44,7 @@ internal static partial class StrayFlags
     {
         "put" => "ignore-lease ignore-value prev-kv",
         "get" or "scan" => "consistency count-only from-key keys-only limit order prefix print-value-only rev sort-by",
-        "delete" => "from-key prefix prev-kv",
+        "delete" => "from-key prev-kv",
         _ => null,
     };
 

@@ -22,7 +22,7 @@ internal sealed class NodeHost : IDisposable
         + "lost, the node must not vote again: remove it from the cluster and add it again with a new id.";
 
     private const string HowToBegin =
-        "To found a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
+        "To create a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
         + "`serve --join`.";
 
     private readonly NodeOptions _options;

@@ -31,7 +31,7 @@ internal sealed class NodeOptions : IValidatableObject
     [Required]
     public string ClusterId { get; set; } = "raftkv";
 
-    [Description("Addresses (host:port) by id: this node's, and for `init` those of all founders.")]
+    [Description("Addresses (host:port) by id: this node's, and for `init` those of all initial members.")]
     public Dictionary<string, string> Members { get; set; } = [];
 
     [Description("IP address or HOST:PORT to listen at, such as 0.0.0.0. Without it: this node's address in Members.")]

@@ -20,7 +20,9 @@ internal static class TimelineCommand
         File.WriteAllText(
             path,
             path.EndsWith(".mmd", StringComparison.Ordinal) ? Mermaid.Of(timeline) : TimelinePage.Of(timeline));
-        output.WriteLine($"{schedule.Name}: {result.Violation ?? "every property held"}");
+        output.WriteLine(result.Violation is null
+            ? $"{schedule.Name}: every property held"
+            : $"{schedule.Name} fails: {result.Violation}");
         output.WriteLine($"wrote {path}");
         return ExitCode.Good;
     }

@@ -16,6 +16,9 @@ internal sealed partial record Timeline
     public required string Title { get; init; }
     public string? Violation { get; init; }
 
+    /// <summary>Alone, a property's name such as "no order is lost" would read as good news.</summary>
+    internal string Headline => Violation is null ? "Every property held." : $"Violated: {Violation}";
+
     /// <summary>The index of the log entry that the violation names; null if it names none.</summary>
     public long? NamedEntry => Entry().Match(Violation ?? "") is { Success: true } match
         ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)

@@ -38,7 +38,7 @@ internal static partial class TimelinePage
         placeholder => placeholder.Value switch
         {
             "{title}" => WebUtility.HtmlEncode(timeline.Title),
-            "{violation}" => WebUtility.HtmlEncode(timeline.Violation ?? "Every property held."),
+            "{violation}" => WebUtility.HtmlEncode(timeline.Headline),
             "{above}" => string.Concat(timeline.Sections.Where(each => each.IsAbovePicture).Select(Html)),
             "{below}" => string.Concat(timeline.Sections.Where(each => !each.IsAbovePicture).Select(Html)),
             "{style}" => Resource("page.css"),

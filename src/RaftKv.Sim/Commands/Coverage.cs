@@ -18,7 +18,7 @@ internal sealed class Coverage(IEnumerable<string?> places, Func<int, bool> isRe
         .GroupBy(place => place.Folder, (name, all) => new Share(name, all.Count(one => one.IsReached), all.Count()))
         .OrderBy(share => share.Folder.Replace('/', ' '), StringComparer.Ordinal);
 
-    /// <summary>The file and line of each place that no run has reached.</summary>
+    /// <summary>The file and line of all code that no run has reached.</summary>
     public IEnumerable<string> Unreached => _places.Where(place => !place.IsReached).Select(place => place.Name)
         .Distinct().OrderBy(name => name[..name.LastIndexOf(':')], StringComparer.Ordinal)
         .ThenBy(name => name.Length).ThenBy(name => name, StringComparer.Ordinal);

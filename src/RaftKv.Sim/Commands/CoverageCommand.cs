@@ -12,7 +12,7 @@ internal static class CoverageCommand
         var seeds = TextOption.Seeds("1..1000");
         var focus = SweepCommand.FocusOption(ClusterScenario.Instance);
         var unreached = TextOption.Of(
-            "--unreached", "FILE", "Write the file and line of each place that no seed has reached to this file.");
+            "--unreached", "FILE", "Write the file and line of all code that no seed has reached to this file.");
         var require = TextOption.Of(
             "--require", "FILE",
             "Fail if a folder is below its share in this file. Each line has a folder and a percentage.");
@@ -53,7 +53,7 @@ internal static class CoverageCommand
             if (shortfalls.Length == 0)
                 return exitCode;
             output.WriteLine(string.Join(Environment.NewLine, shortfalls));
-            output.WriteLine("FAILED: give the new code a workload. --unreached lists the places.");
+            output.WriteLine("FAILED: give the new code a workload. --unreached lists its lines.");
             return ExitCode.Violation;
         });
         return command;

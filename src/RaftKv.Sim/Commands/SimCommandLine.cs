@@ -9,30 +9,42 @@ internal static class SimCommandLine
 {
     /// <summary>The examples of the help.</summary>
     public const string Examples = """
+        raftkv-sim play
         raftkv-sim sweep --seeds 1..100
         raftkv-sim replay 7 --trace | less
         raftkv-sim timeline 7 -o run.html
-        raftkv-sim report 68
         raftkv-sim run MyService.dll --nodes 3 --client MyTest.dll
         raftkv-sim completion bash > ~/.raftkv-sim.bash
         raftkv-sim sweep --time-limit 600 --stop-after 1
         raftkv-sim sweep --seeds 1..100000 --shard 0/4 --json > part0.txt
         raftkv-sim merge part0.txt part1.txt part2.txt part3.txt
-        raftkv-sim minimize 68 -o small.json
+        raftkv-sim minimize 7 --until Leader -o small.json
         raftkv-sim explore
         raftkv-sim explore --seed 7 --steps 1000000000
         raftkv-sim explore --depth 2 --steps 1000000000
-        raftkv-sim cause 68
+        raftkv-sim cause 7 --until Leader
+        raftkv-sim play --lesson figure-8
+        raftkv-sim lessons site
         raftkv-sim debug 7 --at 1.5
         raftkv-sim run system.json --seeds 1..20 --reports 1
         """;
+
+    private static readonly CommandHelp.Group[] _tasks =
+    [
+        new("Learn Raft", "play lessons"),
+        new("Search for failures", "sweep merge steer explore"),
+        new("Test your own programs", "run"),
+        new("Understand a failure", "report replay minimize timeline cause debug"),
+        new("Check the simulator", "coverage diverge bench"),
+        new("Set up your shell", "completion"),
+    ];
 
     /// <summary>Runs a command. Without arguments, a person gets the help, and a script gets <c>sweep</c>.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
         var root = CreateRoot();
-        CommandHelp.Replace(root, Examples);
+        CommandHelp.Replace(root, Examples, command => command == root ? _tasks : []);
         var wantsHelp = arguments is [] && Screen.IsInteractive(output);
         return ScenarioCommandLine.Run(root, wantsHelp ? ["--help"] : arguments, output, error);
     }

@@ -19,7 +19,7 @@ internal static class SteerCommand
         var variants = NumberOption.Count(
             "--variants", "The number of variants that run after the seeds.", 0, MostVariants, usual: 1000);
         var unreached = TextOption.Of(
-            "--unreached", "FILE", "Write the places in the store that no run has reached to this file.");
+            "--unreached", "FILE", "Write the lines of the store that no run has reached to this file.");
         var command = new Command("steer", "Run many seeds, then vary those that reached rare situations or rare code.")
         {
             seeds, variants, unreached,

@@ -78,6 +78,9 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <summary>The servers that the options name.</summary>
     internal IReadOnlyList<string> Endpoints => _options.Endpoints;
 
+    /// <summary>The loop and the network, for calls to other services of the same nodes.</summary>
+    internal NodePlatform Platform => _platform;
+
     /// <summary>The clock for time-outs and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 

@@ -38,7 +38,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         // Before the welcome, the request was not sent and never will be: see Wants.
         _calls = new PendingCalls(platform, () => IsOpen
             ? RpcResult.Failed(RpcOutcome.TimedOut, "no response in time")
-            : RpcResult.Failed(RpcOutcome.NotSent, "no welcome in time"));
+            : RpcResult.Failed(RpcOutcome.NotSent, "no handshake in time"));
     }
 
     /// <summary>Whether the server has welcomed this client and the connection is still open.</summary>

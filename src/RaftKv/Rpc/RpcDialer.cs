@@ -157,7 +157,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     {
         var waited = _welcomeTimeout.Current;
         _welcomeTimeout.Grow();
-        Fail($"connected, but no welcome within {waited.TotalMilliseconds} ms");
+        Fail($"connected, but no handshake within {waited.TotalMilliseconds} ms");
     }
 
     private void Learn(Welcome welcome)
@@ -175,7 +175,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private void HandleHelloReply(in Frame frame)
     {
         if (frame.Kind != FrameKind.HelloReply)
-            Fail($"the server sent a {frame.Kind} before its welcome");
+            Fail($"the server sent a {frame.Kind} before its handshake");
         else if (!Hello.TryReadReply(frame.Body, out var welcome, out var refusal, out var malformed))
             Fail(malformed);
         else if (refusal is not null)

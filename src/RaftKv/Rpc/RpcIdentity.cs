@@ -49,7 +49,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
 
     /// <summary>Why two nodes of different lives refuse each other.</summary>
     public static string OtherLife(NodeId node) =>
-        $"{node} belongs to another life of this cluster: the cluster was founded twice, or restored twice from one "
+        $"{node} belongs to another life of this cluster: the cluster was created twice, or restored twice from one "
         + "file. Both have their own writes. Decide which life to keep, and replace the nodes of the other one";
 
     /// <summary>Whether a dialler belongs to another life of the cluster than this side.</summary>
@@ -67,7 +67,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
                 $"the dialler asks for cluster '{hello.ClusterId}', {Node} belongs to '{ClusterId}'");
         if (AreForeign(Founding, hello.Founding))
             return new Refusal(
-                $"{Node} belongs to another cluster '{ClusterId}', founded with other members or addresses, or "
+                $"{Node} belongs to another cluster '{ClusterId}', created with other members or addresses, or "
                 + "restored or recovered");
         if (HasOtherLife(hello))
             return new Refusal(OtherLife(Node));

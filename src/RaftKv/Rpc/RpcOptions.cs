@@ -12,7 +12,7 @@ public sealed record RpcOptions
     public int MaxBodyBytes { get; init; } = Frame.DefaultMaxBodyBytes;
 
     /// <summary>
-    /// The first time-out for opening a connection, and for the welcome after that. Both grow while they are too short.
+    /// The first time-out for opening a connection, and then for its handshake. Both grow while they are too short.
     /// Between servers, they begin at an election time-out if that is less.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);

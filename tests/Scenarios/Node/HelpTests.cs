@@ -34,6 +34,7 @@ public sealed class HelpTests
     [InlineData("client lease", 2, "Examples:\n  raftkv client lease grant 30\n")]
     [InlineData("help", 0, "  raftkv cluster\n")]
     [InlineData("help client watch", 0, "Examples:\n  raftkv client watch shop/ --prefix\n\n")]
+    [InlineData("help serve", 0, "\n\nTLS:\n  --ca-file")]
     [InlineData("version", 0, ".")]
     [InlineData("completion bash", 0, "complete -o default -F _raftkv raftkv")]
     public async Task A_user_who_asks_or_names_no_command_gets_help(string line, int exitCode, string text)
@@ -44,6 +45,19 @@ public sealed class HelpTests
         Assert.Equal(exitCode, await NodeCommandLine.RunAsync(arguments, output, TextWriter.Null));
 
         Assert.Contains(text, $"{output}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Each_command_of_the_simulator_stands_once_under_a_task()
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        SimCommandLine.Run(["--help"], output, output);
+
+        Assert.Contains("Learn Raft:\n  play [SEED|FILE]", $"{output}", StringComparison.Ordinal);
+        Assert.DoesNotContain("Commands:", $"{output}", StringComparison.Ordinal);
+        Assert.All(
+            SimCommandLine.CreateRoot().Subcommands.Where(command => !command.Hidden),
+            command => Assert.Equal(1, Regex.Count($"{output}", $"\n  {command.Name} ")));
     }
 
     [Fact]

@@ -79,7 +79,7 @@ public sealed class ConnectTests : IDisposable
 
         Assert.Equal(isLetIn ? 1 : 0, world.Messages.Count);
         Assert.Equal(!isLetIn, log.Lines.Exists(line => line.Contains(
-            "n1 belongs to another cluster 'c', founded with other members", StringComparison.Ordinal)));
+            "n1 belongs to another cluster 'c', created with other members", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -90,7 +90,7 @@ public sealed class RpcTests : IDisposable
         var early = channel.CallAsync(RpcWorld.Put(1), RpcWorld.Second / 4, default);
         Assert.False(channel.IsOpen);
         _world.Time.Advance(RpcWorld.Second / 4);
-        Assert.Equal((RpcOutcome.NotSent, "no welcome in time"), (early.Now().Outcome, early.Now().Reason));
+        Assert.Equal((RpcOutcome.NotSent, "no handshake in time"), (early.Now().Outcome, early.Now().Reason));
 
         _world.Network.Deliver();
         Assert.True(channel.IsOpen);

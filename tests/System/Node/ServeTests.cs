@@ -137,7 +137,7 @@ public sealed class ServeTests : IDisposable
         using var node = Serve(1);
         Assert.Equal(2, await node.ExitCodeAsync());
         Assert.Contains(why, node.Output, StringComparison.Ordinal);
-        Assert.Contains("add it again with a new id. To found a new cluster, use `init`", node.Output);
+        Assert.Contains("add it again with a new id. To create a new cluster, use `init`", node.Output);
     }
 
     private Task<int> InitAsync() => NodeCommandLine.RunAsync(

@@ -25,7 +25,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
     {
         await using var page = await ShowAsync(_timeline);
 
-        Assert.Equal([Violation], await TextsAsync(page, "#violation"));
+        Assert.Equal([$"Violated: {Violation}"], await TextsAsync(page, "#violation"));
         Assert.EndsWith(Violation, await ChosenAsync(page), StringComparison.Ordinal);
         Assert.Single(await TextsAsync(page, "#view .end"));
         Assert.Equal(_timeline.Lanes, await TextsAsync(page, "#view .name"));

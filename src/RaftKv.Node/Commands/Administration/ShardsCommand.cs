@@ -24,7 +24,7 @@ internal static class ShardsCommand
         return new Command("shards", "Show and change which nodes have which shards.")
         {
             Create(
-                options, new("status", "Print the shards of each node. Exit with 1 unless all are in their place."),
+                options, new("status", "Print the shards of each node. Exit with 1 unless all are as assigned."),
                 (shards, _, cancellationToken) => shards.ReadAsync(cancellationToken)),
             Create(
                 options, new("join", "Give a new node its part of the shards.") { id, address },

@@ -52,7 +52,7 @@ internal static class ServeCommand
 
     public static Command CreateInit()
     {
-        var command = new Command("init", "Make a node's data directory to found a new cluster.");
+        var command = new Command("init", "Make a node's data directory to create a new cluster.");
         var flags = new NodeFlags();
         flags.AddTo(command);
         command.SetAction(async (parsed, _) =>

@@ -86,7 +86,7 @@ internal static class SnapshotCommand
         var (file, skipHash, bump, flags) = (BackupArgument(), SkipHashCheck(), RevisionBump(), new NodeFlags());
         bump.Description += " For a snapshot of etcd, the default is 0.";
         var command = new Command(
-            "restore", "Make a node's data directory from a backup to found a new cluster, like `init`.") { file };
+            "restore", "Make a node's data directory from a backup to create a new cluster, like `init`.") { file };
         var (ofEtcd, compacts) = (new EtcdRestoreFlags(), new Option<bool>("--mark-compacted")
         {
             Description = "Accepted as in etcdutl. A bump always compacts the history.",

@@ -22,7 +22,7 @@ internal static class EtcdFlags
         .. Used("listen-metrics-urls", "Where to serve /metrics, /health, /livez and /readyz."),
         .. Used("initial-cluster", "NAME=URL of each member, for a first start. Without it: this member alone."),
         .. Used("initial-cluster-state=new", "`new`, or `existing` after `etcdctl member add`."),
-        .. Used("initial-cluster-token=etcd-cluster", "Distinguishes clusters that are founded by the same members."),
+        .. Used("initial-cluster-token=etcd-cluster", "Distinguishes clusters that have the same initial members."),
         .. Used("heartbeat-interval#=100", "Milliseconds between heartbeats."),
         .. Used("election-timeout#=1000", "Milliseconds of silence before an election; at least five heartbeats."),
         .. Used("snapshot-count#=10000", "Commands between snapshots, if the log has also grown enough."),

@@ -120,7 +120,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         return members.Founding == plan.Initial.Founding && self.Id == options.Replica.Raft.Id
             ? (self.Id, plan.Initial)
             : throw Refusal(
-                "the running cluster was restored, or founded with another --initial-cluster or "
+                "the running cluster was restored, or created with another --initial-cluster or "
                 + $"--initial-cluster-token. Start the member like the others, or replace it. {Replace}");
     }
 
@@ -140,7 +140,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             _ => IsReady(answer) ? "is new" : "has another --initial-cluster or --initial-cluster-token",
         });
         var reason = isFounding
-            ? $"a majority of the founders ({string.Join("; ", details)})"
+            ? $"a majority of the initial members ({string.Join("; ", details)})"
             : $"the cluster's leader ({string.Join("; ", details)}). {WithoutLeader}";
         if (reason != _reason)
             LogWaiting(log, _reason = reason);

@@ -63,7 +63,7 @@ public sealed record KvServerOptions
         if (Replica.FirstStart.Configuration is { } founding
             && founding.Find(Replica.Raft.Id)?.Address != Address)
             throw new ArgumentException(
-                $"Only its members can found a cluster; {founding} does not contain {Replica.Raft.Id} at {Address}.");
+                $"Only its members can create a cluster; {founding} does not contain {Replica.Raft.Id} at {Address}.");
         Rpc.RequireRoom(
             Replica.Raft.MaxAppendBytes + KeyValue.Limits.LargestBytes + (32L * KeyValue.Limits.LargestCount),
             $"{nameof(Replica.Raft.MaxAppendBytes)} and the largest command or reply");
