@@ -9,6 +9,7 @@ internal sealed class ApplyHold(Action release) : IDisposable
     {
         var end = new TaskCompletionSource();
         replica.Snapshots.Delay = () => end.Task;
+        replica.Applier.MayApply = _ => end.Task.IsCompleted;
         return new ApplyHold(() =>
         {
             end.SetResult();

@@ -220,6 +220,7 @@ public sealed class RaftNode : IDisposable
         {
             _life = new ClusterLife(life, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
             replica.Applier.Life = _life;
+            replica.Applier.MayApply = entry => _life.MayApply(entry);
         }
 
         if (!replica.Raft.IsBlank)

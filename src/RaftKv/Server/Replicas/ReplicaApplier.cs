@@ -20,6 +20,9 @@ internal sealed class ReplicaApplier<TResult>(
     /// <summary>The node's life, if this is the group that agrees on it.</summary>
     public ClusterLife? Life { get; set; }
 
+    /// <summary>Whether a committed entry may be applied now. After a no, schedule a turn to ask again.</summary>
+    public Func<LogEntry, bool> MayApply { get; set; } = static _ => true;
+
     /// <inheritdoc cref="IReplica.StateHashes"/>
     public IReadOnlyList<StateHash> Hashes => machine.StateHash == 0 || !replica.Snapshots.IsStateWhole
         ? [] : [.. _hashes.Latest, new StateHash(Applied, machine.StateHash)];
@@ -35,7 +38,7 @@ internal sealed class ReplicaApplier<TResult>(
             if (entry.Index != Applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {Applied}");
-            if (Life?.MayApply(entry) == false || !replica.Snapshots.Delay().IsCompleted)
+            if (!MayApply(entry))
                 break;
             var wasBegun = replica.Snapshots.Slices is { IsApplying: true };
             if (Share is { HasRoom: false } || !TryApply(entry, out var result))

@@ -27,7 +27,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
 
-    /// <summary>No restore ends and no entry is applied before this task. The simulator sets it.</summary>
+    /// <summary>No restore ends before this task. The simulator sets it.</summary>
     public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
 
     /// <summary>The state machine, if it applies long commands in several turns.</summary>
