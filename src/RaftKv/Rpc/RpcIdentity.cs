@@ -33,11 +33,18 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>The protocol versions that this side supports.</summary>
     public ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
+    /// <summary>Returns the oldest protocol version that a server may offer to other servers now.</summary>
+    public Func<int> LeastProtocol { get; init; } = static () => 0;
+
+    /// <summary>Says why another server of this cluster is refused; <see langword="null"/> if it is not.</summary>
+    public Func<Hello, string?> WhyRefuseServer { get; init; } = static _ => null;
+
     /// <summary>
     /// Creates the hello for the server <paramref name="expected"/>, or for any server with <see cref="NodeId.None"/>.
     /// </summary>
     public Hello Introduce(NodeId expected) => new(Versions, ClusterId, Node, expected, Address, Founding)
     {
+        Versions = Versions with { Oldest = Math.Clamp(LeastProtocol(), Versions.Oldest, Versions.Newest) },
         IsSharded = IsSharded,
         IsEtcdApi = IsEtcdApi,
         MemoryBytes = MemoryBytes,
@@ -75,6 +82,8 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
             return new Refusal($"the store of {hello.From} has shards, but {Node} was set up without Shards");
         if (hello.Expected != NodeId.None && hello.Expected != Node)
             return new Refusal($"this is {Node}, not {hello.Expected}");
+        if (hello.From != NodeId.None && WhyRefuseServer(hello) is { } unfit)
+            return new Refusal(unfit);
         return hello.From == Node ? new Refusal($"{Node} is this server's own id") : null;
     }
 }

@@ -74,6 +74,8 @@ internal sealed class ReplicaHealth
         var (raft, options) = (Replica.Raft, _node.Options);
         if (raft.Role == Role.Leader || _node.Links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
             return null;
+        if (_node.Links.RefusalOf(raft.Leader) is { } refusal)
+            return $"the leader refuses this node: {refusal}";
         var timeout = _data.LongestWait;
         using var leader = new RpcChannel(
             _node.Platform, _node.AsClient, address, NodeId.None, options.Rpc.ForOneCall(timeout), _group);

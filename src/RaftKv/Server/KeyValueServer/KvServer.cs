@@ -40,6 +40,7 @@ public sealed class KvServer : IDisposable
         Gates = new UpgradeGates(this, options);
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
+        ((IReplica)replica).Demands = new StoreDemands(this);
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;
     }
@@ -79,7 +80,7 @@ public sealed class KvServer : IDisposable
     internal bool HasEtcdApi { get; set; }
 
     /// <summary>Says which formats the members can apply.</summary>
-    internal MemberVersions Versions => new(Node, Replica.Raft);
+    internal MemberVersions Versions => new(Node, Replica.Raft, StateMachine.State.Format.Protocol);
 
     /// <summary>Fits commands to members of older releases.</summary>
     internal UpgradeGates Gates { get; }

@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -45,11 +46,13 @@ internal sealed class LeaderChores : IDisposable
 
     /// <summary>
     /// Begins to keep history as soon as every member that this leader has met understands it, and a majority does.
-    /// A member with an older release that connects later cannot follow until it is upgraded.
+    /// A member with an older release that connects later cannot follow until it is upgraded. The same command
+    /// carries the <see cref="RecordedFormat"/>, and is repeated for that when the last member is upgraded.
     /// </summary>
     public void BeginHistory()
     {
-        if (!_isBusy && !_server.StateMachine.HasHistory && _server.Versions.AllowHistory)
+        var mayBegin = !_server.StateMachine.HasHistory && _server.Versions.AllowHistory;
+        if (!_isBusy && (mayBegin || _server.Gates.IsRecordDue))
             Propose(KvRequest.BeginHistory);
     }
 
@@ -93,7 +96,7 @@ internal sealed class LeaderChores : IDisposable
         if (_server.Replica.Raft.Role == Role.Leader)
         {
             // No event says that a member has been upgraded.
-            if (!machine.HasHistory)
+            if (!machine.HasHistory || _server.Versions.AwaitRecord)
                 return TimeSpan.Zero;
             var leaseMs = Math.Min(NextLeaseCommandMs() - _server.TimeMs, _longestSleep.TotalMilliseconds);
             next = Sooner(next, TimeSpan.FromMilliseconds(leaseMs + 1));
@@ -126,7 +129,7 @@ internal sealed class LeaderChores : IDisposable
         var machine = _server.StateMachine;
         // Ask for the time even if nothing is due: the leader's clock begins to run with the first question.
         var now = _server.TimeMs;
-        if (!machine.HasHistory)
+        if (!machine.HasHistory || _server.Gates.IsRecordDue)
             BeginHistory();
         else if (NextLeaseCommandMs() < now)
             Propose(KvRequest.ExpireLeases);
@@ -139,7 +142,10 @@ internal sealed class LeaderChores : IDisposable
         _isBusy = true;
         if (request.Operation != KvOperation.BeginHistory)
             Moments.Reach(request.Operation == KvOperation.ExpireLeases ? Moment.LeasesExpire : Moment.HistoryCompacts);
-        var reply = await _server.ProposeAsync(new KvCommand(request, default, new RequestId(1), new RequestId(1)));
+        var command = new KvCommand(request, default, new RequestId(1), new RequestId(1));
+        if (_server.Gates.IsRecordDue)
+            command = command with { Parts = new CommandParts { Protocol = ProtocolVersions.WithParts } };
+        var reply = await _server.ProposeAsync(command);
         _isBusy = false;
         LookSoon();
         // One command ends a limited number of leases.

@@ -6,19 +6,29 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Tells the leader how much the store may still grow in the part that cannot move to the disk. The member with the
-/// least memory decides, unless it is absent or does not report its memory.
+/// Tells the leader how much the store may still grow in the part that cannot move to the disk. The voter with the
+/// least memory decides, unless it is absent or does not report its memory. A learner must have room by itself.
 /// </summary>
 /// <param name="server">The store.</param>
 /// <param name="options">The options of the store.</param>
 internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 {
-    /// <summary>A history that the leader compacts by itself gets this part of the store's memory.</summary>
+    /// <summary>
+    /// A history that the leader compacts by itself gets a seventh of the store's memory. That part is always kept
+    /// free, so that the room for keys does not depend on the time since the last compaction.
+    /// </summary>
     private const int HistoryPart = 7;
+
+    /// <summary>
+    /// Slow readers keep compacted records, which no operator can free. They must not raise an alarm at once, so the
+    /// store may reach this multiple of its share with them. Beyond it, they would crowd out the work for clients.
+    /// </summary>
+    private const double OverdraftForReaders = 1.5;
 
     /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
     private const int WriteBytes = KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes;
 
+    /// <summary>The status warns from here on, which leaves an operator time before writes are refused.</summary>
     private const int WarningPercent = 80;
 
     private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(1);
@@ -35,24 +45,26 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         && State.CompactableBytes > MemoryAccount.StoreShareOf(Smallest().Bytes) / HistoryPart / Groups;
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
-    public long RoomBytes
-    {
-        get
-        {
-            var share = MemoryAccount.StoreShareOf(Smallest().Bytes);
-            var keys = _account.BytesOf(MemoryUse.Keys);
-            var history = _account.BytesOf(MemoryUse.History);
-            var counted = keys + (HistoryCounts ? State.CompactableBytes : share / HistoryPart);
-            // Slow readers keep compacted records. With those, the store may exceed its share by half.
-            return share - Math.Max(counted, (keys + history) / 3 * 2);
-        }
-    }
+    public long RoomBytes => RoomIn(Smallest().Bytes);
 
     private bool HistoryCounts => options.MaxHistoryBytes == 0;
 
     private int Groups => Math.Max(1, server.Node.GroupCount);
 
     private StateMemory State => server.StateMachine.State.Memory;
+
+    /// <inheritdoc cref="IMemberDemands.WhyTooSmall"/>
+    public string? WhyTooSmall(long memoryBytes)
+    {
+        // A full store must be able to replace a voter by an equal one.
+        var ofVoters = Smallest().Bytes;
+        if ((ofVoters > 0 && memoryBytes >= ofVoters) || RoomIn(memoryBytes) >= 0)
+            return null;
+        var share = MemoryAccount.StoreShareOf(memoryBytes);
+        var needed = share - RoomIn(memoryBytes);
+        return $"it has {share >> 20} MiB of memory for keys and short values, and the store needs "
+            + $"{(needed >> 20) + 1} MiB; restart it with more memory, or remove it";
+    }
 
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
     public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
@@ -72,12 +84,12 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
             return status;
         var (member, bytes) = Smallest();
         var share = MemoryAccount.StoreShareOf(bytes);
-        var room = RoomBytes;
-        if (bytes == 0 || room > share / 100 * (100 - WarningPercent))
+        var usedPercent = bytes == 0 ? 0 : 100 * (share - RoomBytes) / Math.Max(1, share);
+        if (usedPercent < WarningPercent)
             return status;
         var warning = string.Create(
             CultureInfo.InvariantCulture,
-            $"keys and short values fill {100 * (share - room) / share} % of the {share >> 20} MiB that {member.Name} "
+            $"keys and short values fill {usedPercent} % of the {share >> 20} MiB that {member.Name} "
             + $"has for them; delete keys, or give that node more memory. A larger quota does not help");
         return status with { Warnings = [.. status.Warnings, warning], IsShortOfMemory = true };
     }
@@ -99,6 +111,16 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
             LogRefusal(log, refusal);
     }
 
+    /// <summary>The memory that the store would leave to a node with this limit.</summary>
+    private long RoomIn(long limitBytes)
+    {
+        var share = MemoryAccount.StoreShareOf(limitBytes);
+        var keys = _account.BytesOf(MemoryUse.Keys);
+        var counted = keys + (HistoryCounts ? State.CompactableBytes : share / HistoryPart);
+        var withCompactedRecords = keys + _account.BytesOf(MemoryUse.History);
+        return share - Math.Max(counted, (long)(withCompactedRecords / OverdraftForReaders));
+    }
+
     private bool TakesMemory(KvRequest part) => CostOf(part) > 0
         && (part.Operation == KvOperation.Append || server.StateMachine.State.Store.Find(part.Key) is not { } old
             || CostOf(part) - WriteBytes + KvEntry.ObjectsBytes > old.ResidentBytes);
@@ -116,7 +138,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         return server.Node.Platform.Logging.CreateLogger("RaftKv.Memory");
     }
 
-    /// <summary>The member with the least memory, and its limit; 0 if none has a limit.</summary>
+    /// <summary>The voter with the least memory, and its limit; 0 if none has a limit.</summary>
     private (NodeId Member, long Bytes) Smallest()
     {
         var raft = server.Replica.Raft;
@@ -126,18 +148,19 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         {
             var bytes = peers[i].MemoryBytes;
             var isSmaller = bytes > 0 && (smallest.Bytes == 0 || bytes < smallest.Bytes);
-            if (isSmaller && PresentMemberOn(peers[i].Peer) is { } member)
+            if (isSmaller && PresentVoterOn(peers[i].Peer) is { } member)
                 smallest = (member, bytes);
         }
 
         return smallest;
     }
 
-    private NodeId? PresentMemberOn(NodeId node)
+    private NodeId? PresentVoterOn(NodeId node)
     {
         foreach (var member in server.Replica.Raft.Configuration.Members)
         {
-            if (server.Node.Options.NodeOf(member.Id) == node && server.Node.Links.WhyUnreachable(member.Id) is null)
+            if (member.Role != MemberRole.Learner && server.Node.Options.NodeOf(member.Id) == node
+                && server.Node.Links.WhyUnreachable(member.Id) is null)
                 return member.Id;
         }
 

@@ -26,6 +26,9 @@ internal sealed class UpgradeGates
     /// <summary>Whether all members can apply commands with etcd's rules, and alarms.</summary>
     public bool AllowEtcdRules => _server.StateMachine.HasHistory && _server.Versions.AllowEtcdRules;
 
+    /// <summary>Whether all members have this release's formats, and the log does not say so yet.</summary>
+    public bool IsRecordDue => _server.Versions is { AwaitRecord: true, AllowParts: true };
+
     /// <summary>Gives a valid command a form that all members can apply.</summary>
     /// <returns>The answer if the command cannot enter the log now; otherwise <see langword="null"/>.</returns>
     public ValueTask<KvReply>? Fit(ref KvCommand command, RpcReply? client)

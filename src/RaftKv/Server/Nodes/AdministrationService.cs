@@ -84,10 +84,13 @@ internal sealed class AdministrationService(
         if (request.Changes.Count > 0)
         {
             var hasNotes = request.Changes.Any(each => each.Note is not null);
-            if (raft.Role == Role.Leader && hasNotes && !new MemberVersions(node, raft).AllowNotes)
+            var versions = new MemberVersions(node, raft, replica.Demands?.RecordedProtocol ?? 0);
+            if (raft.Role == Role.Leader && hasNotes && !versions.AllowNotes)
                 return new KvReply(KvStatus.Rejected, "the leader has not met every member in this release yet");
             if (!request.Force && await CheckNewMembersAsync(replica, request.Changes) is { } objection)
                 return objection;
+            if (raft.Role == Role.Leader)
+                replica.Demands?.RecordFormat();
             var outcome = await replica.ChangeMembershipAsync(request.Changes, request.Force);
             if (outcome.Status == ProposalStatus.Refused && RefusalOfPromotion(raft, request.Changes) is { } silent)
                 return new KvReply(new KvResult(KvStatus.Rejected) { Refusal = silent });

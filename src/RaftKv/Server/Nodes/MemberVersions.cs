@@ -7,8 +7,22 @@ namespace RaftKv.Server;
 /// The gates of a rolling upgrade: says whether a leader may put a newer format into the log of its group. A member's
 /// version is that of its last connection, and 0 if this node has not met it.
 /// </summary>
-internal readonly struct MemberVersions(RaftNode node, Raft raft)
+/// <remarks>
+/// A leader cannot tell a member that has never started from an old one that is down. So the log records a version
+/// once all members have had it. Its gates then stay open, and <see cref="PeerAdmission"/> refuses older members.
+/// </remarks>
+internal readonly struct MemberVersions(RaftNode node, Raft raft, int recorded)
 {
+    /// <summary>Whether the log has recorded that all members read <see cref="KeyValue.CommandParts"/>.</summary>
+    public bool AreRecorded => recorded >= ProtocolVersions.WithParts;
+
+    /// <summary>
+    /// Whether the log lacks that record, and is to get it. A shard gets none, because it may move to a node that is
+    /// not upgraded yet.
+    /// </summary>
+    public bool AwaitRecord =>
+        !AreRecorded && !node.Options.NodesReturn && VersionOf(raft.Id) >= ProtocolVersions.WithParts;
+
     /// <summary>Whether commands may have etcd's rules, forbidden ranges and alarms.</summary>
     public bool AllowEtcdRules => AllHave(ProtocolVersions.WithEtcdRules);
 
@@ -49,6 +63,8 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft)
 
     private bool AllHave(int version)
     {
+        if (recorded >= version)
+            return true;
         foreach (var member in raft.Configuration.Members)
         {
             if (VersionOf(member.Id) < version)

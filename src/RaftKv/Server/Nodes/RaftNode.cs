@@ -26,6 +26,7 @@ public sealed class RaftNode : IDisposable
     private readonly Dictionary<GroupId, Task> _stopping = [];
     private readonly TurnMemory _turnMemory = new();
     private readonly NodeIdentity _identity;
+    private readonly PeerAdmission _peers;
     private Task<NodeStorage>? _storage;
     private LeaderBalance? _balance;
     private ClusterLife? _life;
@@ -40,11 +41,14 @@ public sealed class RaftNode : IDisposable
         (_options, _disk) = (options, new MeteredDisk(platform.Disk));
         (_platform, _openDisk) = (platform, new OpenDisk(_disk));
         _identity = new NodeIdentity(_groups.Values);
+        _peers = new PeerAdmission(options, _groups.Values);
         Memory = options.Memory ?? new MemoryAccount();
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
             MemoryBytes = Memory.LimitBytes,
             Versions = options.Versions,
+            LeastProtocol = () => _peers.LeastProtocol,
+            WhyRefuseServer = _peers.WhyRefuse,
             IsSharded = options.NodesReturn,
             Life = () => Life,
         };
@@ -354,7 +358,12 @@ public sealed class RaftNode : IDisposable
 
         Links.LearnAddress(sender.From, sender.Address);
         Links.Heard(sender.From);
-        Find(group)?.Receive(message);
+        if (Find(group) is not { } replica)
+            return null;
+        // The store may have outgrown a learner since its hello.
+        if (_peers.WhyNoRoom(sender, replica) is { } lack)
+            return lack;
+        replica.Receive(message);
         return null;
     }
 

@@ -29,6 +29,9 @@ internal interface IReplica : IDisposable
     /// <summary>Adds what only the state machine's owner knows to a status.</summary>
     Func<ServerStatus, ServerStatus> CompleteStatus { get; }
 
+    /// <summary>What the state demands of members; <see langword="null"/>: nothing.</summary>
+    IMemberDemands? Demands { get; set; }
+
     /// <summary>Handles a message from another node.</summary>
     void Receive(in Message message);
 

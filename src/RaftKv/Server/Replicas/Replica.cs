@@ -116,6 +116,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     string? IReplica.Fault => _fault;
 
     /// <inheritdoc/>
+    IMemberDemands? IReplica.Demands { get; set; }
+
+    /// <inheritdoc/>
     TimeSpan IReplica.ElectionTimeout => _options.Raft.ElectionTimeout;
 
     /// <inheritdoc/>

@@ -1,0 +1,11 @@
+namespace RaftKv.Server;
+
+/// <summary>What a key-value store demands of its members.</summary>
+internal sealed class StoreDemands(KvServer server) : IMemberDemands
+{
+    public int RecordedProtocol => server.StateMachine.State.Format.Protocol;
+
+    public void RecordFormat() => server.Chores.BeginHistory();
+
+    public string? WhyTooSmall(long memoryBytes) => server.Memory.WhyTooSmall(memoryBytes);
+}
