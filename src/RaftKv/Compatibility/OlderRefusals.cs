@@ -15,6 +15,13 @@ internal static partial class OlderRefusals
     /// </summary>
     public const long NoRoomQuota = 1;
 
+    /// <summary>Says <see cref="CommandParts.HasNoRoom"/> to servers before 0.4.0: by a lease without room.</summary>
+    public static KvCommand InPlaceOf(KvCommand write) => write with
+    {
+        Request = KvRequest.GrantLease(TimeSpan.FromSeconds(1)),
+        Limits = new KvLimits { MaxStoreBytes = NoRoomQuota },
+    };
+
     /// <summary>Returns the refusal that a text stands for; <see langword="null"/> if there is none.</summary>
     public static KvRefusal? Parse(string text)
     {

@@ -246,6 +246,8 @@ internal sealed class StoreOracle
         // ClerkUsers judges this refusal, because the command does not name its user.
         if (result.Refusal?.Reason == KvReason.PermissionDenied)
             return true;
+        if (command.Parts.HasNoRoom)
+            return HasLittleMemory && result.Refusal?.Reason == KvReason.StoreFull;
         var request = command.Request;
         var returnsValues = request.ReturnPrevious
             || request.Operation is KvOperation.CompareAndSwap or KvOperation.Transaction;

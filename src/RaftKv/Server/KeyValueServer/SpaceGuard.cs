@@ -5,52 +5,72 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Keeps a store within the members' memory, and a history without a limit of its own within the quota. Replicas agree
-/// on neither, so the leader decides: it proposes the alarm NOSPACE before the write, or lowers the quota in the
-/// command, and all replicas refuse the write because of that. Writes that are already in the log may exceed the quota.
+/// on neither, so the leader decides: it proposes the alarm NOSPACE before the write, lowers the quota in the command,
+/// or marks it with <see cref="CommandParts.HasNoRoom"/>. All replicas refuse the write because of that. Writes that
+/// are already in the log may exceed the quota.
 /// </summary>
 /// <remarks>
 /// The leader cannot simply reject the request, because an earlier attempt of it may have been applied.
 /// </remarks>
 internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool historyCounts)
 {
-    /// <summary>Any lease exceeds this quota.</summary>
-    private static readonly KvLimits _noRoom = new() { MaxStoreBytes = OlderRefusals.NoRoomQuota };
-
     private bool _isRaising;
 
     /// <summary>The smallest size that the store has had in one term, since its memory became full.</summary>
     private (Term Term, long Bytes) _smallest;
 
+    private enum Room
+    {
+        Enough,
+        TakenByPendingWrites,
+        QuotaReached,
+        MemoryFull,
+    }
+
+    private bool HasAlarms => historyCounts && server.StateMachine.HasHistory;
+
     /// <summary>Returns what to propose for a command. It differs if the store has no room for the command.</summary>
     /// <param name="command">The command with the leader's limits.</param>
     /// <param name="memoryCost">See <see cref="MemoryGuard.CostOf"/>.</param>
     /// <returns><see langword="null"/> if earlier writes may take the room, so that the client must retry.</returns>
-    public KvCommand? Admit(KvCommand command, long memoryCost)
+    public KvCommand? Admit(KvCommand command, long memoryCost) => Judge(command.Request, memoryCost) switch
     {
-        var hasAlarms = historyCounts && server.StateMachine.HasHistory;
-        if (hasAlarms && Overflows(command.Request))
-            return Refuse(command, server.Replica.Raft.Id);
-        if (memoryCost == 0 || server.StateMachine.Alarms.Raised.Count > 0)
-            return command;
+        Room.Enough => command,
+        Room.TakenByPendingWrites => null,
+        Room.QuotaReached => RefusedByAlarm(command, server.Replica.Raft.Id),
+        _ => InFullMemory(command, memory.Warn()),
+    };
+
+    private Room Judge(KvRequest request, long memoryCost)
+    {
+        // The replicas refuse every write while an alarm is raised.
+        if (server.StateMachine.Alarms.Raised.Count > 0)
+            return Room.Enough;
+        if (HasAlarms && Overflows(request))
+            return Room.QuotaReached;
+        if (memoryCost == 0)
+            return Room.Enough;
         var room = memory.RoomBytes;
         if (room > 0)
             _smallest = default;
-        if (memoryCost <= room)
-            return memoryCost + memory.PendingBytes <= room ? command : null;
-        var member = memory.Warn();
-        if (hasAlarms)
-            return Refuse(command, member);
-        // No quota refuses a write that makes the store smaller.
-        var mayExceedMemory = server.StateMachine.HasHistory && memory.MayTradeLongValue(command.Request);
-        return mayExceedMemory ? RefusedInPlaceOf(command) : WithoutGrowth(command);
+        if (memoryCost > room)
+            return Room.MemoryFull;
+        return memoryCost + memory.PendingBytes <= room ? Room.Enough : Room.TakenByPendingWrites;
     }
 
-    /// <summary>
-    /// A command that every release refuses. It has the write's number, so a retry of an applied write still gets its
-    /// result.
-    /// </summary>
-    private static KvCommand RefusedInPlaceOf(KvCommand write) =>
-        write with { Request = KvRequest.GrantLease(TimeSpan.FromSeconds(1)), Limits = _noRoom };
+    private KvCommand InFullMemory(KvCommand write, NodeId member)
+    {
+        if (HasAlarms)
+            return RefusedByAlarm(write, member);
+        // No quota refuses a write that makes the store smaller.
+        var mayExceedMemory = server.StateMachine.HasHistory && memory.MayTradeLongValue(write.Request);
+        return mayExceedMemory ? Refused(write) : WithoutGrowth(write);
+    }
+
+    /// <summary>The command keeps the write's number, so a retry of an applied write still gets its result.</summary>
+    private KvCommand Refused(KvCommand write) => server.Versions.AreRecorded
+        ? write with { Parts = write.Parts with { HasNoRoom = true } }
+        : OlderRefusals.InPlaceOf(write);
 
     /// <summary>Lowers the quota to the store's size, so that only writes that do not enlarge it succeed.</summary>
     /// <remarks>
@@ -69,16 +89,16 @@ internal sealed class SpaceGuard(KvServer server, MemoryGuard memory, bool histo
         return command with { Limits = command.Limits with { MaxStoreBytes = Math.Max(1, quota) } };
     }
 
-    /// <summary>Whether a request would exceed the quota, and no alarm says so yet.</summary>
+    /// <summary>Whether a request would exceed the quota.</summary>
     private bool Overflows(KvRequest request) =>
         server.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
-        && server.UsedBytes + cost > quota && server.StateMachine.Alarms.Raised.Count == 0;
+        && server.UsedBytes + cost > quota;
 
     /// <summary>Returns what to propose for a write that overflows, so that the replicas refuse it.</summary>
-    private KvCommand Refuse(KvCommand command, NodeId member)
+    private KvCommand RefusedByAlarm(KvCommand command, NodeId member)
     {
         if (!server.Gates.AllowEtcdRules)
-            return RefusedInPlaceOf(command);
+            return Refused(command);
         Raise(member);
         return command;
     }
