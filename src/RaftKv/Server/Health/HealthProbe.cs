@@ -25,12 +25,13 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
         ? AskAsync(health.CheckAsync, health.LongestCheck + HealthCheck.Timeout)
         : Task.FromResult(new HealthReport([new("start", "the node is still reading its log")]));
 
-    /// <summary>Answers <c>/health</c>. As in etcd, each alarm is a failure.</summary>
+    /// <summary>Answers <c>/health</c>. As in etcd, each alarm is a failure. So is a full store without one.</summary>
     /// <param name="query">With <c>serializable=true</c>, the node needs no leader.</param>
     public async Task<HealthReport> HealthPageAsync(string query) => Page(
         await (Parameters(query).Contains("serializable=true") ? LiveAsync() : ReadyAsync()), query,
         Alarms.DistinctBy(alarm => alarm.Kind).Select(
-            alarm => new HealthResult(alarm.Name, $"{alarm.Refusal}") { Failure = $"ALARM {alarm.Name}" }));
+            alarm => new HealthResult(alarm.Name, $"{alarm.Refusal}") { Failure = $"ALARM {alarm.Name}" })
+            .Concat(FullStore));
 
     /// <summary>Answers <c>/readyz</c>. As in etcd, a full store is ready, because it serves deletions.</summary>
     /// <param name="query">The query of the URL.</param>
@@ -41,6 +42,8 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
             .Select(alarm => new HealthResult("data_corruption", $"{alarm.Refusal}")).Concat(more));
 
     private IReadOnlyList<KvAlarm> Alarms => Health?.Alarms() ?? [];
+
+    private HealthResult[] FullStore => Health?.FullStores > 0 ? [new("NOSPACE", $"{KvRefusal.NoRoom}")] : [];
 
     public static string[] Parameters(string query) => query.TrimStart('?').Split('&');
 

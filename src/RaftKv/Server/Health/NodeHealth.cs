@@ -47,6 +47,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
     public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
 
+    /// <summary>The number of stores that refuse writes without an alarm. Any thread may read it.</summary>
+    public int FullStores { get; set; }
+
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
 

@@ -19,6 +19,7 @@ public sealed class KvServer : IDisposable
     private readonly RequestsInProgress _requests;
     private readonly Referral _referral;
     private readonly KvProposer _proposer;
+    private readonly FullStoreWatch _fullness;
     private bool _isAlone;
 
     private KvServer(
@@ -41,6 +42,7 @@ public sealed class KvServer : IDisposable
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         ((IReplica)replica).Demands = new StoreDemands(this);
+        _fullness = new FullStoreWatch(this);
         if (group == GroupId.First)
             node.Health.Alarms = () => machine.Alarms.Raised;
     }
@@ -233,6 +235,7 @@ public sealed class KvServer : IDisposable
     public void Dispose()
     {
         Chores.Dispose();
+        _fullness.Dispose();
         Replica.Dispose();
         Watches.WakeAll();
         StateMachine.Close();
