@@ -17,6 +17,9 @@ internal sealed class Access(UserStore store, User user)
 
     private static readonly KvKey _lowestKey = new([0]);
 
+    private KvScan[]? _readable;
+    private KvScan[]? _writable;
+
     /// <summary>The name of the user.</summary>
     public string Name => user.Name;
 
@@ -29,6 +32,9 @@ internal sealed class Access(UserStore store, User user)
         if (!IsAdministrator)
             throw Denied();
     }
+
+    /// <summary>Whether the user may read a range of the etcd API, which never has internal keys.</summary>
+    public bool MayRead(KvScan range) => Covers(PermissionType.Read, range);
 
     /// <summary>Checks the keys that a request names. An operation without a rule here is denied.</summary>
     public void Require(KvRequest request)
@@ -125,11 +131,17 @@ internal sealed class Access(UserStore store, User user)
             Require(PermissionType.Read, range);
     }
 
-    /// <summary>Checks that the user's permissions cover a range together.</summary>
     private void Require(PermissionType needed, KvScan wanted)
     {
+        if (!Covers(needed, wanted))
+            throw Denied();
+    }
+
+    /// <summary>Whether the user's permissions cover a range together.</summary>
+    private bool Covers(PermissionType needed, KvScan wanted)
+    {
         if (IsAdministrator)
-            return;
+            return true;
         // No key is empty, so a permission from the lowest key on covers a scan from the beginning.
         var reached = wanted.First.Length == 0 ? _lowestKey : wanted.First;
         var end = wanted.End;
@@ -138,18 +150,22 @@ internal sealed class Access(UserStore store, User user)
             if (range.From > reached)
                 break;
             if (range.To is null)
-                return;
+                return true;
             if (range.To <= reached)
                 continue;
             reached = range.To;
             if (end is not null && reached >= end)
-                return;
+                return true;
         }
 
-        throw Denied();
+        return false;
     }
 
-    private IEnumerable<KvScan> Granted(PermissionType needed) => store.Roles
+    private KvScan[] Granted(PermissionType needed) => needed == PermissionType.Read
+        ? _readable ??= [.. FindRanges(needed)]
+        : _writable ??= [.. FindRanges(needed)];
+
+    private IEnumerable<KvScan> FindRanges(PermissionType needed) => store.Roles
         .Where(role => user.Roles.Contains(role.Name))
         .SelectMany(role => role.Permissions)
         .Where(permission => permission.PermType == needed || permission.PermType == PermissionType.Readwrite)

@@ -23,11 +23,28 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
     }
 
     /// <inheritdoc/>
-    public bool? Permits(string? client, KvRequest request) =>
-        Permits(client, access => Require(access, request));
+    public bool? Permits(string? client, KvRequest request)
+    {
+        if (Rules.Current is not { } users)
+            return null;
+        if (!users.Enabled)
+            return true;
+        if (Rules.AccessOf(client) is not { } found)
+            return false;
+        try
+        {
+            Require(found, request);
+            return true;
+        }
+        catch (EtcdException)
+        {
+            return false;
+        }
+    }
 
     /// <inheritdoc/>
-    public bool? PermitsAdministration(string? client) => Permits(client, access => access.RequireRoot());
+    public bool? PermitsAdministration(string? client) =>
+        Rules.Current is { } users ? !users.Enabled || Rules.AccessOf(client) is { IsAdministrator: true } : null;
 
     bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
         key == UserRules.Key && StoredUsers.IsValid(value);
@@ -36,36 +53,15 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
         && StoredUsers.Parse(before.Span)?.Secret != StoredUsers.Parse(request.Value.Span)?.Secret;
 
     KvRequest IClientAccess.Restrict(string? client, KvRequest request) =>
-        Rules.Current is { Enabled: true } users && users.Users.FirstOrDefault(user => user.Name == client) is { } found
-            ? new Access(users, found).Restrict(request)
-            : request;
+        Rules.Current is { Enabled: true } && Rules.AccessOf(client) is { } access ? access.Restrict(request) : request;
 
     string IClientAccess.WhyDenied(string? client, bool administers) => client switch
     {
         null => "permission denied: a client needs a certificate with the name of its user as the common name (CN)",
-        _ when !Rules.Current!.Users.Any(user => user.Name == client) =>
+        _ when Rules.AccessOf(client) is null =>
             $"permission denied: the certificate names '{client}', and there is no such user",
         _ => $"permission denied for the user '{client}'{(administers ? $": this needs the role {Access.Root}" : "")}",
     };
-
-    private bool? Permits(string? client, Action<Access> check)
-    {
-        if (Rules.Current is not { } users)
-            return null;
-        if (!users.Enabled)
-            return true;
-        if (users.Users.FirstOrDefault(user => user.Name == client) is not { } found)
-            return false;
-        try
-        {
-            check(new Access(users, found));
-            return true;
-        }
-        catch (EtcdException)
-        {
-            return false;
-        }
-    }
 
     /// <summary>
     /// Takes the keys of leases from this server's state. If that lags, a write fails its check in the log, and a read

@@ -38,8 +38,7 @@ internal sealed class UserDirectory
         var token = call.Token;
         if (string.IsNullOrEmpty(token) && _store.Limits.CertificatesLogIn
             && call.CertificateName is { Length: > 0 } certified)
-            return new Access(
-                users, users.Users.FirstOrDefault(each => each.Name == certified) ?? new User { Name = certified });
+            return _rules.AccessOf(certified) ?? new Access(users, new User { Name = certified });
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         var now = _store.Platform.Time.GetUtcNow();
@@ -47,7 +46,7 @@ internal sealed class UserDirectory
         var user = Tokens.Find(users, token, isAlive ? null : now) ?? throw Tokens.Invalid();
         call.HasShownToken = true;
         _uses.Add(token, now);
-        return new Access(users, user);
+        return _rules.AccessOf(user.Name) ?? throw Tokens.Invalid();
     }
 
     /// <summary>Changes the users. Completes when all members that respond know the change.</summary>

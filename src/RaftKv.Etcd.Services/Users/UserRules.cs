@@ -23,6 +23,7 @@ internal sealed partial class UserRules
 
     private readonly KvServer _server;
     private readonly NodePlatform _platform;
+    private readonly Dictionary<string, Access> _byName = [];
     private byte[] _bytes = [];
     private UserStore? _current;
     private CancellationTokenSource _tokens = new();
@@ -61,6 +62,12 @@ internal sealed partial class UserRules
     /// <summary>Cancelled when root replaces the secret that signs the present tokens.</summary>
     public CancellationToken TokensEnded => _tokens.Token;
 
+    /// <summary>Raised when <see cref="Current"/> has changed, before any later entry is applied.</summary>
+    public event Action? Changed;
+
+    /// <summary>The present permissions of a user; <see langword="null"/> if there is no such user.</summary>
+    public Access? AccessOf(string? name) => name is null ? null : _byName.GetValueOrDefault(name);
+
     private static KvCommand Command(KvRequest request, ClientId client = default) =>
         new(request, client, new RequestId(1), new RequestId(1));
 
@@ -83,6 +90,10 @@ internal sealed partial class UserRules
         _current = StoredUsers.Parse(_bytes) ?? InsteadOfUnreadable(machine);
         if (before is { Enabled: true } && _current.Enabled && before.Secret != _current.Secret)
             EndTokens();
+        _byName.Clear();
+        foreach (var user in _current.Users)
+            _byName.TryAdd(user.Name, new Access(_current, user));
+        Changed?.Invoke();
     }
 
     private void EndTokens()

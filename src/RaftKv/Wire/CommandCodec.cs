@@ -40,6 +40,10 @@ internal static class CommandCodec
         return problem is null;
     }
 
+    /// <summary>The bytes of the request in a well-formed command.</summary>
+    public static ReadOnlySpan<byte> RequestIn(ReadOnlySpan<byte> body) =>
+        new FieldReader(body).TryMessage(1, out var request) ? request : default;
+
     /// <summary>Decodes a command.</summary>
     /// <param name="body">The body of a frame.</param>
     /// <param name="maxOperations">The most compares and operations of a transaction.</param>

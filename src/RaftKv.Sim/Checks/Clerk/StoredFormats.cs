@@ -21,7 +21,9 @@ internal static class StoredFormats
     /// <summary>The request of a command without the id of a lease that the leader has chosen for it.</summary>
     public static KvRequest AsCalled(KvCommand command)
     {
-        var chosen = (Mix((long)command.ClientId.Value, ~(long)command.RequestId.Value) >>> 1) | 1;
+        if (command.Operation != KvOperation.GrantLease)
+            return command.Request;
+        var chosen = LeaseIds.OfRequest(command.ClientId, command.RequestId);
         return command.Request.Lease == chosen ? command.Request with { Lease = 0 } : command.Request;
     }
 

@@ -13,6 +13,7 @@ internal static class CommandPartsCodec
         None = 0,
         Protocol = 1 << 0,
         NoRoom = 1 << 1,
+        Caller = 1 << 2,
     }
 
     public static void Write(ref SpanWriter writer, CommandParts parts)
@@ -21,6 +22,7 @@ internal static class CommandPartsCodec
         writer.Varint((ulong)flags);
         if (flags.HasFlag(Part.Protocol))
             writer.Varint((ulong)parts.Protocol);
+        parts.Caller?.Write(ref writer);
     }
 
     public static CommandParts Read(ref SpanReader reader)
@@ -30,6 +32,7 @@ internal static class CommandPartsCodec
         {
             Protocol = flags.HasFlag(Part.Protocol) ? (int)reader.Number("protocol", 1, int.MaxValue) : 0,
             HasNoRoom = flags.HasFlag(Part.NoRoom),
+            Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
         };
         return FlagsOf(parts) == flags ? parts : throw reader.Malformed("parts", "are unknown or empty");
     }
@@ -41,6 +44,8 @@ internal static class CommandPartsCodec
             flags |= Part.Protocol;
         if (parts.HasNoRoom)
             flags |= Part.NoRoom;
+        if (parts.Caller is not null)
+            flags |= Part.Caller;
         return flags;
     }
 }

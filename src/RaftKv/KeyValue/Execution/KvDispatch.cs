@@ -41,14 +41,15 @@ internal sealed class KvDispatch(KvStateMachine machine)
 
         if (command.Operation == KvOperation.OpenSession)
         {
-            var opened = _state.Sessions.Open(index, command.ClientId, command.Limits, command.IsOfFirstRelease);
+            var opened = _state.Sessions.Open(
+                index, command.ClientId, command.Limits, command.IsOfFirstRelease, command.Parts.Caller?.User ?? 0);
             return opened with { Revision = _state.Revision };
         }
 
         if (command.Operation == KvOperation.KeepAlive)
             return _state.Sessions.KeepAlive(index, command) with { Revision = _state.Revision };
         if (command.Operation == KvOperation.CloseSession)
-            return _state.Sessions.Close(command.ClientId) with { Revision = _state.Revision };
+            return _state.Sessions.Close(command) with { Revision = _state.Revision };
         if (_state.Sessions.Admit(index, command, out var answer) is not { } session)
         {
             if (answer.Status != KvStatus.Expired)
@@ -83,7 +84,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
     {
         if (_execution.IsPaused || _session is null)
             return result;
-        _state.Sessions.Remember(_session, command.RequestId, result);
+        _state.Sessions.Remember(_session, new(command.RequestId, result, command.Parts.Caller?.Request ?? 0));
         machine.ViewsOf(command)?.Result = result;
         return result;
     }

@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using RaftKv.Consensus;
 
 namespace RaftKv.KeyValue;
@@ -13,13 +15,21 @@ internal static class LeaseIds
     {
         if (command.Request is not { Operation: KvOperation.GrantLease, Lease: 0 })
             return command;
-        // The complement is no index, so the id differs from those of AtIndex.
-        var id = Of(command.ClientId, ~command.RequestId.Value);
+        var id = OfRequest(command.ClientId, command.RequestId);
         return command with { Request = command.Request with { Lease = id } };
     }
 
     /// <summary>The id for a grant that is in the log without one, as older leaders propose it.</summary>
-    public static long AtIndex(LogIndex index, ClientId client) => Of(client, (ulong)index.Value);
+    public static long AtIndex(LogIndex index, ClientId client) =>
+        PositiveAndOdd(HashMixer.Mix(client.Value, (ulong)index.Value));
 
-    private static long Of(ClientId client, ulong number) => (long)(HashMixer.Mix(client.Value, number) >> 1) | 1;
+    /// <summary>Other users see the id, so it must not reveal the session.</summary>
+    public static long OfRequest(ClientId client, RequestId request)
+    {
+        Span<byte> bytes = stackalloc byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt128LittleEndian(bytes, new UInt128(client.Value, request.Value));
+        return PositiveAndOdd(BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(bytes)));
+    }
+
+    private static long PositiveAndOdd(ulong hash) => (long)(hash >> 1) | 1;
 }

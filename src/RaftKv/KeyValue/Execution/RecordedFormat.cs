@@ -9,6 +9,9 @@ internal sealed class RecordedFormat
     /// <summary>The version; 0 until the log has recorded one.</summary>
     public int Protocol { get; private set; }
 
+    /// <summary>Whether the rules of 0.4.0 apply, which is the first release that records a version.</summary>
+    public bool IsRecorded => Protocol > 0;
+
     /// <summary>Raises the version. It never goes back.</summary>
     public void Record(int protocol) => Protocol = Math.Max(Protocol, protocol);
 

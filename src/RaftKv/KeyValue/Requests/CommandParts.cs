@@ -14,4 +14,7 @@ internal sealed record CommandParts
 
     /// <summary>Whether the leader has found no room for the write. The replicas then refuse it.</summary>
     public bool HasNoRoom { get; init; }
+
+    /// <summary>Who uses the command's session; <see langword="null"/>: its owner is not checked.</summary>
+    public SessionCaller? Caller { get; init; }
 }

@@ -23,6 +23,9 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
 
     public long TimeoutMs { get; } = timeoutMs;
 
+    /// <summary>The <see cref="SessionCaller.User"/> who alone may use the session; 0: it is not known yet.</summary>
+    public ulong Owner { get; set; }
+
     /// <summary>Results of earlier requests have been dropped.</summary>
     public RequestId FirstUnacknowledged { get; private set; } = new(1);
 
@@ -54,7 +57,7 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
 
     /// <summary>The session's part of the state hash.</summary>
     public ulong Digest => HashMixer.Mix(
-        HashMixer.Mix(Client.Value, HashMixer.Mix((ulong)LastUsed.Value, (ulong)LastUsedMs)),
+        HashMixer.Mix(Client.Value ^ Owner, HashMixer.Mix((ulong)LastUsed.Value, (ulong)LastUsedMs)),
         HashMixer.Mix((ulong)TimeoutMs, HashMixer.Mix(FirstUnacknowledged.Value, _resultsDigest)));
 
     public void Use(LogIndex index, long timeMs, RequestId firstUnacknowledged)
@@ -78,17 +81,17 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
             _results = null;
     }
 
-    public bool TryRecall(RequestId request, out KvResult result)
+    public bool TryRecall(RequestId request, out Remembered first)
     {
         var position = PositionOf(request);
         var found = position < Results.Count && Results[position].Request == request;
-        result = found ? Results[position].Result : default;
+        first = found ? Results[position] : default;
         return found;
     }
 
-    public void Remember(RequestId request, KvResult result)
+    public void Remember(in Remembered remembered)
     {
-        var remembered = new Remembered(request, result);
+        var (request, result, _) = remembered;
         _results ??= new List<Remembered>(1);
         _results.Insert(PositionOf(request), remembered);
         _resultsDigest += remembered.Digest;
@@ -130,9 +133,16 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
         return position;
     }
 
-    /// <summary>A write's first result.</summary>
-    internal readonly record struct Remembered(RequestId Request, KvResult Result)
+    /// <summary>A write's first result, with its <see cref="SessionCaller.Request"/> or 0.</summary>
+    internal readonly record struct Remembered(RequestId Request, KvResult Result, ulong RequestHash)
     {
-        public ulong Digest { get; } = HashMixer.Mix(Request.Value, KvResultCodec.Digest(Result));
+        public ulong Digest { get; } = HashMixer.Mix(Request.Value ^ RequestHash, KvResultCodec.Digest(Result));
+
+        /// <summary>
+        /// Whether the owner of the session may have the result. The leader has checked the permissions for the request
+        /// that it got now, which says nothing about the result of another one.
+        /// </summary>
+        public bool IsFor(SessionCaller caller) =>
+            RequestHash != 0 ? RequestHash == caller.Request : caller.MayReadAll || Found(Result) == 0;
     }
 }

@@ -28,6 +28,11 @@ public sealed record KvSession(ClientId Client, TimeSpan Timeout);
 /// <para>
 /// The log entry that opens a session carries the leader's limits, so members may be configured differently.
 /// </para>
+/// <para>
+/// A session belongs to the user who has opened it, and does not exist for anybody else. One from before the
+/// <see cref="RecordedFormat"/> belongs to its next user. If that is a thief, the client finds its session gone, and
+/// opens another.
+/// </para>
 /// <para>Reads need no session, because a retry is harmless.</para>
 /// </remarks>
 internal sealed class ClientSessions
@@ -39,6 +44,9 @@ internal sealed class ClientSessions
     /// Clerks retry every second or two. This cannot be an option, because all members must decide alike.
     /// </summary>
     private const long MaxGraceMs = 10_000;
+
+    private static readonly KvResult _otherRequest = new(
+        KvStatus.Expired, Detail: "the session has a result with this number, but perhaps of another request");
 
     private readonly Dictionary<ClientId, ClientSession> _byClient = [];
 
@@ -90,7 +98,8 @@ internal sealed class ClientSessions
     /// </param>
     /// <param name="limits">The limits of the server that proposed the entry.</param>
     /// <param name="isOfFirstRelease">See <see cref="KvCommand.IsOfFirstRelease"/>.</param>
-    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits, bool isOfFirstRelease)
+    /// <param name="owner">See <see cref="ClientSession.Owner"/>.</param>
+    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits, bool isOfFirstRelease, ulong owner)
     {
         if (Count >= limits.MaxSessions)
         {
@@ -103,7 +112,7 @@ internal sealed class ClientSessions
         var client = new ClientId(HashMixer.Mix(nonce.Value, (ulong)index.Value));
         if (_byClient.ContainsKey(client))
             return KvResult.Refused(KvStatus.Rejected, KvReason.SessionExists, client.Value);
-        var session = new ClientSession(client, (long)limits.SessionTimeout.TotalMilliseconds);
+        var session = new ClientSession(client, (long)limits.SessionTimeout.TotalMilliseconds) { Owner = owner };
         session.Use(index, NowMs, session.FirstUnacknowledged);
         Add(session);
         return new KvResult(KvStatus.Ok)
@@ -113,9 +122,9 @@ internal sealed class ClientSessions
     }
 
     /// <summary>Closes a session. Succeeds even if the session has already ended.</summary>
-    public KvResult Close(ClientId client)
+    public KvResult Close(KvCommand command)
     {
-        if (_byClient.TryGetValue(client, out var session))
+        if (Find(command) is { } session)
             Remove(session);
         return new KvResult(KvStatus.Ok);
     }
@@ -131,22 +140,25 @@ internal sealed class ClientSessions
     /// </returns>
     public ClientSession? Admit(LogIndex index, KvCommand command, out KvResult answer)
     {
+        answer = default;
         var session = Use(index, command);
         if (session is null)
             answer = Gone(command);
         else if (command.RequestId.Value < session.FirstUnacknowledged.Value)
             answer = KvResult.Refused(
                 KvStatus.Expired, KvReason.Acknowledged, command.RequestId.Value, session.FirstUnacknowledged.Value);
-        else if (!session.TryRecall(command.RequestId, out answer))
+        else if (!session.TryRecall(command.RequestId, out var first))
             return session;
+        else
+            answer = command.Parts.Caller is not { } caller || first.IsFor(caller) ? first.Result : _otherRequest;
         return null;
     }
 
     /// <summary>Stores the first result of an admitted write.</summary>
-    public void Remember(ClientSession session, RequestId request, KvResult result)
+    public void Remember(ClientSession session, in ClientSession.Remembered first)
     {
         TakeOut(session);
-        session.Remember(request, result);
+        session.Remember(first);
         PutBack(session);
     }
 
@@ -159,6 +171,9 @@ internal sealed class ClientSessions
 
     public bool Contains(ClientId client) => _byClient.ContainsKey(client);
 
+    /// <summary>See <see cref="ClientSession.Owner"/>; 0 if there is no such session.</summary>
+    public ulong OwnerOf(ClientId client) => _byClient.GetValueOrDefault(client)?.Owner ?? 0;
+
     private static KvResult Gone(KvCommand command) =>
         KvResult.Refused(KvStatus.Expired, KvReason.SessionGone, command.ClientId.Value);
 
@@ -170,11 +185,21 @@ internal sealed class ClientSessions
         .Where(session => NowMs - session.LastUsedMs > session.TimeoutMs / 2)
         .MinBy(session => (session.TimeoutMs, session.LastUsed.Value));
 
-    private ClientSession? Use(LogIndex index, KvCommand command)
+    /// <summary>The session that a command names, unless it belongs to another user.</summary>
+    private ClientSession? Find(KvCommand command)
     {
         if (!_byClient.TryGetValue(command.ClientId, out var session))
             return null;
+        var isForeign = command.Parts.Caller is { } caller && session.Owner != 0 && session.Owner != caller.User;
+        return isForeign ? null : session;
+    }
+
+    private ClientSession? Use(LogIndex index, KvCommand command)
+    {
+        if (Find(command) is not { } session)
+            return null;
         TakeOut(session);
+        session.Owner = command.Parts.Caller?.User ?? session.Owner;
         session.Use(index, NowMs, command.FirstUnacknowledged);
         PutBack(session);
         return session;

@@ -10,10 +10,12 @@ namespace RaftKv.KeyValue;
 internal sealed class SessionsCut
 {
     private readonly long _nowMs;
+    private readonly bool _haveOwners;
     private readonly ((bool HaveResults, long TimeoutMs) Key, Fixed[] Sessions)[] _groups;
 
-    public SessionsCut(ClientSessions sessions)
+    public SessionsCut(ClientSessions sessions, bool haveOwners)
     {
+        _haveOwners = haveOwners;
         _nowMs = sessions.NowMs;
         _groups = [.. sessions.Groups.Select(group => (group.Key, group.OldestFirst.Select(Fix).ToArray()))];
     }
@@ -34,10 +36,14 @@ internal sealed class SessionsCut
             foreach (var session in sessions)
             {
                 WriteHead(destination, session, before);
+                if (_haveOwners)
+                    WriteVarint(destination, session.Owner);
                 yield return ++items;
-                foreach (var (request, result) in session.Results)
+                foreach (var (request, result, requestHash) in session.Results)
                 {
                     WriteVarint(destination, request.Value);
+                    if (_haveOwners)
+                        WriteVarint(destination, requestHash);
                     destination.Write(KvResultCodec.Encode(result));
                     yield return ++items;
                 }
@@ -48,7 +54,8 @@ internal sealed class SessionsCut
     }
 
     private static Fixed Fix(ClientSession session) => new(
-        session.Client, session.LastUsed, session.LastUsedMs, session.FirstUnacknowledged, [.. session.Results]);
+        session.Client, session.LastUsed, session.LastUsedMs, session.FirstUnacknowledged, [.. session.Results],
+        session.Owner);
 
     private static void WriteHead(IBufferWriter<byte> destination, in Fixed session, in Fixed before)
     {
@@ -69,5 +76,6 @@ internal sealed class SessionsCut
     }
 
     private readonly record struct Fixed(
-        ClientId Client, LogIndex LastUsed, long LastUsedMs, RequestId First, ClientSession.Remembered[] Results);
+        ClientId Client, LogIndex LastUsed, long LastUsedMs, RequestId First, ClientSession.Remembered[] Results,
+        ulong Owner);
 }

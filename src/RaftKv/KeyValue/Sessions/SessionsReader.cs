@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 namespace RaftKv.KeyValue;
 
 /// <summary>Reads the output of <see cref="SessionsCut"/>, in any number of blocks of whole items.</summary>
-internal sealed class SessionsReader(ClientSessions sessions)
+internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat format)
 {
     private bool _isOfFirstRelease;
     private bool _hasBegun;
@@ -78,6 +78,7 @@ internal sealed class SessionsReader(ClientSessions sessions)
         _resultsLeft = reader.Varint("number of results");
         if (!_isOfFirstRelease && _resultsLeft > 0 != _group.HaveResults)
             throw reader.Malformed("number of results", $"is {_resultsLeft}");
+        _session.Owner = format.IsRecorded ? reader.Varint("owner") : 0;
         _session.Use(new LogIndex((long)_index), (long)_lastUsedMs, new RequestId(first));
         sessions.Add(_session);
         _sessionsLeft--;
@@ -89,9 +90,10 @@ internal sealed class SessionsReader(ClientSessions sessions)
         if (request <= _lastRequest)
             throw reader.Malformed("request id", "is out of order");
         _lastRequest = request;
+        var requestHash = format.IsRecorded ? reader.Varint("hash of the request") : 0;
         var result = KvResultCodec.Read(ref reader, block, isOfFirstRelease: _isOfFirstRelease);
         HasRejections |= result.Status == KvStatus.Rejected;
-        sessions.Remember(_session!, new RequestId(request), result);
+        sessions.Remember(_session!, new(new RequestId(request), result, requestHash));
         _resultsLeft--;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         }
 
         KvSnapshot.WriteHeader(state, entries, state.History.CountFrom(record), _block);
-        _sessions = new SessionsCut(state.Sessions).Write(_block);
+        _sessions = new SessionsCut(state.Sessions, haveOwners: state.Format.IsRecorded).Write(_block);
         _history = state.HasHistory ? state.History.Cut(record) : null;
         KvSnapshot.WriteHash(state, _hash);
     }

@@ -22,7 +22,7 @@ internal sealed class KvSnapshotReader
     public KvSnapshotReader(KvOptions options)
     {
         _state = new KvState(options);
-        _sessions = new SessionsReader(_state.Sessions);
+        _sessions = new SessionsReader(_state.Sessions, _state.Format);
     }
 
     /// <summary>The state, as far as it has been read.</summary>
@@ -44,7 +44,7 @@ internal sealed class KvSnapshotReader
     {
         var state = Complete();
         state.Sessions = new ClientSessions();
-        _sessions = new SessionsReader(state.Sessions);
+        _sessions = new SessionsReader(state.Sessions, state.Format);
         _endedLeases = [.. state.Leases.All.Select(lease => lease.Id)];
         (_expected, _revision, _firstChange) = (Expected.Header, state.Revision + 1, state.History.BeginBlock());
     }

@@ -14,6 +14,8 @@ internal static class SnapshotParts
     private enum Part : long
     {
         None = 0,
+
+        /// <summary>With it, each session ends with its owner, and each result begins with a hash.</summary>
         Protocol = 1 << 0,
     }
 

@@ -10,7 +10,7 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral ref
     /// <summary>Proposes a command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
-        command = Stamp(command);
+        command = server.Gates.WithCaller(Stamp(command));
         var memoryCost = server.Memory.CostOf(command.Request);
         if (space.Admit(command, memoryCost) is not { } admitted)
             return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");

@@ -15,7 +15,18 @@ internal sealed class KvService(KvServer server) : IRpcService
             // Every server would reject this command, so the client must not try the next one.
             reply.Send(new KvReply(problem.ToResult()));
         else
-            Answer(command!, reply);
+            Answer(WithCaller(command!, request, reply), reply);
+    }
+
+    /// <summary>Names a client even while users are off, so that its session is safe once they are on.</summary>
+    private KvCommand WithCaller(KvCommand command, in Frame frame, RpcReply caller)
+    {
+        if (caller.IsToMember || (command.Request.IsReadOnly && command.Consistency != ReadConsistency.Log))
+            return command;
+        var name = caller.ClientName;
+        var mayReadAll = AccessOf(caller) is not { } access || access.PermitsAdministration(name) == true;
+        var known = SessionCaller.Of(name, CommandCodec.RequestIn(frame.Body), mayReadAll);
+        return command with { Parts = new CommandParts { Caller = known } };
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
@@ -33,10 +44,9 @@ internal sealed class KvService(KvServer server) : IRpcService
         }
 
         if (answer.Status == KvStatus.Ok)
-            answer = Review(request, answer, reply);
+            answer = Disclose(request, answer, reply);
         server.NoteAnswer(command.Operation, answer);
-        if (request.Key.IsInternal)
-            Audit(request, answer, reply);
+        Audit(request, answer, reply);
         reply.Send(answer);
         command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
     }
@@ -44,7 +54,8 @@ internal sealed class KvService(KvServer server) : IRpcService
     /// <summary>Logs who reads or replaces the users here. The etcd API of a member logs its own callers.</summary>
     private void Audit(KvRequest request, KvReply answer, RpcReply caller)
     {
-        if (caller is { IsToMember: true, IsToEtcdApi: true } || answer.Status == KvStatus.NotLeader)
+        if (caller is { IsToMember: true, IsToEtcdApi: true } || answer.Status == KvStatus.NotLeader
+            || !InternalKeys.AreReachedBy(request))
             return;
         var isDenied = answer.Status == KvStatus.Rejected;
         var endsTokens = !isDenied && server.Node.Access?.EndsTokens(request) == true;
@@ -89,14 +100,24 @@ internal sealed class KvService(KvServer server) : IRpcService
         return ReferenceEquals(request, command.Request) ? command : command with { Request = request };
     }
 
-    /// <summary>Takes out of an answer what the caller may not see.</summary>
-    private KvReply Review(KvRequest request, KvReply answer, RpcReply caller)
+    /// <summary>
+    /// Decides what leaves the node at this port. Every result passes here, whether it is new, remembered by a session,
+    /// or shared with an earlier attempt.
+    /// </summary>
+    private KvReply Disclose(KvRequest request, KvReply answer, RpcReply caller)
     {
-        // A lease may have got further keys while the read waited for the commit index.
-        if (request.Operation == KvOperation.ReadLeases)
-            return RefusalOf(request, caller) ?? answer;
-        if (InternalKeyFilter.AppliesTo(request))
-            return answer with { Result = _filter.Filter(request, answer.Result) };
-        return answer;
+        if (AccessOf(caller) is not null && (request.IsReadOnly || ResultScope.HasData(answer.Result)))
+        {
+            // While the request waited, its user may have lost a permission, or a lease may have got further keys. A
+            // write is applied by now, so it must not count as rejected.
+            if (RefusalOf(request, caller) is { } refusal)
+                return request.IsReadOnly ? refusal : new KvReply(KvStatus.Unknown, refusal.Detail);
+            if (!ResultScope.IsWithin(request, answer.Result))
+                return new KvReply(KvStatus.Expired, "the result with this number belongs to another request");
+        }
+
+        return InternalKeyFilter.AppliesTo(request)
+            ? answer with { Result = _filter.Filter(request, answer.Result) }
+            : answer;
     }
 }

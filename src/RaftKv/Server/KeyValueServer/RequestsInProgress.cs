@@ -17,7 +17,8 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
     private static readonly KvReply _failed = new(
         KvStatus.Unknown, "the server failed while it handled the command, which may still be applied");
 
-    private readonly Dictionary<(ClientId, RequestId, KvOperation), TaskCompletionSource<KvReply>?> _latest = [];
+    private readonly Dictionary<(ClientId, RequestId, KvOperation, SessionCaller?), TaskCompletionSource<KvReply>?>
+        _latest = [];
 
     /// <summary>The number of requests in progress.</summary>
     public int Count => _latest.Count;
@@ -34,7 +35,8 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
         // retry.
         if (command.Operation == KvOperation.KeepAlive || command.ClientId == default)
             return await propose(command);
-        var request = (command.ClientId, command.RequestId, command.Operation);
+        // Another user, or another request with the same number, must not share the response.
+        var request = (command.ClientId, command.RequestId, command.Operation, command.Parts.Caller);
         ref var latest = ref CollectionsMarshal.GetValueRefOrAddDefault(_latest, request, out var isRepeated);
         if (isRepeated)
         {

@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
@@ -41,9 +42,22 @@ internal sealed class UpgradeGates
             return ValueTask.FromResult(wait);
         if (!_methods.Admits(request))
             return AskMembersFirstAsync(command, client);
+        if (MayHaveMissedRecord())
+            return CatchUpFirstAsync(command, client);
         if (!ReferenceEquals(request, command.Request))
             command = command with { Request = request };
         return null;
+    }
+
+    /// <summary>Lets a command name its caller exactly if the replicas can check that, and need to.</summary>
+    public KvCommand WithCaller(KvCommand command)
+    {
+        var usesSession = command.Operation == KvOperation.OpenSession
+            || (command.ClientId != default && !command.Request.IsReadOnly);
+        var caller = usesSession && _server.Versions.AreRecorded ? CallerOf(command) : null;
+        return caller == command.Parts.Caller
+            ? command
+            : command with { Parts = command.Parts with { Caller = caller } };
     }
 
     /// <summary>The limits of a request, with the rules that all members know.</summary>
@@ -72,6 +86,32 @@ internal sealed class UpgradeGates
             request = request with { Forbidden = null };
         return request.IsOfEtcd ? AllKeysGate.Pass(request, _server) : request;
     }
+
+    private SessionCaller? CallerOf(KvCommand command)
+    {
+        if (command.Parts.Caller is { } client)
+            return client;
+        // An owner never changes, so the leader can check a member itself. That keeps most commands short.
+        var owner = _server.StateMachine.State.Sessions.OwnerOf(command.ClientId);
+        return owner == SessionCaller.Member.User ? null : SessionCaller.Member;
+    }
+
+    /// <summary>
+    /// Whether an entry of an earlier leader may record the format. A command without its caller must not follow that.
+    /// </summary>
+    private bool MayHaveMissedRecord()
+    {
+        if (_server.Node.Access is null || !_server.Versions.AwaitRecord)
+            return false;
+        var raft = _server.Replica.Raft;
+        var applied = _server.Replica.Applied;
+        return applied < raft.Log.BaseIndex || raft.Log.TermAt(applied) != raft.Term;
+    }
+
+    private async ValueTask<KvReply> CatchUpFirstAsync(KvCommand command, RpcReply? client) =>
+        (await _server.Replica.ReadAsync()).Status == ReadStatus.Ready
+            ? await _server.ExecuteAsync(command, client)
+            : new KvReply(KvStatus.Busy, "the new leader has not applied its log yet");
 
     private KvReply? WhyWaits(KvRequest request)
     {

@@ -1,0 +1,41 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Compares a result with the request whose permissions were checked. While an older member keeps sessions from
+/// recognising a reused number, the result may be that of any earlier request.
+/// </summary>
+internal static class ResultScope
+{
+    /// <summary>Whether the result of a write shows a key or a value.</summary>
+    public static bool HasData(KvResult result) =>
+        result.Value is not null || result.Page is not null || result.Results?.Any(HasData) == true;
+
+    /// <summary>Whether a result has keys and values only where the request reads them.</summary>
+    public static bool IsWithin(KvRequest request, KvResult result)
+    {
+        if (result.Results is { } results)
+        {
+            var parts = result.Succeeded ? request.Transaction?.Then : request.Transaction?.Else;
+            return parts?.Count == results.Count && parts.Zip(results, IsWithin).All(isWithin => isWithin);
+        }
+
+        if (result.Page is { } page)
+            return page.Items.All(item => Reads(request, item.Key)) && (page.Next is null || Reads(request, page.Next));
+        return result.Value is null || request.IsOfClass
+            || request.Operation is KvOperation.Get or KvOperation.CompareAndSwap;
+    }
+
+    private static bool Reads(KvRequest request, KvKey key) => request.Operation switch
+    {
+        KvOperation.Scan => IsIn(request.Range!, key),
+        KvOperation.DeleteRange => request.ReturnPrevious && IsIn(request.Range!, key),
+        KvOperation.Put or KvOperation.Delete => request.ReturnPrevious && request.Key == key,
+        _ => false,
+    };
+
+    /// <summary>An internal key in a range that covers it needs root, or else it is filtered out.</summary>
+    private static bool IsIn(KvScan range, KvKey key) =>
+        range.Contains(key.Span) && (!key.IsInternal || range.CoversInternalKeys);
+}
