@@ -17,6 +17,7 @@ internal sealed class EtcdServices : IDisposable
     private readonly Store _store;
     private readonly OtherMembers _others;
     private readonly UserRules _rules;
+    private readonly UserDirectory _users;
     private readonly MemberRules _memberRules;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
@@ -37,7 +38,7 @@ internal sealed class EtcdServices : IDisposable
         _store = new Store(server, node, platform, limits, _member);
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
-        var users = new UserDirectory(_rules, _store, _others);
+        _users = new UserDirectory(_rules, _store, _others);
         _memberRules = new MemberRules(_store, node, _rules);
         _member.AskWhetherRemoved = _memberRules.IsRemovedAsync;
         var access = new CallAccess(_store);
@@ -54,9 +55,9 @@ internal sealed class EtcdServices : IDisposable
             .. cluster.Methods,
             .. new MaintenanceService(_store, cluster, _memberRules).Methods,
             new SnapshotService(_store, log).Method,
-            .. new AuthService(_store, users, hasher).Methods,
+            .. new AuthService(_store, _users, hasher).Methods,
         ];
-        (_byPath, _logIn) = (Methods.ToDictionary(method => method.Path), users.Find);
+        (_byPath, _logIn) = (Methods.ToDictionary(method => method.Path), _users.Find);
     }
 
     /// <inheritdoc cref="MemberState.Removed"/>
@@ -109,6 +110,8 @@ internal sealed class EtcdServices : IDisposable
         {
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
+            if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))
+                await WaitForUsersAsync(call);
             await method.RunAsync(call);
         }
         catch (EtcdException expected)
@@ -138,6 +141,12 @@ internal sealed class EtcdServices : IDisposable
         _others.Dispose();
         _store.Reads.Dispose();
         _store.Clerk.Dispose();
+    }
+
+    private async Task WaitForUsersAsync(Call call)
+    {
+        using var onEnd = call.FailOn(EtcdException.Stopped, _member.Ended);
+        await _users.WaitUntilKnownAsync(call.Cancellation);
     }
 
     private void Audit(Call call, string peer, string action, EtcdException? failure)

@@ -12,6 +12,13 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
     /// <summary>As in etcd, a learner with this share of the log is in sync.</summary>
     private const double ReadyShare = 0.9;
 
+    /// <summary>
+    /// Whether even the calls that answer without a leader need a user. A member that has found no leader since its
+    /// start has only the users of its own copy.
+    /// </summary>
+    public bool NeedsLogin =>
+        Apply && (users.Current is not null || RestoredUsers.Of(store.Server.StateMachine).Enabled);
+
     private bool Apply => store.Limits.HasEtcdFlags;
 
     private Raft Raft => store.Server.Replica.Raft;
@@ -36,10 +43,7 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
     /// <summary>Requires any user, for a call that must answer without a leader.</summary>
     public void RequireLogin(Call call)
     {
-        if (!Apply)
-            return;
-        // A member that has found no leader since its start has only the users of its own copy.
-        if (users.Current is not null || RestoredUsers.Of(store.Server.StateMachine).Enabled)
+        if (NeedsLogin)
             _ = call.Access;
     }
 

@@ -18,6 +18,9 @@ internal sealed record Method(
     /// <summary>Whether a learner of etcd serves the method, at least for some requests.</summary>
     public bool ServesOnLearner { get; init; }
 
+    /// <summary>Whether a member answers before it has found a leader, unless the caller needs a login.</summary>
+    public bool ServesAlone { get; init; }
+
     /// <summary>The first <see cref="Call.Action"/>. The service adds details when it has read the request.</summary>
     public string? Action { get; init; }
 

@@ -15,7 +15,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
     [
         Method.SelfChecking(
             "/etcdserverpb.Cluster/MemberList", "cluster/member/list", MemberListRequest.Parser,
-            ListAsync),
+            ListAsync) with { ServesAlone = true },
         Change(
             "Add", MemberAddRequest.Parser, ToAddition,
             (MemberAddResponse response, ResponseHeader header) => response.Header = header,

@@ -24,7 +24,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster, Me
     [
         Method.SelfChecking(
             "/etcdserverpb.Maintenance/Status", "maintenance/status", Protocol.StatusRequest.Parser,
-            (_, call) => DescribeAsync(call)) with { ServesOnLearner = true },
+            (_, call) => DescribeAsync(call)) with { ServesOnLearner = true, ServesAlone = true },
         Method.Unary("/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", HashKVRequest.Parser,
             Method.ForAdministrators, HashAsync),
         Method.Unary(

@@ -27,6 +27,19 @@ internal sealed class UserDirectory
         // After "no leader", etcd's clients end their watches. After this error, they try again.
         ?? throw Failures.TimedOut();
 
+    /// <summary>Waits until this member knows the users, as long as a request waits for the cluster.</summary>
+    /// <exception cref="EtcdException">It has found no leader in that time.</exception>
+    public async Task WaitUntilKnownAsync(CancellationToken cancellationToken)
+    {
+        var changed = new Signal();
+        using var subscription = _rules.OnChange(changed.Set);
+        using var timer = _store.Platform.Time.CreateTimer(
+            _ => changed.Set(), null, _store.Limits.RequestTimeout, Timeout.InfiniteTimeSpan);
+        await changed.WaitAsync(cancellationToken);
+        if (_rules.Current is null)
+            throw Failures.TimedOut();
+    }
+
     /// <summary>Finds out what a caller may do.</summary>
     /// <returns><see langword="null"/>: everything, because authentication is off.</returns>
     /// <exception cref="EtcdException">The caller has not logged in, or the token is not valid any more.</exception>

@@ -24,6 +24,7 @@ internal sealed partial class UserRules
     private readonly KvServer _server;
     private readonly NodePlatform _platform;
     private readonly Dictionary<string, Access> _byName = [];
+    private readonly LinkedList<Action> _listeners = [];
     private byte[] _bytes = [];
     private UserStore? _current;
     private CancellationTokenSource _tokens = new();
@@ -62,8 +63,11 @@ internal sealed partial class UserRules
     /// <summary>Cancelled when root replaces the secret that signs the present tokens.</summary>
     public CancellationToken TokensEnded => _tokens.Token;
 
-    /// <summary>Raised when <see cref="Current"/> has changed, before any later entry is applied.</summary>
-    public event Action? Changed;
+    /// <summary>
+    /// Calls a listener after each change of <see cref="Current"/>, before any later entry is applied, until the result
+    /// is disposed. The listener must not add or end a subscription.
+    /// </summary>
+    public IDisposable OnChange(Action listener) => new Subscription(_listeners.AddLast(listener));
 
     /// <summary>The present permissions of a user; <see langword="null"/> if there is no such user.</summary>
     public Access? AccessOf(string? name) => name is null ? null : _byName.GetValueOrDefault(name);
@@ -93,7 +97,8 @@ internal sealed partial class UserRules
         _byName.Clear();
         foreach (var user in _current.Users)
             _byName.TryAdd(user.Name, new Access(_current, user));
-        Changed?.Invoke();
+        foreach (var listener in _listeners)
+            listener();
     }
 
     private void EndTokens()
@@ -147,4 +152,9 @@ internal sealed partial class UserRules
         "a client has overwritten the users with other data, so nobody has any permission. Restore a backup, or "
         + "delete the key '\\0raftkv/users' with a node's certificate, which turns authentication off")]
     private static partial void LogLost(ILogger logger);
+
+    private sealed class Subscription(LinkedListNode<Action> listener) : IDisposable
+    {
+        public void Dispose() => listener.List?.Remove(listener);
+    }
 }
