@@ -41,14 +41,14 @@ internal sealed class EtcdServices : IDisposable
         _users = new UserDirectory(_rules, _store, _others);
         _memberRules = new MemberRules(_store, node, _rules);
         _member.AskWhetherRemoved = _memberRules.IsRemovedAsync;
-        var access = new CallAccess(_store);
+        var access = new CallAccess(_store, _rules);
         var leases = new LeaseService(_store, access);
         var line = new WaitingLine(_store, leases, access);
         var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls(), _memberRules);
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
-            .. new WatchService(_store, Watches).Methods,
+            .. new WatchService(_store, access, Watches).Methods,
             .. leases.Methods,
             .. new LockService(_store, line).Methods,
             .. new ElectionService(_store, line, access).Methods,

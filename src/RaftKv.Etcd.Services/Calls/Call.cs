@@ -37,6 +37,9 @@ internal abstract class Call
         }
     }
 
+    /// <summary>The users by which <see cref="CallAccess.PermitAsync"/> has last judged the call.</summary>
+    public Protocol.UserStore? PermittedBy { get; set; }
+
     /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
     public string? User { get; private set; }
 

@@ -16,8 +16,7 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
             with { Waits = true },
         Method.SelfChecking(
             "/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
-        Method.Unary("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser,
-            (caller, request) => WaitingLine.PermitReading(caller, request.Name), LeaderAsync),
+        Method.SelfChecking("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser, LeaderAsync),
         Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync),
         Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync),
     ];
@@ -71,10 +70,15 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
         return new ResignResponse { Header = store.Header(result.Revision) };
     }
 
-    private async ValueTask<LeaderResponse> LeaderAsync(LeaderRequest request, Call call) =>
-        await line.FirstAsync(request.Name, call, isPatient: false) is ({ } leader, var revision)
+    private async ValueTask<LeaderResponse> LeaderAsync(LeaderRequest request, Call call)
+    {
+        var read = await access.PermitAsync(KvRequest.Scan(WaitingLine.RangeOf(request.Name)), call);
+        var (first, revision) = await line.FirstAsync(request.Name, call, isPatient: false);
+        access.Confirm(read, call);
+        return first is { } leader
             ? new LeaderResponse { Header = store.Header(revision), Kv = RangeConversion.ToKeyValue(leader) }
             : throw new EtcdException(GrpcStatus.Unknown, "election: no leader");
+    }
 
     /// <summary>Tells the present leader, and then each new leader and each new value.</summary>
     private async Task ObserveAsync(Call call)
@@ -99,6 +103,8 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
 
         ValueTask TellAsync(KvItem kv, long at)
         {
+            if (!access.MayStillRead(WaitingLine.RangeOf(request.Name), call))
+                throw Access.Denied();
             told = kv;
             return call.WriteAsync(
                 new LeaderResponse { Header = store.Header(at), Kv = RangeConversion.ToKeyValue(kv) });

@@ -36,6 +36,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(scan, request.Serializable);
+        access.Confirm(scan, call);
         await reader.SendAsync(request, result);
     }
 
@@ -51,6 +52,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(scan, request.Serializable);
+        access.Confirm(scan, call);
         await reader.StreamAsync(request, result);
     }
 
@@ -88,6 +90,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
             transaction = await access.PermitAsync(transaction, call);
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(transaction, TransactionConversion.IsSerializable(request));
+        access.Confirm(transaction, call);
         await reader.SendAsync(
             request, TransactionConversion.ToResponse(request, result, store.Header(result.Revision)), result);
     }

@@ -13,6 +13,9 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     /// <summary>The lease for a client that has none, in seconds. Nobody renews it.</summary>
     private const long OwnLeaseTtl = 60;
 
+    /// <summary>The keys of a name.</summary>
+    public static KvScan RangeOf(ByteString name) => new() { Prefix = PrefixOf(name) };
+
     /// <summary>Checks that a user may read the keys of a name.</summary>
     public static void PermitReading(Access access, ByteString name) => access.Require(KvRequest.Scan(RangeOf(name)));
 
@@ -100,8 +103,6 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         RangeConversion.ToKey(ByteString.CopyFrom([.. name.Span, (byte)'/']));
 
     private static KvKey NameOf(ByteString name) => new(PrefixOf(name).Span[..^1]);
-
-    private static KvScan RangeOf(ByteString name) => new() { Prefix = PrefixOf(name) };
 
     private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(NameOf(name), lease);
 

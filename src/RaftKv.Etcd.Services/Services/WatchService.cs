@@ -1,12 +1,13 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store, WatchCounts counts)
+internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
@@ -16,7 +17,8 @@ internal sealed class WatchService(Store store, WatchCounts counts)
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            await using var watches = new WatchSet(store, _events, counts);
+            await using var watches = new WatchSet(store, _events, counts, range => access.MayStillRead(range, call));
+            using var onChangedUsers = access.OnChange(watches.CancelDenied);
             counts.Streams++;
             try
             {
@@ -76,7 +78,7 @@ internal sealed class WatchService(Store store, WatchCounts counts)
         // A cancelled watch is final. Clients try again only if the whole stream fails.
         catch (EtcdException denied) when (denied.Status != GrpcStatus.Unavailable)
         {
-            return $"rpc error: code = {denied.Status} desc = {denied.Message}";
+            return WatchSet.ReasonOf(denied);
         }
     }
 }

@@ -1,5 +1,6 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 
@@ -10,7 +11,8 @@ namespace RaftKv.Etcd.Services;
 /// of an event nor behind one.
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
-internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts) : IAsyncDisposable
+internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts, Func<KvScan, bool> mayRead)
+    : IAsyncDisposable
 {
     /// <summary>The work of a request or a response, without its events.</summary>
     private const int MessageWork = 12;
@@ -54,6 +56,29 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         if (_behind.Count > 0)
             await Task.Yield();
         await _requests.Added.WaitAsync(cancellationToken);
+    }
+
+    /// <summary>Words a failure as the reason of a cancelled watch, as etcd does.</summary>
+    public static string ReasonOf(EtcdException failure) =>
+        $"rpc error: code = {failure.Status} desc = {failure.Message}";
+
+    /// <summary>Cancels the watches whose ranges the caller may not read any more.</summary>
+    public void CancelDenied()
+    {
+        var denied = _watches.Values.Where(watch => !watch.HasEnded && !mayRead(watch.Range));
+        foreach (var watch in denied.OrderBy(watch => watch.Id).ToArray())
+        {
+            End(watch);
+            _responses.Add(new WatchResponse
+            {
+                // Without a revision, no client resumes behind events that it has not got.
+                Header = new ResponseHeader(store.Header()) { Revision = 0 },
+                WatchId = watch.Id,
+                Canceled = true,
+                CancelReason = ReasonOf(Access.Denied()),
+            });
+            Signal();
+        }
     }
 
     /// <summary>Ends all watches.</summary>
@@ -123,6 +148,10 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
             : request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
             ? "mvcc: duplicate watch ID provided on the WatchStream"
             : null);
+        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
+        // The users may have changed while the request waited for its turn.
+        if (problem is null && !mayRead(range))
+            problem = ReasonOf(Access.Denied());
         if (problem is null && !_memory.TryResize(_memory.Bytes + Watch.MemoryOf(request)))
             problem = "etcdserver: too many requests";
         if (problem is not null)
@@ -132,7 +161,6 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         }
 
         var id = request.WatchId != 0 ? request.WatchId : FreeId();
-        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
         var start = request.StartRevision > 0 ? request.StartRevision : Revision + 1;
         var previous = request.PrevKv ? KvPrevious.BeforeRevision : KvPrevious.None;
         var watch = new Watch(id, request, new KvEventReader(Server.StateMachine, range, start, previous));

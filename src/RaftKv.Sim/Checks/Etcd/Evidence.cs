@@ -187,6 +187,8 @@ internal sealed class Evidence
         }
         else if (call.Request is WatchRequest)
         {
+            if (_configuration.Etcd!.Mix.Users > 0)
+                Facts.AddRange(WatchPermissionFact.Of(call));
             var requests = call.Requests.Where(request => request.Message is WatchRequest { CreateRequest: not null });
             var answers = call.Responses.Where(response => response.Message is WatchResponse { Created: true });
             foreach (var (request, (ticks, response)) in requests.Zip(answers))

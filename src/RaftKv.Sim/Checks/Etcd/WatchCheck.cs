@@ -139,6 +139,8 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
     private Problem? Cancel(Watch watch, WatchResponse response)
     {
         _watches.Remove(response.WatchId);
+        if (WatchPermissionFact.IsDenial(response))
+            return null;
         var compacted = response.CompactRevision;
         if (compacted == 0)
         {

@@ -1,0 +1,55 @@
+using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Oracle;
+
+namespace RaftKv.Sim.Checks.Etcd;
+
+/// <summary>
+/// An open watch follows the users: it gets no event that is newer than the end of its permission, and no other change
+/// of the users cancels it.
+/// </summary>
+/// <param name="call">The stream.</param>
+/// <param name="watch">The request of the watch.</param>
+/// <param name="createdAt">The revision of the member when it created the watch.</param>
+/// <param name="answer">Events of the watch, or its cancellation for lack of permission.</param>
+internal sealed class WatchPermissionFact(Exchange call, WatchCreateRequest watch, long createdAt, Timed answer)
+    : Fact(call, call.CalledTicks, answer.Ticks)
+{
+    public override string Property => EtcdProperties.Permissions;
+
+    private WatchResponse Response => (WatchResponse)answer.Message;
+
+    /// <summary>The facts of a stream.</summary>
+    public static IEnumerable<Fact> Of(Exchange call)
+    {
+        var asked = new Queue<WatchCreateRequest>(
+            call.Requests.Select(each => ((WatchRequest)each.Message).CreateRequest).OfType<WatchCreateRequest>());
+        var watches = new Dictionary<long, (WatchCreateRequest Request, long CreatedAt)>();
+        foreach (var answer in call.Responses)
+        {
+            var response = (WatchResponse)answer.Message;
+            if (response.Created && asked.TryDequeue(out var request))
+                watches[response.WatchId] = (request, response.Header.Revision);
+            else if ((response.Events.Count > 0 || IsDenial(response))
+                && watches.TryGetValue(response.WatchId, out var its))
+                yield return new WatchPermissionFact(call, its.Request, its.CreatedAt, answer);
+        }
+    }
+
+    public static bool IsDenial(WatchResponse response) => PermissionFact.RefusalIn(response.CancelReason) is not null;
+
+    public override EtcdState? Apply(Instant instant)
+    {
+        if (Response.Canceled)
+            return instant.Since(createdAt).All(IsPermitted) ? null : instant.State;
+        // A member that gets a snapshot skips the users in between, so any later permission is enough.
+        var last = Math.Max(createdAt, Response.Events[^1].Kv.ModRevision);
+        return instant.Since(last).Any(IsPermitted) ? instant.State : null;
+    }
+
+    public override string Contradiction(Instant instant) =>
+        $"gets {CallText.Of(Response)} for {CallText.Of(watch)}, but its user "
+        + (Response.Canceled ? "has never lost the permission" : "had lost the permission before");
+
+    private bool IsPermitted(EtcdState state) =>
+        Permissions.Refusal(state, Call.Login is { } login ? new Caller(login.User) : null, watch) is null;
+}
