@@ -15,12 +15,14 @@ internal sealed class GroupClient : IDisposable
     private readonly NodePlatform _platform;
     private readonly SessionKeeper _sessions;
     private readonly Action<KvCommand>? _sending;
+    private readonly bool _isShared;
     private readonly CancellationTokenSource _closing = new();
 
     public GroupClient(NodePlatform platform, ClerkOptions options, Func<string, IKvChannel> open)
     {
         _platform = platform;
         _sending = options.Sending;
+        _isShared = options.IsEtcdApi;
         Attempts = new RetryLoop(platform, options, open);
         _sessions = new SessionKeeper(platform, options, Attempts, _closing.Token);
     }
@@ -93,6 +95,15 @@ internal sealed class GroupClient : IDisposable
             {
                 var (reply, inDoubt) = await Attempts.SettleAsync(command, budget);
                 answered = reply?.Status is KvStatus.Ok or KvStatus.Rejected;
+                // All callers of a member share its session, so the results of others may have filled it. The refusal
+                // is the one result of this number, and the next attempt acknowledges it.
+                if (_isShared && reply?.Result.Refusal?.Reason == KvReason.SessionHoldsTooMuch)
+                {
+                    session.End(command, answered);
+                    await budget.FailedAsync(pause: true);
+                    continue;
+                }
+
                 switch (reply?.Status)
                 {
                     case KvStatus.Ok:

@@ -28,6 +28,7 @@ internal sealed class KvViews(KvStateMachine machine) : IDisposable
     {
         if (_command is { } earlier)
             machine.Awaited.Remove(earlier);
+        Result = null;
         _command = (command.ClientId, command.RequestId);
         machine.Awaited[_command.Value] = this;
     }
