@@ -40,6 +40,9 @@ public interface IConnection : IDisposable
     /// </summary>
     bool MayBeServer => true;
 
+    /// <summary>Whether the peer's certificate has one of the names that clients must have.</summary>
+    internal bool HasAllowedClientName => true;
+
     /// <summary>The name in the peer's certificate; <see langword="null"/> if it has none.</summary>
     string? PeerName => null;
 

@@ -51,6 +51,9 @@ internal abstract class SocketConnection : IConnection
     public bool MayBeServer => _tls is null || (_tls.Peer.IsMember && _tls.Peer.NamesMember?.Invoke() != false);
 
     /// <inheritdoc/>
+    public bool HasAllowedClientName => _tls is not { Peer.LacksClientName: true };
+
+    /// <inheritdoc/>
     public string? PeerName => _tls?.Peer.Name;
 
     /// <inheritdoc/>

@@ -13,6 +13,9 @@ internal readonly record struct TlsPeer(bool IsMember, string? Name = null)
 {
     /// <summary>With a CA for members and clients: whether the certificate names a member now.</summary>
     public Func<bool>? NamesMember { get; init; }
+
+    /// <summary>Whether the certificate lacks the names of <see cref="TlsOptions.ClientRules"/>.</summary>
+    public bool LacksClientName { get; init; }
 }
 
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
@@ -90,7 +93,7 @@ internal sealed class TlsHandshake(Certificates certificates)
         var problem = isForAnotherHost
             ? "it is for another host name or address"
             : verdict.Problem ?? (mustBeMember && !verdict.IsMember ? "it is the certificate of a client" : null);
-        if (!isServer && !HasAllowedName(certificate))
+        if (!isServer && !HasAllowedName(certificate, certificates.Options))
             problem ??= "its name is not among the allowed ones";
         if (problem is not null)
         {
@@ -101,6 +104,7 @@ internal sealed class TlsHandshake(Certificates certificates)
 
         Peer = new TlsPeer(verdict.IsMember, CommonName.Of(certificate))
         {
+            LacksClientName = certificates.Options.ClientRules is { } rules && !HasAllowedName(certificate, rules),
             NamesMember = certificates.Options.HasMemberAt is { } hasMemberAt
                 ? NamesMember(certificate.RawData, hasMemberAt)
                 : null,
@@ -108,10 +112,10 @@ internal sealed class TlsHandshake(Certificates certificates)
         return true;
     }
 
-    private bool HasAllowedName(X509Certificate2 certificate)
+    private static bool HasAllowedName(X509Certificate2 certificate, TlsOptions rules)
     {
-        var names = certificates.Options.AllowedCommonNames;
-        var hosts = certificates.Options.AllowedHosts;
+        var names = rules.AllowedCommonNames;
+        var hosts = rules.AllowedHosts;
         return (names.Count == 0 || names.Contains(CommonName.Of(certificate)))
             && (hosts.Count == 0 || hosts.Any(host => CertificateFit.Names(certificate, $"{new HostPort(host, 0)}")));
     }

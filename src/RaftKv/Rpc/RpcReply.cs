@@ -25,6 +25,16 @@ internal sealed class RpcReply
     /// <summary>The name in the client's certificate; <see langword="null"/> if it has none.</summary>
     public string? ClientName => _connection?.PeerName;
 
+    /// <summary>
+    /// The answer to a client whose name is not allowed; <see langword="null"/> if it is. Its connection stays, because
+    /// it may be a member that this node does not know yet, or one that asks whether it was removed.
+    /// </summary>
+    public KvReply? RefusalOfName => _connection is { HasAllowedClientName: false, MayBeServer: false }
+        ? new KvReply(
+            IsToEtcdApi ? KvStatus.Busy : KvStatus.Rejected,
+            "permission denied: the certificate's name is not among the allowed names of clients")
+        : null;
+
     /// <summary>Whether the request changes nothing. Then a response that is too large leaves no doubt.</summary>
     public bool IsRead { get; set; }
 

@@ -75,6 +75,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>See <see cref="IConnection.MayBeServer"/>.</summary>
     public bool MayBeServer => _connection.MayBeServer;
 
+    /// <summary>See <see cref="IConnection.HasAllowedClientName"/>.</summary>
+    public bool HasAllowedClientName => _connection.HasAllowedClientName;
+
     /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
     public bool IsEtcdApi => _peer is { IsEtcdApi: true };
 

@@ -52,6 +52,9 @@ public sealed record TlsOptions
     /// <summary>The hosts of which a caller's certificate must name one; empty: any.</summary>
     internal IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
+    /// <summary>The options of the client URLs. Their allowed names also bind the clients at a peer URL.</summary>
+    internal TlsOptions? ClientRules { get; init; }
+
     /// <summary>Whether only some certificates of a trusted CA are accepted.</summary>
     internal bool HasAllowedNames => AllowedCommonNames.Count > 0 || AllowedHosts.Count > 0;
 

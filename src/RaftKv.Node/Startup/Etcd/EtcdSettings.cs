@@ -43,6 +43,8 @@ internal sealed class EtcdSettings
         PeerTls = usesTls ? EtcdTls.ForPeers(flags, directory, Plan.Addresses) : null;
         var servesTls = ClientListeners.Concat(metrics).Any(listener => listener.UsesTls);
         ClientTls = servesTls ? EtcdTls.ForClients(flags, directory) : null;
+        if (PeerTls is not null)
+            PeerTls = PeerTls with { ClientRules = ClientTls };
         if (flags.Items("initial-advertise-peer-urls").Length > 1)
             flags.Warn($"A member has one peer URL. The others reach this one at {cluster.Url}.");
         Options = Translate(cluster, directory);

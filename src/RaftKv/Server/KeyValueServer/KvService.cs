@@ -76,6 +76,8 @@ internal sealed class KvService(KvServer server) : IRpcService
 
     private KvReply? RefusalOf(KvRequest request, RpcReply caller)
     {
+        if (caller.RefusalOfName is { } stranger)
+            return stranger;
         if ((request.IsOfEtcd || request.Operation == KvOperation.Alarm) && !MayBeEtcdApi(caller))
         {
             // A member that was just removed must send its clients to another one, and not fail their calls for good.

@@ -31,7 +31,7 @@ internal sealed class AdministrationService(
     {
         var client = reply.Client;
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
-        var refusal = isRestricted ? RefusalOf(reply) : null;
+        var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(reply) : null;
         var answer = refusal ?? request switch
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
