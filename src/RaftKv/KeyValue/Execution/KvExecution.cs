@@ -113,7 +113,7 @@ internal sealed class KvExecution
         // The changes since the beginning of a read are those of others.
         if (!request.IsReadOnly)
         {
-            if (_state.MemoryBytes > memoryBefore)
+            if (_state.MemoryBytes > memoryBefore && !InternalHistory.AppliesTo(request, _state))
                 CheckQuota();
             if (_run.IsRefused)
                 await TakeBackAsync();

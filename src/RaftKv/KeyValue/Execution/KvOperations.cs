@@ -25,10 +25,11 @@ internal sealed class KvOperations(
             return run.Refuse(KvReason.LeaseNotFound, request.Lease);
         var previous = request.ReturnPrevious ? await reads.PreviousAsync(request.Key, entry) : null;
         var lease = request.KeepLease ? entry!.Lease : request.Lease;
+        var change = InternalHistory.IsDroppedBy(request, state) ? KvChange.Overwrite : KvChange.Replace;
         if (request.KeepValue)
             state.Write(request.Key, entry, [], KvChange.Extend, lease);
         else
-            state.Write(request.Key, entry, request.Value.Span, KvChange.Replace, lease);
+            state.Write(request.Key, entry, request.Value.Span, change, lease);
         return new KvResult(KvStatus.Ok) { Page = previous };
     }
 

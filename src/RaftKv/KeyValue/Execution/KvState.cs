@@ -25,6 +25,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
     private readonly MemoryAccount _account = options.Memory ?? new MemoryAccount();
     private FrozenEntries? _cut;
+    private ChangedEntries? _changes;
     private long _recordsToDrop;
     private long _entriesBytes;
 
@@ -158,7 +159,14 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         Changes++;
         Work.Copy(value.Length);
         var last = entry is not null ? entry.LastRecord : Deleted.Count > 0 ? Deleted.Remove(key)?.LastRecord ?? 0 : 0;
-        var record = History.Add(Revision + 1, key, entry, last, change);
+        var old = entry;
+        if (change == KvChange.Overwrite && entry is not null)
+        {
+            _changes?.Keep(entry);
+            old = InternalHistory.WithoutValue(entry);
+        }
+
+        var record = History.Add(Revision + 1, key, old, last, change);
         var (created, version) = entry is null ? (Revision + 1, 1)
             : entry.ModRevision == 0 ? (BeganAt, 2)
             : (entry.CreateRevision, entry.Version + 1);
@@ -326,13 +334,14 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     {
         _firstInCut = _firstChange;
         BeginChanges();
-        return new ChangedEntries(this, _firstInCut, _firstChange);
+        return _changes = new ChangedEntries(this, _firstInCut, _firstChange);
     }
 
     public void EndCut()
     {
         _cut?.Drop();
         _cut = null;
+        _changes = null;
         Memory.EndCut();
         _firstInCut = long.MaxValue;
         MarkChanges(_firstChange);

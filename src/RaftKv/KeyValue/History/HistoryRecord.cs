@@ -89,7 +89,8 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
     {
         var reader = new SpanReader(record, "history");
         var head = Read(ref reader);
-        if (head.Form != Whole)
+        // The snapshot must not give an internal key an old value that the history has dropped.
+        if (head.Form != Whole || record[head.Key].StartsWith(KvKey.InternalPrefix))
         {
             destination.Write(record);
             return;

@@ -9,6 +9,7 @@ namespace RaftKv.KeyValue;
 /// <param name="end">The first record after the part.</param>
 internal sealed class ChangedEntries(KvState state, long first, long end) : IEntriesCut
 {
+    private readonly Dictionary<KvKey, KvItem> _kept = [];
     private long _next = state.History.Existing(first);
 
     /// <summary>The first record.</summary>
@@ -16,6 +17,13 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
 
     /// <inheritdoc/>
     public KvItem Current { get; private set; }
+
+    /// <summary>Keeps an entry that is about to change, if the history will lack its value.</summary>
+    public void Keep(KvEntry entry)
+    {
+        if (entry.LastRecord < end)
+            _kept[entry.Key] = entry.Metadata with { Value = entry.Value };
+    }
 
     /// <inheritdoc/>
     public CutStep MoveNext()
@@ -31,6 +39,8 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
         var key = new KvKey(record.KeyBytes);
         var entry = state.Store.Find(key);
         var item = later != 0 ? state.History.Before(later, key, entry) : record.IsDelete ? null : entry!.LiveItem;
+        if (_kept.TryGetValue(key, out var kept))
+            item = kept;
         Current = item ?? new KvItem(key, default);
         return item is null ? CutStep.Absent : CutStep.Entry;
     }
