@@ -51,6 +51,9 @@ internal sealed record OperationSettings
     /// <summary>The mean time after which those two exchange their permissions; zero: never.</summary>
     public TimeSpan UsersChangeEvery { get; init; }
 
+    /// <summary>Whether a further user breaks the rules of the protocol.</summary>
+    public bool HasRuleBreaker { get; init; }
+
     /// <summary>
     /// The only keys that one user may not read, and the other not write: bit n for key n. Then many requests lack
     /// exactly one permission. 0: the users have few permissions.
@@ -227,6 +230,7 @@ internal sealed record OperationSettings
         {
             HasUsers = true,
             UsersChangeEvery = old.ElectionTimeout * Pick(choose, "changes of users", 0, 2, 5),
+            HasRuleBreaker = true,
             Keys = KeysOfUsers,
             Leases = Math.Max(3, old.Operations!.Leases),
             ChangesMembers = false,

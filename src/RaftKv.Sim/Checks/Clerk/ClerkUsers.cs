@@ -13,6 +13,12 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class ClerkUsers
 {
+    /// <summary>The user who breaks the protocol's rules. She owns one key, and may read the lowest ones.</summary>
+    public const string Rogue = "rogue";
+    public const string EndOfRoguesRange = "a/2";
+
+    public static readonly KvKey RogueKey = "Rogue";
+
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
     /// <summary>Each user has a role of the same name.</summary>
@@ -37,7 +43,8 @@ internal sealed class ClerkUsers
 
     private ClerkUsers(Permission[] owner, Permission[] viewer)
     {
-        _users = [(Accounts.Root, []), ("owner", Merged(owner)), ("viewer", Merged(viewer))];
+        Permission[] rogue = [Grant(Right.Write, $"{RogueKey}", ""), Grant(Right.Read, "\0", EndOfRoguesRange)];
+        _users = [(Accounts.Root, []), ("owner", Merged(owner)), ("viewer", Merged(viewer)), (Rogue, rogue)];
         _accounts = _users.SelectMany(SetUp).Append(new AuthEnableRequest())
             .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
     }
@@ -71,8 +78,13 @@ internal sealed class ClerkUsers
     {
         "c2" or "owner" => "owner",
         "c3" or "viewer" => "viewer",
+        Rogue => Rogue,
         _ => Accounts.Root,
     };
+
+    /// <summary>Whether a request is a write of <see cref="Rogue"/>, which never changes the store.</summary>
+    public static bool IsOfRogue(KvRequest request) =>
+        request.Key == RogueKey || request.Transaction?.Then.Any(IsOfRogue) == true;
 
     /// <summary>The users as the cluster stores them.</summary>
     public UserStore ToStored() => new()

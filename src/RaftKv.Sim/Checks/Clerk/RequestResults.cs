@@ -18,7 +18,7 @@ internal sealed class RequestResults(Situations situations)
     public void Applied(LogIndex index, KvCommand command, in KvResult result)
     {
         if (command.Operation is KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession
-            || command.Request.IsReadOnly || command.ClientId == default)
+            || command.Request.IsReadOnly || command.ClientId == default || ClerkUsers.IsOfRogue(command.Request))
             return;
         var request = (command.ClientId, command.RequestId);
         var known = _results.GetValueOrDefault(request, new Known(0, default, index, new LogIndex(long.MaxValue)));

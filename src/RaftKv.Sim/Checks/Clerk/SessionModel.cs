@@ -44,16 +44,28 @@ internal sealed class SessionModel(Action<string, string> fail)
         }
 
         if (result.Session is { } opened)
-            _sessions[opened.Client] = new Session((long)opened.Timeout.TotalMilliseconds) { UsedMs = nowMs };
+        {
+            _sessions[opened.Client] = new Session((long)opened.Timeout.TotalMilliseconds)
+            {
+                UsedMs = nowMs,
+                Owner = command.Parts.Caller?.User,
+            };
+        }
     }
 
-    public void Close(ClientId client) => _sessions.Remove(client);
+    public void Close(KvCommand command)
+    {
+        if (!IsForeign(command))
+            _sessions.Remove(command.ClientId);
+    }
 
     /// <summary>Uses the session of a command, and checks whether the server was right to find it or not.</summary>
     /// <returns>The session, if the command is a write that must run now.</returns>
     public Session? Use(KvCommand command, in KvResult result, long nowMs)
     {
         var isGone = result.Refusal?.Reason == KvReason.SessionGone;
+        if (IsForeign(command) && ClerkUsers.IsOfRogue(command.Request))
+            return null;
         if (!_sessions.TryGetValue(command.ClientId, out var session) || (isGone && session.MayBeReplaced))
         {
             _sessions.Remove(command.ClientId);
@@ -66,20 +78,37 @@ internal sealed class SessionModel(Action<string, string> fail)
             fail(Property, $"session {command.ClientId} is gone {nowMs - session.UsedMs} ms after its last use");
         (session.UsedMs, session.MayBeReplaced) = (nowMs, false);
         session.Acknowledge(command.FirstUnacknowledged.Value);
+        session.Owner ??= command.Parts.Caller?.User;
         if (command.Operation == KvOperation.KeepAlive)
             return null;
+        // Her client judges her answers. Here, they only take memory.
+        if (ClerkUsers.IsOfRogue(command.Request))
+        {
+            if (result.Status != KvStatus.Expired)
+                session.Results.TryAdd(command.RequestId.Value, result);
+            return null;
+        }
+
         if (!session.Results.TryGetValue(command.RequestId.Value, out var first))
         {
+            if (session.Owner is null)
+                session.Unattributed.Add(command.RequestId.Value);
             if (command.RequestId.Value >= session.First)
                 return session;
             first = KvResult.Refused(KvStatus.Expired, KvReason.Acknowledged, command.RequestId.Value, session.First);
         }
 
-        if (CallText.Of(result) != CallText.Of(first))
+        // Nobody knows who may see the values that a write has found before the upgrade.
+        var isWithheld = result.Status == KvStatus.Expired && command.Parts.Caller is { MayReadAll: false }
+            && session.Unattributed.Contains(command.RequestId.Value) && Weigh(first, perPart: 0) > 0;
+        if (!isWithheld && CallText.Of(result) != CallText.Of(first))
             fail("a write has one result", $"the retry of {CallText.Short(CallText.Of(command.Request))} gets "
                 + CallText.Difference(CallText.Of(result), CallText.Of(first)));
         return null;
     }
+
+    private bool IsForeign(KvCommand command) => command.Parts.Caller is { } caller
+        && _sessions.GetValueOrDefault(command.ClientId)?.Owner is { } owner && owner != caller.User;
 
     private static long BytesOf(Session session) => 200 + session.Results.Values.Sum(each => Weigh(each, perPart: 200));
 
@@ -94,6 +123,11 @@ internal sealed class SessionModel(Action<string, string> fail)
         public long TimeoutMs => timeoutMs;
 
         public long UsedMs { get; set; }
+
+        public ulong? Owner { get; set; }
+
+        /// <summary>The requests that have run before the session had an owner.</summary>
+        public HashSet<ulong> Unattributed { get; } = [];
 
         public bool MayBeReplaced { get; set; }
 

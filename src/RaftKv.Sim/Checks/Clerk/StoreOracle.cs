@@ -173,7 +173,7 @@ internal sealed class StoreOracle
                 Sessions.Open(command, result, state.NowMs);
                 return state;
             case KvOperation.CloseSession:
-                Sessions.Close(command.ClientId);
+                Sessions.Close(command);
                 return state;
             case KvOperation.BeginHistory:
                 return state.BeginHistory();

@@ -23,6 +23,7 @@ internal sealed class ClerkWorkload : IWorkload
     private readonly TallyService? _tally;
     private readonly ClerkUsers? _users;
     private readonly RoleExchanges? _exchanges;
+    private readonly RuleBreaker? _ruleBreaker;
     private readonly List<StoreClient> _clients = [];
     private readonly OrderedDictionary<GroupId, OperationMix> _mixes = [];
     private readonly Dictionary<GroupId, StoreOracle> _oracles = [];
@@ -44,6 +45,8 @@ internal sealed class ClerkWorkload : IWorkload
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
             if (_users is not null && settings.UsersChangeEvery > TimeSpan.Zero)
                 _exchanges = new RoleExchanges(_world, cluster, _users, settings.UsersChangeEvery);
+            if (settings is { HasUsers: true, HasRuleBreaker: true })
+                _ruleBreaker = new RuleBreaker(_world, cluster, configuration.ElectionTimeout);
         }
 
         run.NoteCheck(_users is null ? "Clerks against the oracle" : "Clerks and permissions against the oracle");
@@ -92,6 +95,7 @@ internal sealed class ClerkWorkload : IWorkload
     {
         _isStopped = true;
         _exchanges?.Stop();
+        _ruleBreaker?.IsStopping = true;
         _clients.ForEach(client => client.Stop());
     }
 
@@ -264,7 +268,8 @@ internal sealed class ClerkWorkload : IWorkload
             // Sessions may be scarce, so no client keeps its own until the others have ended.
             _clients.ForEach(client => client.CloseIfIdle());
             IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
-                && _users is not { EnforcedSince: null } && _exchanges is not { IsBusy: true };
+                && _users is not { EnforcedSince: null } && _exchanges is not { IsBusy: true }
+                && _ruleBreaker is not { HasEnded: false };
         }
 
         if (!IsDone)
