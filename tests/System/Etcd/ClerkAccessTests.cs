@@ -127,12 +127,7 @@ public sealed class ClerkAccessTests : IDisposable
     {
         using var http = Http("eve");
         var other = new { key = Base64("other") };
-        JsonElement anonymous = default;
-        await Eventually.HoldsAsync("the node knows its users", async () =>
-        {
-            anonymous = await PostAsync(http, "kv/range", other);
-            return !anonymous.ToString().Contains("request timed out", StringComparison.Ordinal);
-        });
+        var anonymous = await PostAsync(http, "kv/range", other);
         Assert.Contains("user name is empty", anonymous.ToString());
         var members = (await PostAsync(http, "cluster/member/list", new { })).GetProperty("members");
         Assert.Equal($"https://127.0.0.1:{_port}", members[0].GetProperty("peerURLs")[0].GetString());

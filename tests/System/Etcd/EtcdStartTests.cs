@@ -61,7 +61,7 @@ public sealed class EtcdStartTests : IDisposable
         await voter.PrintsAsync(Serves);
         using var client = new GrpcClient($"127.0.0.1:{_port}");
         var addition = new MemberAddRequest { PeerURLs = { Url(3, "https") }, IsLearner = true };
-        var added = await AddLearnerAsync();
+        var added = await client.CallAsync("/etcdserverpb.Cluster/MemberAdd", addition, MemberAddResponse.Parser);
         string[] flags =
         [
             .. AutomaticPeer(3), "--initial-cluster-state=existing",
@@ -77,30 +77,12 @@ public sealed class EtcdStartTests : IDisposable
         var read = new RangeRequest { Key = Bytes("k"), Serializable = true };
         Assert.Empty((await ofLearner.CallAsync("/etcdserverpb.KV/Range", read, RangeResponse.Parser)).Kvs);
 
-        var removal = new MemberRemoveRequest { ID = added };
+        var removal = new MemberRemoveRequest { ID = added.Member.ID };
         await client.CallAsync("/etcdserverpb.Cluster/MemberRemove", removal, MemberRemoveResponse.Parser);
         Assert.Equal(ExitCode.Good, await learner.ExitCodeAsync());
         using var again = Start("b", 2, flags);
         await again.PrintsAsync("has removed this member");
         Assert.Equal(ExitCode.Good, await again.ExitCodeAsync());
-
-        // On a busy machine, the first call of a new process may time out. Then its outcome is unknown.
-        async Task<ulong> AddLearnerAsync()
-        {
-            const string Add = "/etcdserverpb.Cluster/MemberAdd";
-            try
-            {
-                return (await client.CallAsync(Add, addition, MemberAddResponse.Parser)).Member.ID;
-            }
-            catch (GrpcFailure failure) when (failure.Message == "14 etcdserver: request timed out")
-            {
-                var current = new MemberListRequest { Linearizable = true };
-                var list = await client.CallAsync(
-                    "/etcdserverpb.Cluster/MemberList", current, MemberListResponse.Parser);
-                return list.Members.SingleOrDefault(member => member.IsLearner)?.ID
-                    ?? (await client.CallAsync(Add, addition, MemberAddResponse.Parser)).Member.ID;
-            }
-        }
 
         string[] AutomaticPeer(int port) =>
         [
@@ -137,6 +119,38 @@ public sealed class EtcdStartTests : IDisposable
                 files, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
             return new HttpClient(
                 new SocketsHttpHandler { SslOptions = credentials.CreateHandshake().ClientOptions("127.0.0.1") });
+        }
+    }
+
+    [Fact]
+    public async Task The_allowed_names_of_clients_apply_at_the_peer_URL()
+    {
+        using var certificates = new CompanyCertificates();
+        certificates.Issue("ca", null);
+        certificates.Issue("own.crt", "ca", host: "127.0.0.1");
+        certificates.Issue("named.crt", "ca", usage: ClientAuth, host: "127.0.0.7");
+        certificates.Issue("other.crt", "ca", usage: ClientAuth, host: "127.0.0.8");
+        var own = certificates.Files("ca", "own.crt");
+        using var node = Start(
+            "a", 0, $"--listen-client-urls={Url(0, "https")}", "--auto-tls", $"--trusted-ca-file={own.CaFile}",
+            $"--listen-peer-urls={Url(1, "https")}", $"--initial-advertise-peer-urls={Url(1, "https")}",
+            $"--peer-cert-file={own.CertFile}", $"--peer-key-file={own.KeyFile}",
+            $"--peer-trusted-ca-file={own.CaFile}", "--client-cert-allowed-hostname=127.0.0.7");
+        await node.PrintsAsync(Serves);
+
+        Assert.Equal(ExitCode.Good, await RunAsync("named.crt", "put", "k", "v"));
+        Assert.Equal(ExitCode.Good, await RunAsync("own.crt", "get", "k"));
+        Assert.NotEqual(ExitCode.Good, await RunAsync("other.crt", "get", "k"));
+
+        async Task<int> RunAsync(string name, params string[] command)
+        {
+            var files = certificates.Files("ca", name);
+            using var client = new ProgramProcess(
+            [
+                "client", $"--endpoints=127.0.0.1:{_port + 1}", $"--cacert={files.CaFile}", $"--cert={files.CertFile}",
+                $"--key={files.KeyFile}", .. command,
+            ]);
+            return await client.ExitCodeAsync();
         }
     }
 
