@@ -98,6 +98,7 @@ internal sealed record EtcdSettings
                 HasDrills = !hasShortValues && choose.Choose("drills", 3) == 1,
             },
             Faults = cluster.Faults with { Duration = duration },
+            Sizes = choose.Choose("full sessions", 6) == 5 ? cluster.Sizes with { FoundBytes = 30 } : cluster.Sizes,
             // All clocks would skip the time of every lease and token.
             ClusterFaults = cluster.ClusterFaults with { StandsStill = false },
             Raft = changesMembers ? cluster.Raft with { PreVoters = -1, QuorumCheckers = -1 } : cluster.Raft,

@@ -44,7 +44,7 @@ public sealed class MixedVersionTests
 
         Until(() => _servers.All(server => server!.StateMachine.HasHistory));
         Write();
-        Assert.Equal([4, 5], CommandVersions());
+        Assert.Equal([4, 8], CommandVersions());
     }
 
     [Fact]

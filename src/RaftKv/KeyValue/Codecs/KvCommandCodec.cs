@@ -140,5 +140,6 @@ internal static class KvCommandCodec
     }
 
     private readonly record struct Head(
-        int Version, CommandParts Parts, long TimeMs, ClientId Client, RequestId Request, RequestId FirstUnacknowledged);
+        int Version, CommandParts Parts, long TimeMs, ClientId Client, RequestId Request,
+        RequestId FirstUnacknowledged);
 }

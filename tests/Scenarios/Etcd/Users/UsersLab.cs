@@ -6,6 +6,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
@@ -14,6 +15,7 @@ using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
+using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -25,6 +27,7 @@ internal sealed class UsersLab
 
     private readonly CertifiedNetwork _network;
     private readonly LabCluster _cluster;
+    private ProtocolVersions _versions = ProtocolVersions.Supported;
 
     private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl)
     {
@@ -35,7 +38,7 @@ internal sealed class UsersLab
         {
             Etcd = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl },
             Adapt = platform => platform with { Network = _network, Logging = log },
-            Configure = options => LabCluster.WithTimeout(options, Rig.Ms(300)),
+            Configure = options => LabCluster.WithTimeout(options with { Versions = _versions }, Rig.Ms(300)),
         };
     }
 
@@ -45,18 +48,48 @@ internal sealed class UsersLab
 
     public KvServer Server => _cluster.Leader;
 
-    public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
+    public EtcdServices Etcd => _cluster.EtcdOf(Server);
+
+    public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null) =>
+        Run(ProtocolVersions.Supported.Newest, test, tokenTtl);
+
+    /// <summary>Runs a test whose node has a protocol version until its restart.</summary>
+    public static void Run(int protocol, Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
     {
         using var log = new FakeLogger();
         Rig.Run(async rig =>
         {
-            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl);
+            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl) { _versions = new(1, protocol) };
             await lab.StartAsync();
             await test(lab);
         });
     }
 
     public static ByteString Bytes(string text) => ByteString.CopyFrom(text, Encoding.UTF8);
+
+    public static Permission Owns(string key, string end = "") =>
+        new() { PermType = Permission.Types.Type.Readwrite, Key = Bytes(key), RangeEnd = Bytes(end) };
+
+    /// <summary>Restarts the node in the newest release.</summary>
+    public async Task RestartFromSnapshotAsync()
+    {
+        await Task.Delay(Rig.Moment, Platform.Time);
+        Server.Replica.Snapshots.TakeNow();
+        await Task.Delay(Rig.Moment, Platform.Time);
+        await _cluster.StopAsync(1);
+        _versions = ProtocolVersions.Supported;
+        await _cluster.StartAsync();
+        await Task.Delay(TimeSpan.FromSeconds(1), Platform.Time);
+    }
+
+    /// <summary>Like <see cref="ConnectAsync"/>, for a client that makes its commands itself.</summary>
+    public async Task<RpcChannel> DialAsync(string? user)
+    {
+        _network.NextClient = user;
+        var channel = new RpcChannel(Platform, Server.Node.AsClient, _cluster.AddressOf(1), NodeId.None, new());
+        await channel.CallAsync(new RaftKv.Consensus.StatusRequest(), Rig.Moment, default);
+        return channel;
+    }
 
     /// <summary>Connects a Clerk with the certificate of a user; with that of a member if there is no name.</summary>
     public async Task<Clerk> ConnectAsync(string? user)
