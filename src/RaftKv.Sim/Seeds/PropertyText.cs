@@ -36,7 +36,7 @@ internal static class PropertyText
         "election safety" or "a leader has the votes of a quorum" or "one vote per term" =>
             "A term has at most one leader. So a server votes once in a term, and its vote is on disk before it "
             + "leaves. A candidate needs the votes of a majority in this term.",
-        "a read sees what was committed before it" =>
+        "a read sees what was committed before it" or "a read is confirmed" =>
             "A read must see every write that was acknowledged before it began. So the leader must confirm that no "
             + "other server leads. And the server that answers must have applied all entries that were committed "
             + "when the read began.",

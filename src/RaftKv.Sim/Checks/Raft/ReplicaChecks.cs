@@ -92,7 +92,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         if (read.ByLease && _raft is { Options.LeaseReads: false })
             throw new InvariantViolationException(
-                ServerBeliefs.Truth, $"{_raft.Id} reads by a lease, but has told its followers that it takes none");
+                "a read is confirmed", $"{_raft.Id} answers a read without asking a majority, and it takes no leases");
         if (read.ByLease)
             checks.Situations.Reach(Situation.ReadByLease);
         if (read.Status == ReadStatus.Ready)

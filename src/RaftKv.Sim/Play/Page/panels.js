@@ -13,7 +13,7 @@ const checks = [
   ['Commits stay', 'Leader Completeness (figure 3): every later leader has a committed entry.', /completeness|immutable|lacks a committed/],
   ['Disk first', 'Persistent state (figure 2) is on disk before a reply or a commit relies on it.', /durable|on the disks|match index|recovered/],
   ['Same state', 'State Machine Safety (figure 3): all servers apply the same entry at an index.', /state machine|equal states/],
-  ['Linearizable', '§8: each call appears to take effect once, between its start and its answer.', /lineariz|a read sees|model|one result/],
+  ['Linearizable', '§8: each call appears to take effect once, between its start and its answer.', /lineariz|a read (sees|is)|model|one result/],
 ];
 
 const drawn = new Map();

@@ -118,6 +118,19 @@ public sealed partial class LessonTests
         });
     }
 
+    [Theory]
+    [InlineData("nothing is acknowledged before it is durable", "Disk first")]
+    [InlineData("a read is confirmed", "Linearizable")]
+    [InlineData("no later log lacks a committed entry", "Commits stay")]
+    [InlineData("leader completeness", "Commits stay")]
+    [InlineData("log matching", "Logs match")]
+    public void The_property_that_a_planted_bug_of_the_exercises_violates_has_its_mark(string property, string mark)
+    {
+        var marks = Mark().Matches(PageFiles.Read("panels.js")!);
+
+        Assert.Equal(mark, marks.First(each => Regex.IsMatch(property, each.Groups[2].Value)).Groups[1].Value);
+    }
+
     [Fact]
     public void In_figure_8_an_entry_is_on_two_of_three_disks_and_is_overwritten_without_a_commit()
     {
@@ -150,6 +163,9 @@ public sealed partial class LessonTests
     }
 
     private static Lesson LessonOf(string name) => Lesson.All.Single(lesson => lesson.Name == name);
+
+    [GeneratedRegex(@"^  \['([^']+)'.*, /(.*)/\],$", RegexOptions.Multiline)]
+    private static partial Regex Mark();
 
     [GeneratedRegex(@"tools/PlantedBugs/play ([\w-]+) --lesson ([\w-]+)")]
     private static partial Regex Exercise();
