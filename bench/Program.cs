@@ -9,6 +9,7 @@ const string Usage = """
            snapshot [MEGABYTES]  bytes written and sent after 1 % of a store of 1,024 MB has changed
            groups [NUMBER]    three nodes with 100 groups on sockets and files: a start, idle, busy, a restart
            class [SECONDS]    commands of a replicated class against puts, in turns of 2 s on three servers
+           class-state [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
            start PROGRAM...   from the start of three node processes to the first put, for several builds in turns
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
            traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
@@ -81,6 +82,9 @@ switch (args[0])
         return 0;
     case "class":
         await ClassBench.RunAsync(TimeSpan.FromSeconds(number > 0 ? number : 2));
+        return 0;
+    case "class-state":
+        await ClassStateBench.RunAsync(number > 0 ? (int)number : 50);
         return 0;
     case "groups":
         await GroupBench.RunAsync(number > 0 ? (int)number : 100, TimeSpan.FromSeconds(5));

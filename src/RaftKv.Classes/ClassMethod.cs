@@ -8,24 +8,32 @@ namespace RaftKv.Classes;
 
 /// <summary>
 /// A command or a query of a replicated class. A request has its name as the key. The value has each argument after
-/// its length. A result has the returned value, or the message of a refusal if it has not succeeded.
+/// its length. A result has the returned value, or the message of a refusal if it has not succeeded. After
+/// an exception, it has <see cref="FailureMark"/> and the name of the exception's type.
 /// </summary>
 internal sealed class ClassMethod
 {
     /// <summary>The longest result. It is no option, because all replicas must remember the same result.</summary>
     public const int MaxResultBytes = 1024 * 1024;
 
-    private readonly ClassSerializer _serializer;
+    /// <summary>No UTF-8 text has this byte.</summary>
+    private const byte FailureMark = 0xFF;
+
+    /// <summary>The assumed memory for each byte of an argument that the state keeps, with its snapshot.</summary>
+    private const int GrowthPerArgumentByte = 4;
+
     private readonly ParameterInfo[] _parameters;
     private readonly bool[] _takesNull;
     private readonly KvOperation _operation;
 
     /// <exception cref="NotSupportedException">A client cannot call such a method.</exception>
-    public ClassMethod(MethodInfo method, ClassSerializer serializer)
+    public ClassMethod(MethodInfo method)
     {
         Info = method;
-        Key = method.Name;
-        _serializer = serializer;
+        Name = StoredNames.Of(method);
+        NameInSchema = $"{Name}()";
+        Key = Name;
+        FreesMemory = method.IsDefined(typeof(FreesMemoryAttribute));
         _parameters = method.GetParameters();
         _operation = method.IsDefined(typeof(QueryAttribute)) ? KvOperation.Query : KvOperation.Call;
         var nullability = new NullabilityInfoContext();
@@ -38,26 +46,40 @@ internal sealed class ClassMethod
 
     public MethodInfo Info { get; }
 
+    /// <summary>The stored name.</summary>
+    public string Name { get; }
+
+    public string NameInSchema { get; }
+
     public KvKey Key { get; }
+
+    public IReadOnlyList<ParameterInfo> Parameters => _parameters;
+
+    public bool IsQuery => _operation == KvOperation.Query;
+
+    public bool FreesMemory { get; }
 
     private bool IsVoid => Info.ReturnType == typeof(void);
 
-    /// <summary>Checks that the default serializer can store the arguments and the result.</summary>
-    public void RequireDefaultShapes()
+    /// <summary>Visits the types of the arguments and the result, each with its place for a message.</summary>
+    public void VisitTypes(Action<Type, StoredUse, string> visit)
     {
         foreach (var parameter in _parameters)
-            Shape.Require(parameter.ParameterType, $"{this}, argument {parameter.Name}");
+            visit(parameter.ParameterType, StoredUse.Argument, $"{this}, argument {parameter.Name}");
         if (!IsVoid)
-            Shape.Require(Info.ReturnType, $"{this}, result");
+            visit(Info.ReturnType, StoredUse.Result, $"{this}, result");
     }
 
     /// <summary>Creates the request of a call.</summary>
-    public KvRequest Encode(IReadOnlyList<object?> arguments)
+    public KvRequest Encode(IReadOnlyList<object?> arguments, ClassRules rules)
     {
         var value = new ArrayBufferWriter<byte>();
-        foreach (var parameter in _parameters)
+        var count = _parameters.Length;
+        while (count > 0 && IsUnneeded(_parameters[count - 1], arguments[count - 1], rules))
+            count--;
+        foreach (var parameter in _parameters.AsSpan(0, count))
         {
-            var bytes = Serialize(arguments[parameter.Position], parameter);
+            var bytes = Serialize(arguments[parameter.Position], parameter, rules);
             var writer = new SpanWriter(value.GetSpan(SpanWriter.MaxVarintBytes + bytes.Length));
             writer.Bytes(bytes);
             value.Advance(writer.Written);
@@ -68,7 +90,7 @@ internal sealed class ClassMethod
 
     /// <summary>Reads the arguments of a request. An older one may lack those that have a default.</summary>
     /// <exception cref="InvalidDataException">The request does not fit the method.</exception>
-    public object?[] ArgumentsOf(KvRequest request)
+    public object?[] ArgumentsOf(KvRequest request, ClassRules rules)
     {
         if (request.Operation != _operation)
             throw new InvalidDataException($"it is a {(_operation == KvOperation.Query ? "query" : "command")} here");
@@ -83,7 +105,7 @@ internal sealed class ClassMethod
             }
 
             var bytes = request.Value[reader.Bytes(parameter.Name!)];
-            arguments[position] = Decode(_serializer, bytes, parameter.ParameterType);
+            arguments[position] = Decode(rules.Arguments, bytes, parameter.ParameterType);
             if (arguments[position] is null && !_takesNull[position])
                 throw new InvalidDataException($"the argument {parameter.Name} is null");
         }
@@ -91,52 +113,88 @@ internal sealed class ClassMethod
         return reader.Remaining == 0 ? arguments : throw new InvalidDataException("the call has too many arguments");
     }
 
-    /// <summary>Runs the method on a server. A query that throws has changed nothing, so it is only rejected.</summary>
-    /// <exception cref="InvalidOperationException">A command has thrown another exception than a refusal.</exception>
-    public KvResult Run(object instance, KvRequest request)
+    /// <summary>Checks that every server of a version can read a request, and can keep its arguments.</summary>
+    /// <exception cref="InvalidDataException">The request does not fit the method.</exception>
+    /// <exception cref="NotSupportedException">An argument cannot be stored.</exception>
+    public void Check(KvRequest request, ClassRules rules)
     {
+        var arguments = ArgumentsOf(request, rules);
+        if (rules.Number == 0 || IsQuery)
+            return;
+        foreach (var (argument, parameter) in arguments.Zip(_parameters).Where(pair => pair.First != Type.Missing))
+        {
+            if (!rules.HasArgument(this, parameter.Position))
+                throw new InvalidDataException($"it has no argument {parameter.Name} in version {rules.Number}");
+            if (argument is not (string or byte[] or int or long))
+                Serialize(argument, parameter, rules);
+        }
+    }
+
+    /// <summary>Runs the method on a server.</summary>
+    /// <exception cref="InvalidOperationException">A command has thrown an exception that is no answer.</exception>
+    public CallOutcome Run(object instance, KvRequest request, ClassRules rules)
+    {
+        object?[]? arguments = null;
+        long allocatedBefore = 0;
         try
         {
-            var value = Info.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, ArgumentsOf(request), null);
-            return Result(IsVoid ? [] : _serializer.Serialize(value, Info.ReturnType)) with { Succeeded = true };
+            arguments = ArgumentsOf(request, rules);
+            allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
+            var value = Info.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, arguments, null);
+            var growth = Growth();
+            var bytes = IsVoid ? [] : (IsQuery ? rules.Answers : rules.Results).Serialize(value, Info.ReturnType);
+            return new CallOutcome(Result(bytes) with { Succeeded = true }, growth);
         }
         catch (CommandRefusedException refusal)
         {
-            return Result(Encoding.UTF8.GetBytes(refusal.Message));
+            return new CallOutcome(Result(Encoding.UTF8.GetBytes(refusal.Message)));
         }
         catch (Exception failure)
         {
             var problem = $"{this} has thrown {failure.GetType().Name}: {failure.Message}";
-            return request.IsReadOnly
-                ? KvResult.Rejected(problem)
-                : throw new InvalidOperationException(problem, failure);
+            // The leader has read the arguments, so a server that cannot read them has other code.
+            var isLocal = arguments is null || LocalFailures.Include(failure);
+            if (!request.IsReadOnly && (isLocal || rules.StopsOnException))
+                throw new InvalidOperationException(problem, failure);
+            if (isLocal || rules.Number == 0)
+                return new CallOutcome(KvResult.Rejected(problem), Failure: failure);
+            var type = Encoding.UTF8.GetBytes(StoredNames.Of(failure.GetType()));
+            return new CallOutcome(Result([FailureMark, .. type]), Growth(), failure);
         }
+
+        // New objects count twice, because their snapshot needs memory, too.
+        long Growth() => (2 * (GC.GetAllocatedBytesForCurrentThread() - allocatedBefore))
+            + (GrowthPerArgumentByte * request.Value.Length);
     }
 
-    /// <summary>Returns to a client what the method has returned, or throws its refusal.</summary>
-    public object? ValueOf(in KvResult result)
+    /// <summary>Returns to a client what the method has returned, or throws its refusal or its failure.</summary>
+    public object? ValueOf(in KvResult result, ClassRules rules)
     {
         if (result.Value is not { } value)
             throw new InvalidOperationException($"{this} has run, but its result exceeds {MaxResultBytes} bytes.");
+        if (ExceptionIn(result) is { } type)
+            throw new MethodFailedException($"{this}", type);
         if (!result.Succeeded)
             throw new CommandRefusedException(Encoding.UTF8.GetString(value.Span));
-        return IsVoid ? null : Decode(_serializer, value, Info.ReturnType);
+        return IsVoid ? null : Decode(rules.Answers, value, Info.ReturnType);
     }
 
     /// <summary>Describes a call as in C#, with its arguments as JSON.</summary>
-    public string Describe(KvRequest request)
+    public string Describe(KvRequest request, ClassRules rules)
     {
-        var arguments = ArgumentsOf(request).Zip(
-            _parameters, (value, parameter) => GraphWriter.TextOf(value, parameter.ParameterType));
+        var arguments = ArgumentsOf(request, rules).TakeWhile(value => value != Type.Missing).Zip(
+            _parameters,
+            (value, parameter) => GraphWriter.TextOf(value, parameter.ParameterType, rules.Answers.Format));
         return $"{Info.Name}({string.Join(", ", arguments)})";
     }
 
     /// <summary>Describes the result of a call.</summary>
-    public string Describe(in KvResult result) => result switch
+    public string Describe(in KvResult result, ClassRules rules) => result switch
     {
         { Value: null } => result.Detail ?? "too long a result",
+        _ when ExceptionIn(result) is { } type => $"throws {type}",
         { Succeeded: false, Value: { } message } => $"refused: {Encoding.UTF8.GetString(message.Span)}",
-        _ => IsVoid ? "done" : GraphWriter.TextOf(ValueOf(result), Info.ReturnType),
+        _ => IsVoid ? "done" : GraphWriter.TextOf(ValueOf(result, rules), Info.ReturnType, rules.Answers.Format),
     };
 
     public override string ToString() => $"{Info.ReflectedType!.Name}.{Info.Name}";
@@ -149,7 +207,7 @@ internal sealed class ClassMethod
         {
             return serializer.Deserialize(bytes, type);
         }
-        catch (Exception failure) when (failure is not (InvalidDataException or OutOfMemoryException))
+        catch (Exception failure) when (failure is not InvalidDataException && !LocalFailures.Include(failure))
         {
             throw new InvalidDataException($"no {Shape.NameOf(type)} can be read: {failure.Message}", failure);
         }
@@ -158,11 +216,17 @@ internal sealed class ClassMethod
     private static KvResult Result(byte[] bytes) =>
         bytes.Length <= MaxResultBytes ? new KvResult(KvStatus.Ok, bytes) : new KvResult(KvStatus.Ok);
 
-    private byte[] Serialize(object? argument, ParameterInfo parameter)
+    private static string? ExceptionIn(in KvResult result) =>
+        result is { Succeeded: false, Value.Span: [FailureMark, .. var type] } ? Encoding.UTF8.GetString(type) : null;
+
+    private bool IsUnneeded(ParameterInfo parameter, object? argument, ClassRules rules) =>
+        !rules.HasArgument(this, parameter.Position) && Equals(argument, parameter.DefaultValue);
+
+    private byte[] Serialize(object? argument, ParameterInfo parameter, ClassRules rules)
     {
         try
         {
-            return _serializer.Serialize(argument, parameter.ParameterType);
+            return rules.Arguments.Serialize(argument, parameter.ParameterType);
         }
         catch (NotSupportedException problem)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -9,31 +10,56 @@ namespace RaftKv.Classes;
 /// <summary>A user's class as its servers, its clients and its test see it: its methods and its serializer.</summary>
 internal sealed class ReplicatedClass : IHostedClass
 {
-    private readonly ClassSerializer _serializer;
+    private readonly Type? _serializer;
+    private readonly ConcurrentDictionary<HostedVersion, ClassRules> _rules = [];
+    private readonly Dictionary<string, ClassMethod> _byNameInCode = [];
     private readonly Dictionary<KvKey, ClassMethod> _methods = [];
 
     /// <exception cref="NotSupportedException">A member cannot be replicated; the message names it.</exception>
     public ReplicatedClass(Type type)
     {
         Type = type;
-        var own = type.GetCustomAttribute<SerializerAttribute>()?.Type;
-        _serializer = own is null ? new ClassSerializer() : (ClassSerializer)Activator.CreateInstance(own)!;
+        _serializer = type.GetCustomAttribute<SerializerAttribute>()?.Type;
         foreach (var info in type.GetMethods(BindingFlags.Instance | BindingFlags.Public).Where(IsCallable))
         {
-            var method = new ClassMethod(info, _serializer);
-            if (!_methods.TryAdd(method.Key, method))
+            var method = new ClassMethod(info);
+            if (!_methods.TryAdd(method.Key, method) || !_byNameInCode.TryAdd(info.Name, method))
                 throw new NotSupportedException($"{method} has overloads; the log tells methods apart by their names");
-            if (own is null)
-                method.RequireDefaultShapes();
         }
 
-        if (own is null)
+        if (type.GetCustomAttribute<ClassVersionAttribute>() is { } declared)
+        {
+            if (declared.Version < 1)
+                throw new NotSupportedException($"{Name} has the version {declared.Version}; versions begin at 1");
+            Schema = new ClassSchema(type, Methods, HasOwnSerializer);
+            Newest = new HostedVersion(declared.Version, Schema.Text);
+            StopsOnException = declared.StopsOnException;
+        }
+        else if (!HasOwnSerializer)
+        {
+            foreach (var method in Methods)
+                method.VisitTypes((part, _, place) => Shape.Require(part, place));
             Shape.Require(type, Name);
+        }
+
+        Rules = RulesOf(Newest);
     }
 
     public Type Type { get; }
 
     public string Name => Type.Name;
+
+    public HostedVersion Newest { get; } = HostedVersion.None;
+
+    /// <summary>The rules of the <see cref="Newest"/> version.</summary>
+    public ClassRules Rules { get; }
+
+    /// <summary>The schema of this code; <see langword="null"/> without a version.</summary>
+    public ClassSchema? Schema { get; }
+
+    public bool StopsOnException { get; }
+
+    public bool HasOwnSerializer => _serializer is not null;
 
     public IEnumerable<ClassMethod> Methods => _methods.Values;
 
@@ -65,48 +91,63 @@ internal sealed class ReplicatedClass : IHostedClass
     public (ClassMethod Method, IReadOnlyList<Expression> Arguments) Parse(LambdaExpression call)
     {
         if (call.Body is MethodCallExpression body && body.Object == call.Parameters[0]
-            && _methods.TryGetValue(body.Method.Name, out var method))
+            && _byNameInCode.TryGetValue(body.Method.Name, out var method))
             return (method, body.Arguments);
         throw new ArgumentException($"'{call}' must be one call of a public method of {Name}.", nameof(call));
     }
 
-    public string? WhyUnknown(KvRequest request)
+    public ClassRules RulesOf(HostedVersion version) =>
+        _rules.GetOrAdd(version, static (key, replicated) => new ClassRules(replicated, key), this);
+
+    public ClassSerializer SerializerFor(StoredFormat format)
+    {
+        var serializer = (ClassSerializer)Activator.CreateInstance(_serializer ?? typeof(ClassSerializer))!;
+        serializer.Format = format;
+        return serializer;
+    }
+
+    public bool FreesMemory(KvRequest call) => MethodOf(call).FreesMemory;
+
+    public string? WhyUnknown(KvRequest request, HostedVersion version)
     {
         if (!_methods.TryGetValue(request.Key, out var method))
             return $"{Name} has no method {request.Key.Quoted()}";
+        var rules = RulesOf(version);
+        if (!rules.Has(method))
+            return $"{Name} has no method {request.Key.Quoted()} in version {version.Number}, which is in force";
         try
         {
-            method.ArgumentsOf(request);
+            method.Check(request, rules);
             return null;
         }
-        catch (InvalidDataException problem)
+        catch (Exception problem) when (problem is not OutOfMemoryException)
         {
             return $"the call does not fit {method}: {problem.Message}";
         }
     }
 
-    public Instance Create() => new(this, Activator.CreateInstance(Type)!);
+    /// <inheritdoc cref="IHostedClass.Create"/>
+    public ClassInstance Create(HostedVersion? version = null)
+    {
+        var rules = RulesOf(version ?? Newest).RequireFit();
+        using var context = new CallContext(rules.Number);
+        return new ClassInstance(this, rules, Activator.CreateInstance(Type)!);
+    }
 
-    public Instance Load(ReadOnlyMemory<byte> state) =>
-        new(this, ClassMethod.Decode(_serializer, state, Type) ?? throw new InvalidDataException("the state is null"));
+    /// <inheritdoc cref="IHostedClass.Load"/>
+    public ClassInstance Load(ReadOnlyMemory<byte> state, HostedVersion? version = null)
+    {
+        var rules = RulesOf(version ?? Newest).RequireFit();
+        using var context = new CallContext(rules.Number);
+        var value = ClassMethod.Decode(rules.State, state, Type);
+        return new ClassInstance(this, rules, value ?? throw new InvalidDataException("the state is null"));
+    }
 
-    IHostedInstance IHostedClass.Create() => Create();
+    IHostedInstance IHostedClass.Create(HostedVersion version) => Create(version);
 
-    IHostedInstance IHostedClass.Load(ReadOnlyMemory<byte> state) => Load(state);
+    IHostedInstance IHostedClass.Load(ReadOnlyMemory<byte> state, HostedVersion version) => Load(state, version);
 
     private static bool IsCallable(MethodInfo method) =>
         !method.IsSpecialName && method.GetBaseDefinition().DeclaringType != typeof(object)
         && !method.IsDefined(typeof(CompilerGeneratedAttribute));
-
-    /// <summary>An object of the user's class.</summary>
-    internal sealed class Instance(ReplicatedClass replicated, object value) : IHostedInstance
-    {
-        public object Value => value;
-
-        public KvResult Run(KvRequest request) => replicated.MethodOf(request).Run(value, request);
-
-        public byte[] Save() => replicated._serializer.Serialize(value, replicated.Type);
-
-        KvResult IHostedInstance.Run(KvRequest request, long commands) => Run(request);
-    }
 }

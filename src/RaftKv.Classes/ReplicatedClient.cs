@@ -10,7 +10,8 @@ namespace RaftKv.Classes;
 /// </summary>
 /// <remarks>
 /// A call throws the exceptions of the <see cref="Clerk"/>, with the same meaning. <see cref="KvRejectedException"/>
-/// also says that a server does not know the call, or that a query has thrown.
+/// also says that a server does not know the call, that the memory is full, or that a query of a class without a
+/// version has thrown.
 /// </remarks>
 /// <typeparam name="T">The class.</typeparam>
 public sealed class ReplicatedClient<T>
@@ -18,7 +19,7 @@ public sealed class ReplicatedClient<T>
 {
     private static ReplicatedClass? _known;
 
-    private readonly Clerk _clerk;
+    private readonly CallSender _calls;
     private readonly ReplicatedClass _class;
 
     /// <summary>Creates a client.</summary>
@@ -27,8 +28,8 @@ public sealed class ReplicatedClient<T>
     public ReplicatedClient(Clerk clerk)
     {
         ArgumentNullException.ThrowIfNull(clerk);
-        _clerk = clerk;
         _class = _known ??= new ReplicatedClass(typeof(T));
+        _calls = new CallSender(_class, clerk.ExecuteAsync);
     }
 
     /// <summary>Runs a command or a query on the servers, and returns its result.</summary>
@@ -38,6 +39,7 @@ public sealed class ReplicatedClient<T>
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="CommandRefusedException">The method has refused the call.</exception>
+    /// <exception cref="MethodFailedException">The method has thrown another exception.</exception>
     /// <exception cref="ArgumentException">The expression has another form.</exception>
     /// <exception cref="NotSupportedException">An argument cannot be stored; nothing was sent.</exception>
     /// <exception cref="InvalidOperationException">The method has run, but its result exceeds 1 MiB.</exception>
@@ -75,7 +77,7 @@ public sealed class ReplicatedClient<T>
     {
         ArgumentNullException.ThrowIfNull(call);
         var (method, arguments) = _class.Parse(call);
-        var request = method.Encode([.. arguments.Select(Evaluate)]);
-        return method.ValueOf(await _clerk.ExecuteAsync(request, cancellationToken));
+        var result = await _calls.SendAsync(method, [.. arguments.Select(Evaluate)], cancellationToken);
+        return method.ValueOf(result, _class.Rules);
     }
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Nodes;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -20,6 +21,7 @@ internal sealed partial class ClassHost(
     private readonly ILogger _log = logging.CreateLogger("RaftKv.Node");
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private HostedNode? _host;
+    private ClassThreads? _threads;
     private HealthProbe? _health;
     private KvServerMeter? _meter;
     private StoreNode? _node;
@@ -70,6 +72,7 @@ internal sealed partial class ClassHost(
     {
         Clerk.Dispose();
         Interlocked.Exchange(ref _host, null)?.Dispose();
+        _threads?.Dispose();
         _meter?.Dispose();
     }
 
@@ -84,11 +87,26 @@ internal sealed partial class ClassHost(
         "{Node} is the only member of a new cluster. Run it without Start, and add members with ids above {Highest}")]
     private static partial void LogRecovered(ILogger logger, NodeId node, int highest);
 
+    [LoggerMessage(
+        9, LogLevel.Warning,
+        "{Class} declares no version, so an exception in a command stops every server, and nobody notices if the "
+        + "servers differ. Give it [ClassVersion(1)]")]
+    private static partial void LogUnversioned(ILogger logger, string @class);
+
     private async Task ServeAsync(NodePlatform platform)
     {
         if (options.Start == ClassStart.Init)
             await FoundAsync(platform.Disk);
-        var store = new StoreNodeOptions(server, options.DataDirectory, Fail) { Members = options.Founders().Members };
+        if (server.KeyValue.Class!.Newest.Number == 0)
+            LogUnversioned(_log, _name);
+        _threads = new ClassThreads(_name);
+        var serving = new ClassServing
+        {
+            RunAside = _threads.RunAsync,
+            AcceptsReplay = options.Start == ClassStart.AcceptReplay,
+        };
+        var served = server with { KeyValue = server.KeyValue with { ClassServing = serving } };
+        var store = new StoreNodeOptions(served, options.DataDirectory, Fail) { Members = options.Founders().Members };
         _node = await _host!.StartAsync(store, platform);
         _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = _node.Server.Node.Health };
         _meter = new KvServerMeter(_node.Server, scope: this);

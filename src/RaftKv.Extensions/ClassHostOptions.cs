@@ -24,6 +24,9 @@ internal enum ClassStart
 
     /// <summary>Makes a new cluster of this server alone, like <c>raftkv recover</c>, and stops.</summary>
     RecoverWithDataLoss,
+
+    /// <summary>Serves, and accepts that its stored entries give other results than they did.</summary>
+    AcceptReplay,
 }
 
 /// <summary>The configuration of a class's server. Names and defaults are those of <c>raftkv serve</c>.</summary>

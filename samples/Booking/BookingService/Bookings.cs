@@ -4,6 +4,7 @@ namespace Samples;
 
 public sealed record Ticket(long Number, int Seat, string Guest);
 
+[ClassVersion(1)]
 public sealed class Bookings
 {
     private readonly Dictionary<int, Ticket> _bySeat = [];

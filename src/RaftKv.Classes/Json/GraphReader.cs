@@ -1,105 +1,252 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace RaftKv.Classes.Json;
 
-/// <summary>Reads what a <see cref="GraphWriter"/> has written. It refuses a field that it would drop.</summary>
-internal sealed class GraphReader
+/// <summary>
+/// Reads what a <see cref="GraphWriter"/> has written, with or without a version. It refuses a field that it would
+/// drop, unless its type has <see cref="RemovedAttribute"/> for it.
+/// </summary>
+internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat format)
 {
-    private static readonly JsonDocumentOptions _options = new() { MaxDepth = Shape.MaxDepth };
+    private static readonly JsonReaderOptions _options = new() { MaxDepth = Shape.MaxDepth };
 
-    // The objects and collections by their numbers.
-    private readonly List<object> _values = [];
+    private readonly SharedValues _shared = new(bytes);
 
     // The items of sets and dictionaries wait here, because a key in a cycle gets its fields later.
     private readonly List<(CollectionShape Shape, object Collection, object?[] Parts)> _keyed = [];
+    private readonly Dictionary<StoredField, string> _initialTexts = [];
 
-    public static object? Decode(ReadOnlyMemory<byte> bytes, Type type)
+    // The offset at which the present JSON reader has begun.
+    private int _origin;
+
+    public static object? Decode(ReadOnlyMemory<byte> bytes, Type type, StoredFormat format) =>
+        Shape.Of(type) is LeafShape and not EnumShape && !bytes.Span.StartsWith((byte)'[')
+            ? JsonSerializer.Deserialize(bytes.Span, type, LeafShape.Options)
+            : new GraphReader(bytes, format).ReadAll(type);
+
+    /// <summary>Moves to the value of the next property if that has a name.</summary>
+    private static bool TryEnter(ref Utf8JsonReader json, string name)
     {
-        if (Shape.Of(type) is LeafShape && !bytes.Span.StartsWith((byte)'['))
-            return JsonSerializer.Deserialize(bytes.Span, type, LeafShape.Options);
-        var reader = new GraphReader();
-        object? value = null;
-        foreach (var line in bytes.Span.Split((byte)'\n'))
+        var ahead = json;
+        if (!ahead.Read() || ahead.TokenType != JsonTokenType.PropertyName || !ahead.ValueSpan.StartsWith((byte)'$')
+            || !ahead.ValueTextEquals(name))
+            return false;
+        ahead.Read();
+        json = ahead;
+        return true;
+    }
+
+    private static void Expect(in Utf8JsonReader json, JsonTokenType token)
+    {
+        if (json.TokenType != token)
+            throw new InvalidDataException($"the JSON has {json.TokenType} in the place of {token}");
+    }
+
+    private static int CountItems(Utf8JsonReader json)
+    {
+        var count = 0;
+        for (; json.Read() && json.TokenType != JsonTokenType.EndArray; count++)
+            json.Skip();
+        return count;
+    }
+
+    private object? ReadAll(Type type)
+    {
+        var json = OpenAt(0);
+        var root = Read(ref json, type);
+        if (bytes.Span[(int)json.BytesConsumed..] is not ([] or [(byte)'\n', ..]))
+            json.Read();
+        while (_shared.Unfilled.TryDequeue(out var unfilled))
         {
-            using var document = JsonDocument.Parse(bytes[line], _options);
-            if (line.Start.Value == 0)
-                value = reader.Read(document.RootElement, type);
+            json = OpenAt(unfilled.Offset);
+            var shape = Shape.Of(unfilled.Value.GetType());
+            if (shape is CollectionShape collection)
+                ReadItems(ref json, collection, unfilled.Value);
             else
-                reader.ReadDeferred(document.RootElement);
+                ReadFields(ref json, (ObjectShape)shape, unfilled.Value);
         }
 
-        foreach (var (shape, collection, parts) in reader._keyed)
-            shape.Add(collection, position: 0, parts);
-        return value;
-    }
-
-    private static JsonElement? Find(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var found) ? found : null;
-
-    private object? Read(JsonElement json, Type type)
-    {
-        if (Find(json, GraphWriter.Reference) is { } number)
-            return _values[number.GetInt32()];
-        return Shape.Of(type) switch
+        foreach (var (shape, collection, parts) in _keyed)
         {
-            LeafShape when json.ValueKind == JsonValueKind.Null => json.Deserialize(type, LeafShape.Options),
-            LeafShape leaf => leaf.Read(json),
-            _ when json.ValueKind == JsonValueKind.Null => null,
-            CollectionShape collection => ReadCollection(json, collection),
-            var other => ReadObject(json, (ObjectShape)other),
-        };
+            if (!shape.Add(collection, position: 0, parts) && format.IsExact)
+                throw new InvalidDataException($"a {Shape.NameOf(shape.Type)} has two equal items");
+        }
+
+        return root;
     }
 
-    private void ReadDeferred(JsonElement line)
+    private Utf8JsonReader OpenAt(int offset)
     {
-        var value = _values[line[0].GetInt32()];
-        var shape = Shape.Of(value.GetType());
+        _origin = offset;
+        var json = new Utf8JsonReader(bytes.Span[offset..], _options);
+        json.Read();
+        return json;
+    }
+
+    private object? Read(ref Utf8JsonReader json, Type type, bool fillsLater = false)
+    {
+        var shape = Shape.Of(type);
+        if (json.TokenType == JsonTokenType.Null)
+            return shape is LeafShape ? JsonSerializer.Deserialize(ref json, type, LeafShape.Options) : null;
+        if (shape is LeafShape { Type.IsArray: false } leaf)
+            return leaf.Read(ref json, format);
+        var offset = _origin + (int)json.TokenStartIndex;
+        if (_shared.At(offset) is { } known)
+        {
+            json.Skip();
+            return known;
+        }
+
+        if (json.TokenType == JsonTokenType.StartObject && TryReadReference(ref json, type, offset) is { } referred)
+            return referred;
         if (shape is CollectionShape collection)
-            ReadItems(line[1], collection, value);
-        else
-            ReadFields(line[1], (ObjectShape)shape, value);
+            return ReadCollection(ref json, collection, offset);
+        if (shape is ObjectShape declared)
+            return ReadObject(ref json, declared, offset, fillsLater);
+        var array = json.GetBytesFromBase64();
+        _shared.AddBytes(array, offset);
+        return array;
     }
 
-    private object ReadObject(JsonElement json, ObjectShape declared)
+    private object? TryReadReference(ref Utf8JsonReader json, Type type, int offset)
     {
-        var shape = Find(json, GraphWriter.Subtype) is { } name ? declared.Subtype(name.GetString()!) : declared;
-        var value = shape.Create();
-        _values.Add(value);
-        ReadFields(json, shape, value);
+        object value;
+        if (TryEnter(ref json, GraphWriter.Reference))
+            value = _shared.Numbered(json.GetInt32());
+        else if ((format.IsExact || format.Use == StoredUse.Result) && TryEnter(ref json, GraphWriter.Offset))
+            value = _shared.At(json.GetInt32()) ?? ReadSkipped(json.GetInt32(), type, offset);
+        else
+            return null;
+        json.Read();
+        Expect(json, JsonTokenType.EndObject);
         return value;
     }
 
-    private void ReadFields(JsonElement json, ObjectShape shape, object value)
+    /// <summary>Reads a shared value that has first occurred in a removed field.</summary>
+    private object ReadSkipped(int offset, Type type, int referenceOffset)
     {
-        foreach (var property in json.EnumerateObject())
+        if (offset >= referenceOffset || (format.Use == StoredUse.Argument && !_shared.HasGaps))
+            throw new InvalidDataException($"no shared value begins at byte {offset}");
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        var origin = _origin;
+        var json = OpenAt(offset);
+        var value = Read(ref json, type, fillsLater: true);
+        _origin = origin;
+        return value ?? throw new InvalidDataException($"the shared value at byte {offset} is null");
+    }
+
+    private object ReadObject(ref Utf8JsonReader json, ObjectShape declared, int offset, bool fillsLater)
+    {
+        Expect(json, JsonTokenType.StartObject);
+        var shape = TryEnter(ref json, GraphWriter.Subtype) ? declared.Subtype(json.GetString()!) : declared;
+        if (shape.Type.IsAbstract || (shape != declared && !format.Has(declared.Type, shape.Name)))
+            throw format.Lacks(declared.Type, $"derived type {shape.Name}");
+        var value = shape.Create();
+        if (_shared.Add(value, offset, format.LayoutOf(shape).HasIdentity))
+            json.Read();
+        else if (fillsLater && !shape.Type.IsValueType)
+            _shared.Unfilled.Enqueue((value, offset));
+        else
+            ReadFields(ref json, shape, value);
+        return value;
+    }
+
+    private void ReadFields(ref Utf8JsonReader json, ObjectShape shape, object value)
+    {
+        var fields = format.LayoutOf(shape).Fields;
+        Span<bool> isRead = stackalloc bool[fields.Length];
+        for (var next = 0; json.Read() && json.TokenType != JsonTokenType.EndObject; next++)
         {
-            if (shape.Fields.TryGetValue(property.Name, out var field))
-                field.SetValue(value, Read(property.Value, field.FieldType));
-            else if (property.Name != GraphWriter.Subtype)
-                throw new InvalidDataException($"{Shape.NameOf(shape.Type)} has no field {property.Name}");
+            if (next >= fields.Length || !json.ValueTextEquals(fields[next].Utf8Name))
+                next = Find(json.GetString()!, shape, fields);
+            json.Read();
+            if (next < 0)
+            {
+                _shared.HasGaps |= json.TokenType != JsonTokenType.Number;
+                json.Skip();
+                continue;
+            }
+
+            fields[next].Info.SetValue(value, Read(ref json, fields[next].Type));
+            isRead[next] = true;
+        }
+
+        if (isRead.Count(true) == shape.Fields.Length && (shape.LeftOut.Length == 0 || shape.Constructor is not null))
+            return;
+        List<StoredField> missing = [.. shape.Fields, .. shape.LeftOut];
+        for (var i = 0; i < fields.Length; i++)
+        {
+            if (isRead[i])
+                missing.Remove(fields[i]);
+        }
+
+        Complete(value, shape, missing);
+    }
+
+    /// <returns>The position of a field; -1 if its value may be dropped.</returns>
+    private int Find(string name, ObjectShape shape, StoredField[] fields)
+    {
+        var position = Array.FindIndex(fields, field => field.Name == name);
+        var mayDrop = name == GraphWriter.Subtype || shape.Removed.Contains(name)
+            || format is { IsExact: true, Use: StoredUse.Result };
+        return position >= 0 || mayDrop ? position : throw format.Lacks(shape.Type, $"field {name}");
+    }
+
+    private void Complete(object value, ObjectShape shape, List<StoredField> missing)
+    {
+        var mustBeComplete = format is { IsExact: true, Use: not StoredUse.Result };
+        if (!mustBeComplete && shape.Constructor is not null)
+            return;
+        foreach (var field in shape.InitialValues.Complete(value, missing, _initialTexts))
+        {
+            if (mustBeComplete && !shape.LeftOut.Contains(field) && !shape.Removed.Contains(field.Name))
+                throw shape.InitialValues.Refusal(field);
         }
     }
 
-    private object ReadCollection(JsonElement json, CollectionShape shape)
+    private object ReadCollection(ref Utf8JsonReader json, CollectionShape shape, int offset)
     {
-        var items = Find(json, GraphWriter.Items) ?? json;
-        var collection = shape.Create(items.GetArrayLength(), Find(json, GraphWriter.Comparer)?.GetString());
-        _values.Add(collection);
-        ReadItems(items, shape, collection);
+        var isWrapped = json.TokenType == JsonTokenType.StartObject;
+        if (isWrapped && TryEnter(ref json, GraphWriter.Subtype))
+            shape = shape.OfKind(json.GetString()!);
+        var comparer = isWrapped && TryEnter(ref json, GraphWriter.Comparer) ? json.GetString() : null;
+        if (isWrapped)
+            TryEnter(ref json, GraphWriter.Items);
+        Expect(json, JsonTokenType.StartArray);
+        // A class that declares its first version keeps its sorted strings, in an order that all machines share.
+        if (format.IsExact && shape.SortsText && shape.ItemTypes[0] == typeof(string))
+            comparer ??= nameof(StringComparer.Ordinal);
+        var collection = shape.Create(shape.Type.IsArray ? CountItems(json) : 0, comparer);
+        _shared.Add(collection, offset, hasIdentity: true);
+        ReadItems(ref json, shape, collection);
+        if (isWrapped && json.Read())
+            Expect(json, JsonTokenType.EndObject);
         return collection;
     }
 
-    private void ReadItems(JsonElement items, CollectionShape shape, object collection)
+    private void ReadItems(ref Utf8JsonReader json, CollectionShape shape, object collection)
     {
         var types = shape.ItemTypes;
-        foreach (var (position, item) in items.EnumerateArray().Index())
+        for (var position = 0; json.Read() && json.TokenType != JsonTokenType.EndArray; position++)
         {
-            object?[] parts =
-                types.Length == 1 ? [Read(item, types[0])] : [Read(item[0], types[0]), Read(item[1], types[1])];
+            var parts = types.Length == 1 ? [Read(ref json, types[0])] : ReadPair(ref json, types);
             if (shape.ComparesObjects)
                 _keyed.Add((shape, collection, parts));
             else
                 shape.Add(collection, position, parts);
         }
+    }
+
+    private object?[] ReadPair(ref Utf8JsonReader json, Type[] types)
+    {
+        Expect(json, JsonTokenType.StartArray);
+        json.Read();
+        var key = Read(ref json, types[0]);
+        json.Read();
+        var value = Read(ref json, types[1]);
+        json.Read();
+        Expect(json, JsonTokenType.EndArray);
+        return [key, value];
     }
 }

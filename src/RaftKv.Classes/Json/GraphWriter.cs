@@ -1,21 +1,26 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Collections;
+using System.IO.Hashing;
 using System.Text;
 using System.Text.Json;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Classes.Json;
 
 /// <summary>
-/// Writes a value as JSON, so that equal values give equal bytes: fields by name, and hash tables by key. Objects and
-/// collections are numbered as they begin. One that occurs again is written as its number, so it stays shared.
+/// Writes a value as JSON, so that equal values give equal bytes: fields by name, and hash tables by key. An object or
+/// a collection that occurs again is written as a reference, so it stays shared. Without a version, a reference counts
+/// the values as they begin. With one, it is an offset, which a reader can follow into a field that it has skipped.
 /// </summary>
 /// <remarks>
 /// A walk through objects that refer to each other can be as deep as there are objects. So a deep one is written
-/// empty, and a later line has its number and its content.
+/// empty, and a later line has a reference to it and its content.
 /// </remarks>
-internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
+internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSortKey = false) : IDisposable
 {
     public const string Reference = "$ref";
+    public const string Offset = "$at";
     public const string Subtype = "$type";
     public const string Comparer = "$comparer";
     public const string Items = "$items";
@@ -26,47 +31,48 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
     /// <summary>The nesting of values without an identity for which there is always room.</summary>
     private const int PromisedDepth = 400;
 
+    /// <summary>The nesting of an argument. The rest is for the place in the state that keeps it.</summary>
+    private const int ArgumentDepth = 200;
+
     private static readonly JsonWriterOptions _options = new() { Encoder = LeafShape.Options.Encoder };
 
-    private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
+    private readonly Utf8JsonWriter _json = new(sink, _options);
+    private readonly Dictionary<object, long> _references = new(ReferenceEqualityComparer.Instance);
     private readonly List<string> _path = [];
-    private readonly Queue<object> _deferred = [];
+    private readonly Queue<(object Value, Shape Shape)> _deferred = [];
+    private List<FieldHash>? _hashes;
     private int _count;
+    private long _heapBytes;
+
+    private long Position => sink.Length + _json.BytesPending;
 
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
-    public static byte[] Encode(object? value, Type type, bool isSortKey = false)
+    public static byte[] Encode(object? value, Type type, StoredFormat format, bool isSortKey = false)
     {
-        var bytes = new ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(bytes, _options);
-        var writer = new GraphWriter(json, isSortKey);
-        try
-        {
-            writer.Write(value, type);
-            while (writer._deferred.TryDequeue(out var deferred))
-            {
-                json.Flush();
-                json.Reset();
-                bytes.Write("\n"u8);
-                type = deferred.GetType();
-                writer.WriteDeferred(deferred);
-            }
-        }
-        catch (NotSupportedException problem)
-        {
-            var place = string.Join('.', writer._path.Take(10).Prepend(Shape.NameOf(type)));
-            throw new NotSupportedException($"{place}: {problem.Message}");
-        }
+        var sink = new JsonSink();
+        using var writer = new GraphWriter(sink, format, isSortKey);
+        writer.WriteAll(value, type);
+        return sink.ToArray();
+    }
 
-        json.Flush();
-        return bytes.WrittenSpan.ToArray();
+    /// <summary>Measures a state and hashes its fields, without keeping its bytes.</summary>
+    /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
+    public static StateSurvey Survey(object value, Type type, StoredFormat format)
+    {
+        var sink = new JsonSink(new XxHash3());
+        using var writer = new GraphWriter(sink, format) { _hashes = [] };
+        writer.WriteAll(value, type);
+        return new StateSurvey(sink.Length, writer._heapBytes, [.. writer._hashes, new("linked objects", sink.Hash())]);
     }
 
     /// <summary>A value as text, for messages and comparisons.</summary>
-    public static string TextOf(object? value, Type type)
+    public static string TextOf(object? value, Type type, StoredFormat? format = null)
     {
+        if (value is not null && Shape.TryOf(type) is null)
+            return $"({Shape.NameOf(type)})";
         try
         {
-            return Encoding.UTF8.GetString(Encode(value, type));
+            return Encoding.UTF8.GetString(Encode(value, type, format ?? StoredFormat.Unversioned));
         }
         catch (NotSupportedException)
         {
@@ -74,34 +80,51 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         }
     }
 
-    private static List<DictionaryEntry> SortedByKey(List<DictionaryEntry> items, Type type) =>
-        type.IsPrimitive || type.IsEnum || type == typeof(Guid)
-            ? [.. items.OrderBy(item => item.Key)]
-            : [.. items.OrderBy(item => SortKeyOf(item.Key, type), StringComparer.Ordinal)];
+    public void Dispose() => _json.Dispose();
 
-    private static string SortKeyOf(object? key, Type type) =>
-        key as string ?? Encoding.UTF8.GetString(Encode(key, type, isSortKey: true));
+    private void WriteAll(object? value, Type type)
+    {
+        try
+        {
+            Write(value, type);
+            _json.Flush();
+            while (_deferred.TryDequeue(out var deferred))
+            {
+                type = deferred.Shape.Type;
+                WriteDeferred(deferred.Value, deferred.Shape);
+            }
+        }
+        catch (NotSupportedException problem)
+        {
+            var place = string.Join('.', _path.Take(10).Prepend(Shape.NameOf(type)));
+            throw new NotSupportedException($"{place}: {problem.Message}");
+        }
+    }
 
     private void Write(object? value, Type type)
     {
-        if (json.CurrentDepth >= Shape.MaxDepth - 2)
+        var isArgument = format is { IsExact: true, Use: StoredUse.Argument };
+        if (_json.CurrentDepth >= (isArgument ? ArgumentDepth + 1 : Shape.MaxDepth - 2))
         {
-            throw new NotSupportedException($"records, structs or arrays are nested more than {PromisedDepth} deep; "
+            throw new NotSupportedException(
+                $"records, structs or arrays are nested more than {(isArgument ? ArgumentDepth : PromisedDepth)} deep; "
                 + "keep them in a list, or link them by a class with a field that is not readonly");
         }
 
-        if (value is DateTime { Kind: DateTimeKind.Local })
-            throw new NotSupportedException("a local DateTime differs between servers; use UTC or a DateTimeOffset");
         if (value is null)
         {
-            json.WriteNullValue();
+            _json.WriteNullValue();
             return;
         }
 
         switch (Shape.Of(type))
         {
+            case LeafShape when value is byte[] { Length: > 0 } array && format.IsExact:
+                WriteBytes(array);
+                break;
             case LeafShape leaf:
-                leaf.Write(json, value);
+                _heapBytes += value is string text ? Shape.HeaderBytes + (sizeof(char) * text.Length) : 0;
+                leaf.Write(_json, value, format);
                 break;
             case CollectionShape collection:
                 WriteCollection(value, collection);
@@ -112,119 +135,178 @@ internal sealed class GraphWriter(Utf8JsonWriter json, bool isSortKey)
         }
     }
 
+    private void WriteBytes(byte[] array)
+    {
+        if (TryWriteReference(array))
+            return;
+        _heapBytes += Shape.HeaderBytes + array.Length;
+        _json.WriteBase64StringValue(array);
+        _references.Add(array, Position - Base64.GetMaxEncodedToUtf8Length(array.Length) - "\"\"".Length);
+    }
+
     private void WriteObject(object value, ObjectShape declared)
     {
-        var shape = value.GetType() == declared.Type ? declared : declared.Subtype(value.GetType().Name);
-        if (TryWriteReference(value, shape.HasIdentity))
+        var shape = declared.ShapeOf(value);
+        var hasIdentity = format.LayoutOf(shape).HasIdentity;
+        if (hasIdentity && TryWriteReference(value))
             return;
-        json.WriteStartObject();
+        _heapBytes += declared.Type.IsValueType ? 0 : shape.HeapBytes;
+        _json.WriteStartObject();
+        Begin(value, hasIdentity);
         if (shape != declared)
-            json.WriteString(Subtype, shape.Type.Name);
-        if (!TryDefer(value, shape.HasIdentity))
+            _json.WriteString(Subtype, shape.Name);
+        if (!TryDefer(value, shape, hasIdentity))
             WriteFields(value, shape);
-        json.WriteEndObject();
+        _json.WriteEndObject();
     }
 
     private void WriteFields(object value, ObjectShape shape)
     {
-        foreach (var (name, field) in shape.Fields)
+        var fields = format.LayoutOf(shape).Fields;
+        if (format.Use == StoredUse.Argument && fields.Length < shape.Fields.Length)
+            RequireInitial(value, shape, shape.Fields.Except(fields));
+        foreach (var field in fields)
         {
-            json.WritePropertyName(name);
-            _path.Add(name);
-            Write(field.GetValue(value), field.FieldType);
+            _json.WritePropertyName(field.Utf8Name);
+            _path.Add(field.Name);
+            Write(field.Info.GetValue(value), field.Type);
             _path.RemoveAt(_path.Count - 1);
+            if (_hashes is null || _json.CurrentDepth > 1)
+                continue;
+            _json.Flush();
+            _hashes.Add(new FieldHash($"the field {field.Name}", sink.Hash()));
         }
     }
 
-    private void WriteCollection(object value, CollectionShape shape)
+    /// <summary>An argument for an older version may leave out only what the caller has not set.</summary>
+    private void RequireInitial(object value, ObjectShape shape, IEnumerable<StoredField> leftOut)
     {
-        // Behind an interface, a collection is only its items. The runtime shares empty arrays.
-        var hasIdentity = value.GetType() == shape.Type && value is not Array { Length: 0 };
-        if (TryWriteReference(value, hasIdentity))
+        foreach (var field in leftOut)
+        {
+            if (!shape.Removed.Contains(field.Name) && !shape.InitialValues.IsInitial(field, value))
+                throw new NotSupportedException(format.Lacks(shape.Type, $"field {field.Name}").Message);
+        }
+    }
+
+    private void WriteCollection(object value, CollectionShape declared)
+    {
+        var isExactState = format is { IsExact: true, Use: StoredUse.State };
+        var shape = isExactState ? declared.ShapeOf(value) : declared;
+        // Elsewhere, a collection behind an interface is only its items. The runtime shares empty arrays.
+        var hasIdentity = (isExactState || value.GetType() == shape.Type) && value is not Array { Length: 0 };
+        if (hasIdentity && TryWriteReference(value))
             return;
+        var comparer = shape.ComparerOf(value);
+        if (comparer is null && shape.SortsText && format is { IsExact: true, Use: not StoredUse.Result })
+            throw new NotSupportedException(CollectionShape.SortsByCulture);
+        var isWrapped = comparer is not null || shape.Type != declared.Type;
+        if (isWrapped)
+            _json.WriteStartObject();
+        else
+            _json.WriteStartArray();
+        Begin(value, hasIdentity);
         // The reader cannot create an array before it knows the length.
-        var items = TryDefer(value, hasIdentity && value is not Array) ? [] : ItemsOf(value, shape);
-        if (shape.ComparerOf(value) is not { } comparer)
-        {
-            WriteItems(items, shape.ItemTypes);
-            return;
-        }
-
-        json.WriteStartObject();
-        json.WriteString(Comparer, comparer);
-        json.WritePropertyName(Items);
-        WriteItems(items, shape.ItemTypes);
-        json.WriteEndObject();
+        var isDeferred =
+            TryDefer(value, shape, hasIdentity && value is not Array && _json.CurrentDepth > DeferralDepth);
+        if (shape.Type != declared.Type)
+            _json.WriteString(Subtype, shape.Kind);
+        if (comparer is not null)
+            _json.WriteString(Comparer, comparer);
+        if (isWrapped)
+            _json.WriteStartArray(Items);
+        if (!isDeferred)
+            WriteItems(value, shape);
+        _json.WriteEndArray();
+        if (isWrapped)
+            _json.WriteEndObject();
     }
 
-    private List<DictionaryEntry> ItemsOf(object collection, CollectionShape shape)
+    private void WriteItems(object collection, CollectionShape shape)
     {
-        if (!shape.IsUnordered)
-            return shape.ItemsOf(collection);
         // A key may refer to its own table, whose order is being decided.
-        return isSortKey ? [] : SortedByKey(shape.ItemsOf(collection), shape.ItemTypes[0]);
-    }
-
-    private void WriteItems(List<DictionaryEntry> items, Type[] types)
-    {
-        json.WriteStartArray();
-        foreach (var (key, value) in items)
+        if (shape.IsUnordered && isSortKey)
+            return;
+        var types = shape.ItemTypes;
+        var items = shape.ItemsOf(collection);
+        _heapBytes += CollectionShape.EmptyBytes;
+        foreach (var (key, value) in shape.IsUnordered ? SortedByKey(items, types[0]) : items)
         {
+            _heapBytes += shape.ItemBytes;
             if (types.Length == 1)
             {
                 Write(key, types[0]);
                 continue;
             }
 
-            json.WriteStartArray();
+            _json.WriteStartArray();
             Write(key, types[0]);
             Write(value, types[1]);
-            json.WriteEndArray();
+            _json.WriteEndArray();
         }
-
-        json.WriteEndArray();
     }
 
-    /// <summary>A value without an identity is written each time that it occurs, so a cycle would never end.</summary>
-    private bool TryDefer(object value, bool hasIdentity)
+    private IEnumerable<DictionaryEntry> SortedByKey(IEnumerable<DictionaryEntry> items, Type type)
     {
-        if (!hasIdentity || json.CurrentDepth < DeferralDepth)
+        if (type == typeof(int) || type == typeof(long))
+            return items.OrderBy(item => Convert.ToInt64(item.Key, null));
+        if (type.IsPrimitive || (type.IsEnum && !format.IsExact) || type == typeof(Guid))
+            return items.OrderBy(item => item.Key);
+        return items.OrderBy(item => SortKeyOf(item.Key, type), StringComparer.Ordinal);
+    }
+
+    private string SortKeyOf(object? key, Type type) =>
+        key as string ?? Encoding.UTF8.GetString(Encode(key, type, format, isSortKey: true));
+
+    /// <summary>A value without an identity is written each time that it occurs, so a cycle would never end.</summary>
+    private bool TryDefer(object value, Shape shape, bool hasIdentity)
+    {
+        if (!hasIdentity || _json.CurrentDepth < DeferralDepth)
             return false;
-        _deferred.Enqueue(value);
+        _deferred.Enqueue((value, shape));
         return true;
     }
 
-    private void WriteDeferred(object value)
+    private void WriteDeferred(object value, Shape shape)
     {
-        json.WriteStartArray();
-        json.WriteNumberValue(_numbers[value]);
-        var shape = Shape.Of(value.GetType());
+        _json.Reset();
+        sink.Write("\n"u8);
+        _json.WriteStartArray();
+        if (format.IsExact)
+            TryWriteReference(value);
+        else
+            _json.WriteNumberValue(_references[value]);
         if (shape is CollectionShape collection)
         {
-            WriteItems(ItemsOf(value, collection), collection.ItemTypes);
+            _json.WriteStartArray();
+            WriteItems(value, collection);
+            _json.WriteEndArray();
         }
         else
         {
-            json.WriteStartObject();
+            _json.WriteStartObject();
             WriteFields(value, (ObjectShape)shape);
-            json.WriteEndObject();
+            _json.WriteEndObject();
         }
 
-        json.WriteEndArray();
+        _json.WriteEndArray();
+        _json.Flush();
     }
 
-    /// <summary>Writes the number of a value that has occurred before. Otherwise gives it the next number.</summary>
-    private bool TryWriteReference(object value, bool hasIdentity)
+    /// <summary>Notes a value whose opening bracket was just written.</summary>
+    private void Begin(object value, bool hasIdentity)
     {
-        if (!hasIdentity || _numbers.TryAdd(value, _count))
-        {
-            _count++;
-            return false;
-        }
+        if (hasIdentity)
+            _references.Add(value, format.IsExact ? Position - 1 : _count);
+        _count++;
+    }
 
-        json.WriteStartObject();
-        json.WriteNumber(Reference, _numbers[value]);
-        json.WriteEndObject();
+    private bool TryWriteReference(object value)
+    {
+        if (!_references.TryGetValue(value, out var reference))
+            return false;
+        _json.WriteStartObject();
+        _json.WriteNumber(format.IsExact ? Offset : Reference, reference);
+        _json.WriteEndObject();
         return true;
     }
 }

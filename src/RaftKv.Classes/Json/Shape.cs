@@ -1,18 +1,21 @@
 using System.Collections.Concurrent;
-using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace RaftKv.Classes.Json;
 
 /// <summary>How the values of one type are stored: as a leaf of System.Text.Json, by items, or by fields.</summary>
-internal abstract class Shape
+internal abstract class Shape(Type type)
 {
     /// <summary>The deepest nesting in a line of JSON. The stack of a loop has room for it.</summary>
     public const int MaxDepth = 500;
 
+    /// <summary>The memory of an object beside its content, with its padding.</summary>
+    public const int HeaderBytes = 24;
+
     private static readonly ConcurrentDictionary<Type, Shape> _known = [];
+    private static readonly ConcurrentDictionary<Type, bool> _unsupported = [];
+
+    /// <summary>The type of a restored value.</summary>
+    public Type Type { get; } = type;
 
     /// <summary>The types of the values inside a value, each with the name of its field, or an empty one.</summary>
     protected abstract IEnumerable<(string Field, Type Type)> Parts { get; }
@@ -20,11 +23,26 @@ internal abstract class Shape
     /// <exception cref="NotSupportedException">The type cannot be stored.</exception>
     public static Shape Of(Type type) => _known.GetOrAdd(type, Create);
 
+    /// <returns><see langword="null"/> if the type cannot be stored.</returns>
+    public static Shape? TryOf(Type type)
+    {
+        try
+        {
+            return _unsupported.ContainsKey(type) ? null : Of(type);
+        }
+        catch (NotSupportedException)
+        {
+            _unsupported[type] = true;
+            return null;
+        }
+    }
+
     /// <summary>Checks that all values of a type can be stored, as far as their declarations tell.</summary>
     /// <param name="type">The type.</param>
     /// <param name="place">Names the value in a message.</param>
+    /// <param name="visit">Checks each type further, also those that derive from a type that is not abstract.</param>
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
-    public static void Require(Type type, string place) => Require(type, place, []);
+    public static void Require(Type type, string place, Action<Type>? visit = null) => Require(type, place, visit, []);
 
     /// <summary>Whether a type belongs to .NET. Its private fields may change with the runtime.</summary>
     public static bool IsOfFramework(Type type) => type.Namespace?.Split('.')[0] is "System" or "Microsoft";
@@ -34,7 +52,7 @@ internal abstract class Shape
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(NameOf))}>"
         : type.Name;
 
-    private static void Require(Type type, string place, HashSet<Type> visited)
+    private static void Require(Type type, string place, Action<Type>? visit, HashSet<Type> visited)
     {
         if (!visited.Add(type))
             return;
@@ -42,6 +60,9 @@ internal abstract class Shape
         try
         {
             parts = [.. Of(type).Parts];
+            visit?.Invoke(type);
+            if (visit is not null && Of(type) is ObjectShape shape)
+                parts = [.. parts, .. shape.Subtypes.Select(subtype => ("", subtype))];
         }
         catch (NotSupportedException problem)
         {
@@ -49,7 +70,7 @@ internal abstract class Shape
         }
 
         foreach (var (field, part) in parts)
-            Require(part, field.Length == 0 ? place : $"{place}.{field}", visited);
+            Require(part, field.Length == 0 ? place : $"{place}.{field}", visit, visited);
     }
 
     private static Shape Create(Type type)
@@ -57,51 +78,7 @@ internal abstract class Shape
         if (Nullable.GetUnderlyingType(type) is { } underlying)
             return Of(underlying);
         if (LeafShape.Fits(type))
-            return new LeafShape(type);
+            return type.IsEnum ? new EnumShape(type) : new LeafShape(type);
         return CollectionShape.TryCreate(type) is { } collection ? collection : new ObjectShape(type);
     }
-}
-
-/// <summary>
-/// A value that System.Text.Json writes as a number or a string. It would replace half of a surrogate pair, so such
-/// text is an array of its code units.
-/// </summary>
-internal sealed class LeafShape(Type type) : Shape
-{
-    private static readonly Type[] _others =
-    [
-        typeof(string), typeof(byte[]), typeof(decimal), typeof(Int128), typeof(UInt128), typeof(Guid), typeof(Uri),
-        typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Version),
-    ];
-
-    public static JsonSerializerOptions Options { get; } = new()
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        MaxDepth = MaxDepth,
-    };
-
-    protected override IEnumerable<(string Field, Type Type)> Parts => [];
-
-    public static bool Fits(Type type) =>
-        (type.IsPrimitive && type != typeof(nint) && type != typeof(nuint)) || type.IsEnum || _others.Contains(type);
-
-    public void Write(Utf8JsonWriter json, object value)
-    {
-        if (value is string or char && !IsUnicode(value.ToString()!))
-            JsonSerializer.Serialize(json, value.ToString()!.Select(unit => (int)unit), Options);
-        else
-            JsonSerializer.Serialize(json, value, type, Options);
-    }
-
-    public object Read(JsonElement json)
-    {
-        if (json.ValueKind != JsonValueKind.Array || (type != typeof(string) && type != typeof(char)))
-            return json.Deserialize(type, Options)!;
-        var text = string.Concat(json.EnumerateArray().Select(unit => (char)unit.GetUInt16()));
-        return type == typeof(char) ? text.Single() : text;
-    }
-
-    private static bool IsUnicode(string text) => !text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
-        || Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text;
 }

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
+using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -39,6 +40,8 @@ internal sealed class OperatorActs
         var hasUsers = site.Clerks?.Store.Users is not null;
         var recovery = new RecoveryActs(_site, _backups);
         var unrest = new UnrestActs(_site);
+        // The clients of a class cannot leave an address to another cluster.
+        var withKeys = site.Clients is ClassWorkload ? 0 : 1;
         var inUnrest = _settings.ActsInUnrest ? 1 : 0;
         _acts = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
@@ -52,8 +55,9 @@ internal sealed class OperatorActs
             (4, damage.Damage),
             (2, _restarts.Restart),
             (6, _restarts.Upgrade),
-            (3, strangers.Meet),
-            (2, new SecondLifeActs(_site, _backups).Repeat),
+            (10 * (1 - withKeys), _restarts.Deploy),
+            (3 * withKeys, strangers.Meet),
+            (2 * withKeys, new SecondLifeActs(_site, _backups).Repeat),
             // This act replaces the users, which the other clients need.
             (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
             (2, new HealthDrills(_site).Drill),

@@ -89,7 +89,7 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
         using var recovery = await ClusterRecovery.OpenAsync(
             SimCluster.ClusterId, node.Member, node.Options.Storage, platform.Disk, platform.Entropy);
         foreach (var group in recovery.Groups.ToArray())
-            await recovery.AddAsync(group, new KvStateMachine(new KvOptions { Sizes = node.Options.KeyValue.Sizes }));
+            await recovery.AddAsync(group, new KvStateMachine(node.Options.KeyValue with { ValueMemory = null }));
         await recovery.CompleteAsync();
     }
 

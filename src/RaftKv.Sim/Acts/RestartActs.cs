@@ -3,6 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -66,6 +67,28 @@ internal sealed class RestartActs(Site site)
         site.UpgradeAll();
         site.Insist("the beginning of the history", () => cluster.Groups[^1].HasHistory);
         return true;
+    }
+
+    /// <summary>Gives one node after the other the next version of its class, which must then begin.</summary>
+    public bool Deploy()
+    {
+        var (cluster, servers) = (site.Cluster, ((ClassWorkload)site.Clients).Servers);
+        site.Insist("the beginning of the deployed version", HasBegun);
+        if (!servers.DeployNext())
+            return false;
+        foreach (var node in site.Pick(cluster.Nodes, cluster.Nodes.Count))
+        {
+            site.Say($"deploys version {servers.Code.Newest.Number} of the class on {node.Address}");
+            site.Settle();
+            Shutdown(node);
+            site.Serve(node);
+        }
+
+        site.Insist("the beginning of the new version", HasBegun);
+        return true;
+
+        bool HasBegun() => cluster.Nodes.TrueForAll(node =>
+            node.Server?.StateMachine.State.Class is { IsUsed: true } hosted && hosted.Version == servers.Code.Newest);
     }
 
     /// <summary>Stops a node as SIGTERM does.</summary>

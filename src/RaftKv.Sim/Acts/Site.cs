@@ -117,6 +117,7 @@ internal sealed class Site
     {
         _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
         Clerks?.FollowNewCluster(keepsRevisions);
+        (Clients as ClassWorkload)?.FollowNewCluster();
         return Cluster;
     }
 

@@ -33,6 +33,9 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
 
     public GroupId Id => id;
 
+    /// <summary>Returns the latest code of the class that the group hosts, if it has one.</summary>
+    public Func<IHostedClass>? Class { get; set; }
+
     public ClusterChecks Checks { get; } = new(nodes: 0, situations);
 
     /// <summary>Whether a replica has stopped because it has violated a property.</summary>
@@ -154,7 +157,8 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
 
             cluster.RequireReadable(name, entry, raft.ConfigurationAt(entry.Index));
             var copy = entry with { Data = entry.Data.ToArray() };
-            _steps.Add((entry.Index, entry.Term), new LogStep(StepAt(index, log.TermAt(index)), copy));
+            var step = new LogStep(StepAt(index, log.TermAt(index)), copy) { Class = Class?.Invoke() };
+            _steps.Add((entry.Index, entry.Term), step);
         }
     }
 

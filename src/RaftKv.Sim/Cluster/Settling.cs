@@ -96,6 +96,8 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
         var heartbeats = (int)(Timeout * Idle / configuration.Raft.HeartbeatInterval) + 1;
         var perReplica = IdleMessagesPerReplica + (entries * MessagesPerEntry);
         var most = (heartbeats * perHeartbeat) + (replicas.Length * perReplica);
+        // The leader of a class asks each member for its version, less often than once in an election time-out.
+        most += 2 * Idle * cluster.Machines.Count(machine => machine.Server?.Class is not null);
         // An entry may be that of a new leader, or the reason for a snapshot.
         var mostLines = replicas.Length * (IdleLinesPerReplica + entries);
         var during = $"in {Idle} election time-outs without clients, {replicas.Length} replicas";

@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using System.Text.Json;
 using RaftKv.Classes;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Seeds;
@@ -47,6 +48,60 @@ public sealed class ClassTest<T>
         return new(_tested with { Invariants = [.. _tested.Invariants, (name, state => holds((T)state))] });
     }
 
+    /// <summary>Accepts an exception that methods throw on purpose. The class must have a version.</summary>
+    /// <typeparam name="TException">Its type, or a base of it.</typeparam>
+    public ClassTest<T> MayThrow<TException>()
+        where TException : Exception => new(_tested with { Exceptions = [.. _tested.Exceptions, typeof(TException)] });
+
+    /// <summary>
+    /// Excuses a harmless use of the clock, of chance or of the environment. The servers must still agree.
+    /// </summary>
+    /// <param name="member">A type or a method, such as <c>Audit</c> or <c>Audit.Write</c>.</param>
+    public ClassTest<T> Excuse(string member)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(member);
+        return new(_tested.WithExcuse(member));
+    }
+
+    /// <summary>Uses only the drawn arguments. By default, a class with a version also gets awkward ones.</summary>
+    public ClassTest<T> WithoutAwkwardArguments() => new(_tested with { DrawsAwkward = false });
+
+    /// <summary>Records commands, results and snapshots of this version, for <see cref="Replay"/>.</summary>
+    /// <returns>The text of a file to keep in your repository.</returns>
+    public string Record()
+    {
+        RequireCalls();
+        return ClassRecording.Of(_tested, new SimWorld(1).Choose).ToJson();
+    }
+
+    /// <summary>
+    /// Tests an upgrade: from each recorded snapshot, this class must give the recorded results and reach the recorded
+    /// states. Then its own version must begin with one state, in which the invariants hold.
+    /// </summary>
+    /// <param name="recording">What <see cref="Record"/> has returned for this version or an earlier one.</param>
+    /// <exception cref="ClassTestException">A server with this class could not replace one with the old.</exception>
+    /// <exception cref="ArgumentException">The text is no recording.</exception>
+    public void Replay(string recording)
+    {
+        ArgumentNullException.ThrowIfNull(recording);
+        string? problem;
+        try
+        {
+            problem = ClassRecording.Parse(recording.TrimStart('\uFEFF')).Replay(_tested);
+        }
+        catch (JsonException malformed)
+        {
+            throw new ArgumentException($"This is not the text of a recording: {malformed.Message}", nameof(recording));
+        }
+        catch (Exception unfit) when (unfit is IOException or InvalidDataException or NotSupportedException)
+        {
+            problem = unfit.Message;
+        }
+
+        if (problem is not null)
+            throw new ClassTestException(null, $"{_tested.Class.Name} does not fit the recording: {problem}");
+    }
+
     /// <summary>Runs seeds one after the other on the current thread, until one fails.</summary>
     /// <exception cref="ClassTestException">
     /// A seed has failed, the class uses the clock or chance, or a method has refused every call.
@@ -55,16 +110,21 @@ public sealed class ClassTest<T>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
         var hasAccepted = new OrderedDictionary<ClassMethod, bool>();
+        var isBlamed = false;
         var scenario = ScenarioOf(_tested with
         {
+            Blamed = () => isBlamed = true,
             Called = (method, isAccepted) => hasAccepted[method] = isAccepted || hasAccepted.GetValueOrDefault(method),
         });
         using var escapes = new EscapeDetector();
         for (var done = 0UL; done <= lastSeed - firstSeed; done++)
         {
             var result = scenario.ScheduleOf(firstSeed + done).Run(escapes: escapes);
-            if (result.Verdict != SeedVerdict.Passed)
-                throw new ClassTestException(result.Seed, $"seed {result.Seed} failed: {result.Violation}");
+            if (result.Verdict == SeedVerdict.Passed)
+                continue;
+            var remark =
+                isBlamed ? "" : $"\nNo check of {_tested.Class.Name} has failed: this may be a fault of RaftKv.";
+            throw new ClassTestException(result.Seed, $"seed {result.Seed} failed: {result.Violation}{remark}");
         }
 
         foreach (var scan in _tested.AllScans)
@@ -73,6 +133,8 @@ public sealed class ClassTest<T>
                 throw new ClassTestException(null, $"{property}: no seed shows a difference, but {advice}");
         }
 
+        if (_tested.Calls.FirstOrDefault(call => !hasAccepted.ContainsKey(call.Method)).Method is { } uncalled)
+            throw new ClassTestException(null, $"{uncalled} was never called: no call has returned what it draws.");
         if (hasAccepted.FirstOrDefault(method => !method.Value).Key is { } untested)
         {
             throw new ClassTestException(
@@ -84,9 +146,17 @@ public sealed class ClassTest<T>
     public int RunCommandLine(string[] arguments, TextWriter? output = null, TextWriter? error = null) =>
         ScenarioOf(_tested).RunCommandLine(arguments, output, error);
 
-    private static ClusterScenario ScenarioOf(ClassUnderTest tested) => tested.Calls.Count > 0
-        ? new ClusterScenario(tested)
-        : throw new InvalidOperationException($"The test has no calls. Add one with {nameof(Call)}.");
+    private ClusterScenario ScenarioOf(ClassUnderTest tested)
+    {
+        RequireCalls();
+        return new ClusterScenario(tested);
+    }
+
+    private void RequireCalls()
+    {
+        if (_tested.Calls.Count == 0)
+            throw new InvalidOperationException($"The test has no calls. Add one with {nameof(Call)}.");
+    }
 }
 
 /// <summary>A <see cref="ClassTest{T}"/> has failed.</summary>

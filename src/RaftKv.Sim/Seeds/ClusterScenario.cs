@@ -28,7 +28,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses =>
-        tested is null ? ["consensus", "etcd", "operations", "operator", "parts"] : [];
+        tested is null ? ["consensus", "etcd", "operations", "operator", "parts", "class"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -41,9 +41,13 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         _ => "consensus",
     };
 
-    /// <summary>Seeds of each other focus may have the check for leaks.</summary>
-    internal override bool HasFocus(ScenarioSettings settings, string focus) =>
-        focus == "parts" ? ((SeedConfiguration)settings).ChecksLeaks : base.HasFocus(settings, focus);
+    /// <summary>Seeds of each other focus may have the check for leaks, or a class.</summary>
+    internal override bool HasFocus(ScenarioSettings settings, string focus) => focus switch
+    {
+        "parts" => ((SeedConfiguration)settings).ChecksLeaks,
+        "class" => ((SeedConfiguration)settings).HostsClass == true,
+        _ => base.HasFocus(settings, focus),
+    };
 
     internal override Scenario? Related(string name) =>
         name == CoreScenario.Instance.Name ? CoreScenario.Instance : null;

@@ -34,7 +34,7 @@ internal sealed class Simulation
         _cluster = new SimCluster(_world, configuration);
         _workload = configuration switch
         {
-            { HostsClass: true, Etcd: null, Operations: null, Operator: null } =>
+            { HostsClass: true, Etcd: null, Operations: null } =>
                 new ClassWorkload(run, _cluster, configuration, tested ?? Ledger.Test),
             { Etcd: not null } => new EtcdWorkload(run, _cluster, configuration),
             _ => new ClerkWorkload(run, _cluster, configuration),

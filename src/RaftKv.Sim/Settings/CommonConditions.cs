@@ -10,15 +10,10 @@ internal static class CommonConditions
     /// <summary>A Clerk has up to eight calls at a time. This allows for as many keep-alives.</summary>
     private const int EntriesPerClerk = 16;
 
-    /// <summary>One in this many seeds with plain Clerks hosts a class instead.</summary>
-    private const int SeedsPerClass = 16;
-
     public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
     {
         // Only an idle log lets a server that was cut off win, which is what a read lease must prevent.
         var isIdleAtTimes = choose.Choose("idle", drawn.Raft.LeaseReads && drawn.Etcd is null ? 3 : 6) == 1;
-        var hostsClass = drawn.Kind >= SeedKind.General && choose.Choose("class", SeedsPerClass) == 0;
-        drawn = drawn with { HostsClass = hostsClass ? true : null };
         var faults = MayHaveMoreFaults(drawn) ? DrawMoreFaults(drawn, choose) : drawn.ClusterFaults;
         return drawn with
         {
@@ -49,10 +44,9 @@ internal static class CommonConditions
     {
         var hasFarServer = drawn.Operator is null && choose.Choose("far server", 8) == 1;
         var upgrades = drawn.Operator is null && choose.Choose("upgrades", 5) == 1;
-        var oldest = drawn.HostsClass is true ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
         return drawn.ClusterFaults with
         {
-            UpgradesFrom = upgrades ? oldest : 0,
+            UpgradesFrom = upgrades ? ProtocolVersions.WithEtcdRules : 0,
             // Rivals need several leaders in a row.
             WaitsPerFault = drawn.ClusterFaults.RivalPercent > 0 ? 0 : Pick(choose, "waits", 0, 0, 8, 24),
             LateApplyEvery = choose.Choose("late apply", 4) == 1 ? drawn.Faults.Duration / 6 : default,

@@ -68,6 +68,9 @@ internal sealed partial record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the servers host a replicated class, whose clients replace the Clerks; null: no.</summary>
     public bool? HostsClass { get; init; }
 
+    /// <summary>What happens to the sweep's own class; null: it stays without a version.</summary>
+    public ClassSettings? Class { get; init; }
+
     /// <summary>The operator, who founds the cluster and changes it; null: none.</summary>
     public OperatorSettings? Operator { get; init; }
 

@@ -36,11 +36,11 @@ internal static class SeedKinds
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
     public static SeedConfiguration Draw(IDecisions choose) =>
-        CommonConditions.Draw(Draw(Weighted(choose, "kind", _all), choose), choose);
+        ClassSettings.Draw(CommonConditions.Draw(Draw(Weighted(choose, "kind", _all), choose), choose), choose);
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
     public static SeedConfiguration DrawForClass(IDecisions choose) =>
-        Draw(Weighted(choose, "kind", _plain), choose) with { HostsClass = true };
+        ClassSettings.WithoutOlderServers(Draw(Weighted(choose, "kind", _plain), choose)) with { HostsClass = true };
 
     private static SeedConfiguration Draw(Kind kind, IDecisions choose)
     {

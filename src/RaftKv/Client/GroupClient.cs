@@ -66,8 +66,9 @@ internal sealed class GroupClient : IDisposable
 
     private async Task<Ending> ReadAsync(ClerkOperation operation, OperationBudget budget, CancellationToken callers)
     {
-        // A read through the log needs an id, so that the leader recognizes a retry.
-        var nonce = operation.Consistency == ReadConsistency.Log ? _platform.Entropy.NextUInt64() : 0;
+        // A read through the log and a query need an id, so that the server recognizes a retry.
+        var needsId = operation.Consistency == ReadConsistency.Log || operation.Kind == KvOperation.Query;
+        var nonce = needsId ? _platform.Entropy.NextUInt64() : 0;
         var command = new KvCommand(operation.Request, new ClientId(nonce), _one, _one)
         {
             Consistency = operation.Consistency,

@@ -12,7 +12,7 @@ namespace RaftKv.Scenarios.Classes;
 public sealed class ClassHistoryTests
 {
     private readonly ScenarioRun _run = new(Schedule.Of(1), recordsTrace: false, recordsIncidents: false, null);
-    private readonly ReplicatedClass.Instance _server = Ledger.Test.Class.Create();
+    private readonly ClassInstance _server = Ledger.Test.Older[0].Create();
     private readonly ClassHistory _history;
 
     public ClassHistoryTests() => _history = new ClassHistory(_run, Ledger.Test);
@@ -28,10 +28,10 @@ public sealed class ClassHistoryTests
         var book = _history.Begin(1, RequestOf(nameof(Ledger.Book), 0, 5, "rent"));
         var command = new KvCommand(book.Request, new ClientId(1), new RequestId(1), new RequestId(1));
         _history.Sending(command);
-        var old = Ledger.Test.Class.Create();
-        var result = (fault == "lost" ? old : _server).Run(book.Request);
+        var old = Ledger.Test.Older[0].Create();
+        var result = (fault == "lost" ? old : _server).Run(book.Request).Result;
         if (fault != "lost")
-            _history.Applied(command, result);
+            _history.Applied(new(1), command, result);
         if (fault == "doubled")
             _server.Run(book.Request);
         if (fault == "denied")
@@ -39,12 +39,12 @@ public sealed class ClassHistoryTests
         else
             _history.Return(book, result);
         var read = _history.Begin(2, RequestOf(nameof(Ledger.BalanceOf), 0));
-        _history.Return(read, (fault == "stale" ? old : _server).Run(read.Request));
+        _history.Return(read, (fault == "stale" ? old : _server).Run(read.Request).Result);
 
         _history.Judge(new InstanceState(_server));
         Assert.Equal(property, _run.World.Failure?.Property);
     }
 
     private static KvRequest RequestOf(string name, params object[] arguments) =>
-        Ledger.Test.Class.Methods.Single(method => method.Info.Name == name).Encode(arguments);
+        Ledger.Test.Class.Methods.Single(method => method.Info.Name == name).Encode(arguments, Ledger.Test.Class.Rules);
 }

@@ -73,7 +73,7 @@ public sealed class ProofTests
     [Fact]
     public void An_invariant_is_checked()
     {
-        var test = _bookings.Always("two seats are enough", b => b.Tickets().Length <= 2);
+        var test = _bookings.WithoutAwkwardArguments().Always("two seats are enough", b => b.Tickets().Length <= 2);
         var failure = Assert.Throws<ClassTestException>(() => test.Run(lastSeed: 50));
         Assert.Matches(@"two seats are enough: it does not hold after command \d+, Book", failure.Message);
     }

@@ -69,7 +69,8 @@ public sealed class ReplicatedClientTests
     public void A_tool_keeps_the_state_of_a_class_and_a_server_with_another_class_refuses_it()
     {
         var replicated = ReplicatedClass.ForServer(typeof(Notes));
-        var call = replicated.Methods.Single(method => method.Info.Name == nameof(Notes.Add)).Encode(["a"]);
+        var call = replicated.Methods.Single(method => method.Info.Name == nameof(Notes.Add))
+            .Encode(["a"], replicated.Rules);
         var machine = new KvStateMachine(new KvOptions { Class = replicated });
         machine.State.BeginHistory();
         machine.State.Class.Run(call);

@@ -1,3 +1,5 @@
+using RaftKv.Classes;
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 
@@ -19,16 +21,31 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     private readonly List<Call> _logged = [];
 
     // The snapshot of the model after each number of commands, and its answers there.
-    private readonly List<byte[]> _states = [];
+    private readonly List<InstanceState> _states = [];
     private readonly Dictionary<(int State, Call Call), KvResult> _answers = [];
 
+    private ClassInstance _model = tested.ReleaseOf(HostedVersion.None).Create(HostedVersion.None);
+    private bool _isNew = true;
+    private LogIndex _applied;
+
     public int Initial => 0;
+
+    public CallDraws Draws { get; } = new(tested);
 
     public IReadOnlyList<Call> Calls => _calls;
 
     public static bool AreEqual(in KvResult one, in KvResult other) =>
         one.Status == other.Status && one.Succeeded == other.Succeeded
         && one.Value.GetValueOrDefault().Span.SequenceEqual(other.Value.GetValueOrDefault().Span);
+
+    /// <summary>Lets the model begin with the state of a backup.</summary>
+    public void BeginWith(ClassState inherited, ReplicatedClass code)
+    {
+        _isNew = inherited.Commands == 0;
+        _model = inherited.IsUsed
+            ? code.Load(inherited.Object.Instance.Save(), inherited.Version)
+            : code.Create(HostedVersion.None);
+    }
 
     public Call Begin(int client, KvRequest request)
     {
@@ -41,6 +58,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     {
         call.Result = result;
         call.ReturnedAt = _clock.Return();
+        Draws.Returned(call.Request, result);
     }
 
     /// <summary>Notes the ids under which a Clerk sends a command.</summary>
@@ -48,11 +66,17 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         _calls.FindLast(call => ReferenceEquals(call.Request, command.Request))!;
 
     /// <summary>Notes the place of a command in the log. Call it for each entry that a server applies.</summary>
-    public void Applied(KvCommand command, in KvResult result)
+    public void Applied(LogIndex index, KvCommand command, in KvResult result)
     {
-        if (command.Operation != KvOperation.Call || result.Status != KvStatus.Ok)
+        if (command.Operation != KvOperation.Call || result.Status != KvStatus.Ok || index <= _applied)
             return;
-        var call = _sent[(command.ClientId, command.RequestId)];
+        _applied = index;
+        if (LeaderCalls.Include(command.Request) && command.Key != LeaderCalls.Upgrade.Key)
+            return;
+        // No client waits for the leader's own call, so it may take effect at any time in its place in the log.
+        var call = LeaderCalls.Include(command.Request)
+            ? new Call(-1 - _logged.Count, command.Request, $"{command.Key.Quoted()}", _clock.Call())
+            : _sent[(command.ClientId, command.RequestId)];
         if (call.Position is not null)
             return;
         call.Position = _logged.Count;
@@ -64,18 +88,15 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     {
         if (_logged.Find(call => call.HasFailed) is { } denied)
             run.Fail("a failed call is not applied", $"{denied} is in the log, but its client was told otherwise");
-        var model = tested.Class.Create();
-        _states.Add(model.Save());
+        _states.Add(new InstanceState(_model));
         foreach (var (position, call) in _logged.Index())
-        {
-            _answers.Add((position, call), model.Run(call.Request));
-            _states.Add(model.Save());
-        }
+            _answers.Add((position, call), Advance(call));
 
-        if (latest?.DifferenceFrom(new InstanceState(model)) is { } difference)
+        if (latest?.DifferenceFrom(_states[^1]) is { } difference)
             run.Fail("a command is applied once", $"the servers and one instance differ in {difference}");
         Operation<Call, KvResult>[] history =
-            [.. _calls.Where(call => call.Result is not null || call.Position is not null).Select(OperationOf)];
+            [.. _calls.Union(_logged).Where(call => call.Result is not null
+                || call.Position is not null).Select(OperationOf)];
         var verdict = Checker.Check(this, history, HistoryBudget.Budget).Verdict;
         if (verdict == Verdict.Unknown)
             run.Undecided = HistoryBudget.Exceeded;
@@ -89,14 +110,32 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         if (!input.Request.IsReadOnly && input.Position != state)
             return false;
         if (!_answers.ContainsKey((state, input)))
-            _answers.Add((state, input), tested.Class.Load(_states[state]).Run(input.Request));
+            _answers.Add((state, input), _states[state].Load().Run(input.Request).Result);
         return !outcome.IsKnown || AreEqual(_answers[(state, input)], outcome.Value);
     }
 
     public bool IsReadOnly(Call input, Outcome<KvResult> outcome) => input.Request.IsReadOnly;
 
     public string Describe(Call input, Outcome<KvResult> outcome) =>
-        tested.Describe(input.Request) + (outcome.IsKnown ? $" = {tested.Describe(input.Request, outcome.Value)}" : "");
+        $"{input}" + (outcome.IsKnown ? $" = {tested.Describe(input.Request, outcome.Value)}" : "");
+
+    private KvResult Advance(Call call)
+    {
+        if (call.Request.Key == LeaderCalls.Upgrade.Key)
+        {
+            var version = HostedVersion.Decode(call.Request.Value.Span);
+            var code = tested.ReleaseOf(version);
+            if (version.Number > _model.Rules.Number)
+                _model = _isNew ? code.Create(version) : code.Load(_model.Save(), version);
+            _states.Add(new InstanceState(_model));
+            return default;
+        }
+
+        _isNew = false;
+        var (outcome, state) = ObservedCall.Run(_model, call.Request);
+        _states.Add(state);
+        return outcome.Result;
+    }
 
     private static Operation<Call, KvResult> OperationOf(Call call) => call.Result is { } result
         ? new(call.Client, call, result, call.CalledAt, call.ReturnedAt)

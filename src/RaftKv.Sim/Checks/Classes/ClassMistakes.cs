@@ -1,9 +1,10 @@
 using System.Reflection;
 using RaftKv.Classes.Json;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>Says why two instances of a class differ after the same call, from the code that has run.</summary>
+/// <summary>Says why two instances of a class differ after the same call, if experiments and the code agree.</summary>
 internal sealed class ClassMistakes(ClassUnderTest tested)
 {
     public const string Clock = "a class does not read the clock";
@@ -13,7 +14,15 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     public const string StaticField = "a class keeps no state in a static field";
     public const string ForgottenField = "a snapshot forgets no field";
     public const string WritingQuery = "a query changes nothing";
+    public const string Surroundings = "a class does not read its environment";
+    public const string Culture = "a class does not depend on the culture";
+    public const string Throws = "a method throws nothing but CommandRefusedException";
+    public const string LateRefusal = "a refused command changes nothing";
+    public const string Unstorable = "a snapshot can store the state";
     public const string Unexplained = "servers with equal logs have equal states";
+
+    /// <summary>A random result with two values is the same so many times by a chance of one in 2³¹.</summary>
+    private const int Repetitions = 32;
 
     private const string PassIt = "Let the client pass the value as an argument.";
 
@@ -31,6 +40,8 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
             return (Chance, $"{scan.Name} uses {chance}, which gives each server another value. {PassIt}");
         if (scan.Clock is { } clock)
             return (Clock, $"{scan.Name} uses {clock}, which gives each server another time. {PassIt}");
+        if (scan.Surroundings is { } source)
+            return (Surroundings, $"{scan.Name} uses {source}, which may differ between servers. {PassIt}");
         return null;
     }
 
@@ -39,34 +50,59 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
         ? (ProcessHash, $"{scan.Name} uses {hash}, which may give each process another number. Use XxHash3 or SHA256.")
         : null;
 
-    /// <summary>Names the most likely mistake.</summary>
-    /// <param name="scan">The method that has run.</param>
-    /// <param name="forgotten">The fields that a snapshot has not brought back before the call.</param>
-    public (string Property, string Advice) Explain(CodeScan scan, IReadOnlyList<FieldInfo> forgotten)
+    /// <summary>Runs a call again on copies of the state, to learn what its outcome depends on.</summary>
+    public (string Property, string Advice) Explain(InstanceState before, KvRequest call)
     {
-        if (OfMachine(scan) is { } ofMachine)
-            return ofMachine;
-        if (scan.StaticFields.FirstOrDefault(one => !one.IsInitOnly || TextOf(one) != _statics[one]) is { } changed)
-            return Static(scan, changed);
-        if (scan.Fields.FirstOrDefault(one => MayBeForgotten(one, forgotten)) is { } lost)
-            return (ForgottenField, $"{scan.Name} uses {NameOf(lost)}, which is not in the snapshot. Store it.");
-        if (scan.HashTable is { } table)
+        var scan = tested.Scans[tested.Class.MethodOf(call)];
+        var first = ObservedCall.Run(before.Load(), call);
+        if (Enumerable.Range(0, Repetitions).Any(_ => DiffersIn(culture: 0)))
+            return OfUnrepeatable(scan);
+        if (DiffersIn(culture: 1))
         {
-            return (HashOrder, $"{scan.Name} depends on the order of {table}, which changes with a snapshot. "
-                + "Sort the items, or use a SortedDictionary or a SortedSet.");
+            return (Culture, $"{scan.Name} does something else in another culture. "
+                + "Use CultureInfo.InvariantCulture and StringComparison.Ordinal.");
         }
 
-        return scan.StaticFields.FirstOrDefault() is { } shared
-            ? Static(scan, shared)
-            : (Unexplained, $"{scan.Name} must depend on nothing but its arguments and the stored fields.");
+        return OfChangedStatic(scan) ?? OfSnapshot(scan, before) ?? Unknown(scan);
+
+        bool DiffersIn(int culture) =>
+            ObservedCall.Run(before.Load(), call, culture).DifferenceFrom(first, call) is not null;
     }
 
-    private static (string Property, string Advice) Static(CodeScan scan, FieldInfo field) =>
-        (StaticField, $"{scan.Name} uses the static field {NameOf(field)}, which no snapshot has. Remove 'static'.");
+    /// <summary>Explains code that has given different outcomes on equal copies.</summary>
+    public (string Property, string Advice) OfUnrepeatable(CodeScan scan) =>
+        OfMachine(scan) ?? OfChangedStatic(scan) ?? OfProcess(scan) ?? Unknown(scan);
+
+    private static (string Property, string Advice) Unknown(CodeScan scan) =>
+        (Unexplained, $"The cause is unknown. {scan.Name} may use only its arguments and the stored fields.");
+
+    private (string Property, string Advice)? OfChangedStatic(CodeScan scan) =>
+        scan.StaticFields.FirstOrDefault(one => TextOf(one) != _statics[one]) is { } field
+            ? (StaticField, $"{scan.Name} uses the static field {NameOf(field)}, which no snapshot has. "
+                + "Remove 'static'.")
+            : null;
+
+    /// <summary>Explains a call on which all copies agree, but not the instance that they were made of.</summary>
+    private (string Property, string Advice)? OfSnapshot(CodeScan scan, InstanceState before)
+    {
+        var copy = new InstanceState(before.Load());
+        var forgotten = before.FieldsUnlike(copy);
+        if (scan.Fields.FirstOrDefault(one => MayBeForgotten(one, forgotten)) is { } lost)
+            return (ForgottenField, $"{scan.Name} uses {NameOf(lost)}, which is not in the snapshot. Store it.");
+        var reordered = before.TablesUnlike(copy);
+        var tables = scan.Fields.Where(one => tested.Class.Type.IsAssignableTo(one.DeclaringType)
+            ? reordered.Contains(one) || one.FieldType.GetGenericArguments().Any(CollectionShape.IsHashTable)
+            : CollectionShape.IsHashTable(one.FieldType));
+        return scan.Enumerates && string.Join(" or ", tables.Select(ObjectShape.NameOf)) is [_, ..] names
+            ? (HashOrder, $"{scan.Name} depends on the order of {names}, which changes with a snapshot. "
+                + "Sort the items, or use a SortedDictionary or a SortedSet.")
+            : null;
+    }
 
     private static string NameOf(FieldInfo field) => $"{field.DeclaringType!.Name}.{ObjectShape.NameOf(field)}";
 
-    private static string TextOf(FieldInfo field) => GraphWriter.TextOf(field.GetValue(null), field.FieldType);
+    private static string TextOf(FieldInfo field) =>
+        field.DeclaringType!.ContainsGenericParameters ? "" : GraphWriter.TextOf(field.GetValue(null), field.FieldType);
 
     /// <summary>Only the fields of the class itself are compared, not those of the objects in it.</summary>
     private bool MayBeForgotten(FieldInfo field, IReadOnlyList<FieldInfo> forgotten) =>

@@ -5,8 +5,8 @@ using RaftKv.Classes.Json;
 namespace RaftKv.Sim.Checks;
 
 /// <summary>
-/// The fields and methods that a method uses, also through the other code of its assembly. It does not follow virtual
-/// calls to their overrides.
+/// The fields and methods that a method uses, also through the other code of its assembly. For a class with a version,
+/// it also follows virtual calls, static constructors, and calls into the other assemblies of the user.
 /// </summary>
 internal sealed class CodeScan
 {
@@ -15,9 +15,17 @@ internal sealed class CodeScan
 
     private readonly OrderedDictionary<MemberInfo, bool> _used = [];
     private readonly Assembly _assembly;
+    private readonly UserCode? _code;
+    private readonly IReadOnlyList<string> _excused;
 
-    public CodeScan(MethodBase method, string name)
+    /// <param name="method">The method.</param>
+    /// <param name="name">Its name in messages.</param>
+    /// <param name="code">The user's code; null: only the method's own assembly.</param>
+    /// <param name="excused">The types and methods that the scan does not enter.</param>
+    public CodeScan(MethodBase method, string name, UserCode? code, IReadOnlyList<string> excused)
     {
+        _code = code;
+        _excused = excused;
         Name = name;
         _assembly = method.Module.Assembly;
         Visit(method);
@@ -28,14 +36,23 @@ internal sealed class CodeScan
 
     /// <summary>The static fields that the user has declared. The compiler's own only cache constants.</summary>
     public IEnumerable<FieldInfo> StaticFields =>
-        Fields.Where(one => one.IsStatic && one.Module.Assembly == _assembly && !IsGenerated(one.DeclaringType!));
+        Fields.Where(one => one.IsStatic && IsOfUser(one) && !IsGenerated(one.DeclaringType!));
 
     public IEnumerable<FieldInfo> Fields => _used.Keys.OfType<FieldInfo>();
 
     /// <summary>A member that reads the clock; null if there is none.</summary>
     public string? Clock => Find(
         "DateTime.get_Now", "DateTime.get_UtcNow", "DateTime.get_Today", "DateTimeOffset.get_Now",
-        "DateTimeOffset.get_UtcNow", "TimeProvider.", "Stopwatch.", "Environment.get_TickCount");
+        "DateTimeOffset.get_UtcNow", "Stopwatch.", "Environment.get_TickCount",
+        _code is null ? "TimeProvider." : "TimeProvider.get_System");
+
+    /// <summary>A member that reads the machine or the process; null if there is none.</summary>
+    public string? Surroundings => _code is null ? null : Find(
+        "Environment.Get", "Environment.Expand", "Environment.get_Machine", "Environment.get_User",
+        "Environment.get_Process", "Environment.get_OS", "Environment.get_CurrentDirectory", "Environment.get_NewLine",
+        "File.", "FileInfo.", "FileStream.", "Directory.", "Dns.", "HttpClient.", "Socket.", "Process.", "AppContext.",
+        "IConfiguration.", "ConfigurationBinder.", "OperatingSystem.", "TimeZoneInfo.get_Local", "DateTime.ToLocalTime",
+        "DateTimeOffset.ToLocalTime", "DateTimeOffset.get_LocalDateTime");
 
     /// <summary>A member that draws random numbers; null if there is none. A seeded generator repeats itself.</summary>
     public string? Chance => Find("Guid.NewGuid", "Guid.CreateVersion7", "RandomNumberGenerator.", "Random.get_Shared")
@@ -44,14 +61,9 @@ internal sealed class CodeScan
     /// <summary>A hash function whose results differ between processes; null if there is none.</summary>
     public string? ProcessHash => Find("String.GetHashCode", "Object.GetHashCode", "HashCode.");
 
-    /// <summary>The hash tables that the method may enumerate; null if it uses none.</summary>
-    public string? HashTable =>
-        Fields.Where(one => CollectionShape.IsHashTable(one.FieldType)).Select(ObjectShape.NameOf).ToArray()
-            is [_, ..] names
-            ? string.Join(" or ", names)
-            : Methods.Select(method => method.DeclaringType!).FirstOrDefault(CollectionShape.IsHashTable) is { } type
-                ? $"a {Shape.NameOf(type)}"
-                : null;
+    /// <summary>Whether the method lists the items of a collection, or hands them to code that does.</summary>
+    public bool Enumerates => Methods.Any(method => method.Name is "GetEnumerator" or "CopyTo" or "RemoveWhere"
+        || method.GetParameters().Any(parameter => parameter.ParameterType.Name == typeof(IEnumerable<>).Name));
 
     private IEnumerable<MethodBase> Methods => _used.Keys.OfType<MethodBase>();
 
@@ -90,12 +102,34 @@ internal sealed class CodeScan
         .FirstOrDefault(name => beginnings.Any(beginning => name.StartsWith(beginning, StringComparison.Ordinal)))
         ?.Replace(".get_", ".", StringComparison.Ordinal).Replace("..ctor", "", StringComparison.Ordinal);
 
+    private bool IsOfUser(MemberInfo member) =>
+        _code?.Enter(member.Module.Assembly) ?? member.Module.Assembly == _assembly;
+
+    /// <summary>What may run because of a member, although no instruction names it.</summary>
+    private IEnumerable<MethodBase> ImpliedBy(MemberInfo member) => member switch
+    {
+        _ when _code is null => [],
+        FieldInfo { IsStatic: true, DeclaringType.TypeInitializer: { } initializer } => [initializer],
+        ConstructorInfo => UserCode.CallbacksOf(member.DeclaringType!),
+        MethodInfo { IsVirtual: true, IsFinal: false } method => _code.OverridesOf(method),
+        _ => [],
+    };
+
     private void Visit(MemberInfo member)
     {
-        if (!_used.TryAdd(member, true) || member is not MethodBase method || method.Module.Assembly != _assembly)
+        var type = member.DeclaringType?.Name.Split('`')[0];
+        var name = $"{type}.{member.Name.Replace("get_", "", StringComparison.Ordinal)}";
+        if (_excused.Contains(type) || _excused.Contains(name) || !_used.TryAdd(member, true) || !IsOfUser(member))
             return;
-        foreach (var used in MembersIn(method))
-            Visit(used);
+        foreach (var implied in ImpliedBy(member))
+            Visit(implied);
+        if (member is not MethodBase method)
+            return;
+        var members = MembersIn(method).ToList();
+        // The stopwatch of a metric is harmless. If its time reached the state, the servers would show it.
+        if (_code is not null && members.Exists(used => used.DeclaringType?.Namespace == "System.Diagnostics.Metrics"))
+            members.RemoveAll(used => used.DeclaringType?.Name == "Stopwatch");
+        members.ForEach(Visit);
         // The body of an iterator is in a class of the compiler.
         if (method.IsConstructor && IsGenerated(method.DeclaringType!)
             && method.DeclaringType!.GetMethod("MoveNext", BindingFlags.Instance | BindingFlags.NonPublic) is { } body)

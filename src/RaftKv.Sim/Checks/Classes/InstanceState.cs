@@ -1,6 +1,7 @@
 using System.Reflection;
 using RaftKv.Classes;
 using RaftKv.Classes.Json;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Checks;
 
@@ -11,16 +12,29 @@ internal sealed class InstanceState
     private const int Shown = 90;
 
     private readonly (FieldInfo Field, string Text)[] _fields;
+    private readonly (FieldInfo Field, object[] Keys)[] _tables;
 
-    public InstanceState(ReplicatedClass.Instance instance)
+    public InstanceState(ClassInstance instance)
     {
         Snapshot = instance.Save();
-        _fields =
+        Class = instance.Class;
+        Version = instance.Rules.Version;
+        var format = instance.Rules.State.Format!;
+        var fields = ObjectShape.FieldsOf(Class.Type).Select(field => (field, value: field.GetValue(instance.Value)))
+            .Where(one => Version == Class.Newest || format.Has(Class.Type, StoredNames.Of(one.field))).ToArray();
+        _fields = [.. fields.Select(one => (one.field, GraphWriter.TextOf(one.value, one.field.FieldType, format)))];
+        _tables =
         [
-            .. ObjectShape.FieldsOf(instance.Value.GetType())
-                .Select(field => (field, GraphWriter.TextOf(field.GetValue(instance.Value), field.FieldType))),
+            .. from one in fields
+               let shape = one.value is null ? null : Shape.TryOf(one.value.GetType()) as CollectionShape
+               where shape is { IsUnordered: true }
+               select (one.field, shape.ItemsOf(one.value).Select(item => item.Key).ToArray()),
         ];
     }
+
+    public ReplicatedClass Class { get; }
+
+    public HostedVersion Version { get; }
 
     public byte[] Snapshot { get; }
 
@@ -34,6 +48,14 @@ internal sealed class InstanceState
             + (text.Length - start > Shown ? $"{text.AsSpan(start, Shown)}…" : text[start..]);
     }
 
+    /// <summary>A new instance from the snapshot.</summary>
+    public ClassInstance Load() => Class.Load(Snapshot, Version);
+
+    /// <summary>The hash tables among the fields that list their keys in another order.</summary>
+    public FieldInfo[] TablesUnlike(InstanceState other) =>
+        [.. _tables.Zip(other._tables).Where(two => !two.First.Keys.SequenceEqual(two.Second.Keys))
+            .Select(two => two.First.Field)];
+
     /// <summary>The fields that differ, also those that are no part of the state.</summary>
     public FieldInfo[] FieldsUnlike(InstanceState other) =>
         [.. _fields.Where((own, position) => own.Text != other._fields[position].Text).Select(own => own.Field)];
@@ -41,7 +63,7 @@ internal sealed class InstanceState
     /// <summary>Describes the first field of the state that differs; null if the states are equal.</summary>
     public string? DifferenceFrom(InstanceState other)
     {
-        foreach (var (own, theirs) in _fields.Zip(other._fields))
+        foreach (var (own, theirs) in _fields.Zip(Class == other.Class ? other._fields : []))
         {
             if (own.Text != theirs.Text && !ObjectShape.IsLeftOut(own.Field))
                 return $"the field {ObjectShape.NameOf(own.Field)}: {Contrast(own.Text, theirs.Text)}";

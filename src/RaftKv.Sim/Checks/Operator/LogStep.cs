@@ -17,6 +17,9 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
     private readonly LogEntry? _entry = entry;
     private readonly long _bump = bump;
 
+    /// <summary>Code that can run the calls of a class up to this step.</summary>
+    public IHostedClass? Class { get; init; } = before?.Class;
+
     /// <summary>Makes the store as it is after a step.</summary>
     /// <param name="last">The step.</param>
     /// <param name="sizes">The sizes of the seed. The results of some commands depend on them.</param>
@@ -28,7 +31,7 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
         var steps = new Stack<LogStep>();
         for (var step = last; step is not null; step = step._before)
             steps.Push(step);
-        var store = new KvStateMachine(new KvOptions { Sizes = sizes });
+        var store = new KvStateMachine(new KvOptions { Sizes = sizes, Class = last?.Class });
         store.Applied += applied;
         foreach (var step in steps)
         {
@@ -64,6 +67,7 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
         }
 
         lines.Add($"{store.SessionCount} sessions with hash {store.SessionsHash:x}");
+        lines.Add($"version {store.State.Class.Version.Number} of a class after {store.State.Class.Commands} commands");
         lines.Add($"the time {store.TimeMs} ms");
         return [.. lines];
     }

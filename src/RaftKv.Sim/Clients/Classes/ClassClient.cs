@@ -13,6 +13,7 @@ namespace RaftKv.Sim.Clients;
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes the Clerk on its loop.")]
 internal sealed class ClassClient : RepeatingFaults
 {
+    private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
     private readonly WorkloadSettings _settings;
     private readonly ClassUnderTest _tested;
@@ -23,16 +24,17 @@ internal sealed class ClassClient : RepeatingFaults
     private Clerk? _clerk;
 
     public ClassClient(
-        SimWorld world, SimCluster cluster, WorkloadSettings settings, ClassUnderTest tested, ClassHistory history,
+        ScenarioRun run, SimCluster cluster, WorkloadSettings settings, ClassUnderTest tested, ClassHistory history,
         int number)
-        : base(world, settings.ThinkTime / settings.CallersPerClerk, Concern.Workload, number * 10)
+        : base(run.World, settings.ThinkTime / settings.CallersPerClerk, Concern.Workload, number * 10)
     {
+        _run = run;
         _cluster = cluster;
         _settings = settings;
         _tested = tested;
         _history = history;
         _number = number;
-        _host = world.AddNode($"c{number}", platform => _clerk = new Clerk(platform, Options()));
+        _host = World.AddNode($"c{number}", platform => _clerk = new Clerk(platform, Options()));
     }
 
     public IEnumerable<string> Waiting => _open.Select(call => $"{call}");
@@ -58,14 +60,20 @@ internal sealed class ClassClient : RepeatingFaults
         });
     }
 
+    public void Crash()
+    {
+        Stop();
+        _host.Crash(isPowerLoss: false);
+    }
+
     /// <summary>Makes each of the test's calls once, instead of <see cref="Start"/>.</summary>
     public void Visit()
     {
         _host.Start();
         _host.Post(async () =>
         {
-            foreach (var draw in _tested.Calls)
-                await CallAsync(draw(Choose), ReadOptions.Default, incident: null);
+            foreach (var request in _tested.Calls.Select((_, position) => Draw(position)).OfType<KvRequest>())
+                await CallAsync(request, ReadOptions.Default, incident: null);
             Close();
         });
     }
@@ -73,10 +81,23 @@ internal sealed class ClassClient : RepeatingFaults
     protected override void Strike()
     {
         var incident = World.Trace.Incident;
-        var request = _tested.Calls[Choose.Choose("call", _tested.Calls.Count)](Choose);
+        var request = Draw();
         var reads = DrawReads();
-        if (_open.Count < _settings.CallersPerClerk && !_cluster.DoClientsPause)
+        if (request is not null && _open.Count < _settings.CallersPerClerk && !_cluster.DoClientsPause)
             _host.Post(async () => await CallAsync(request, reads, incident));
+    }
+
+    private KvRequest? Draw(int? position = null)
+    {
+        try
+        {
+            return _history.Draws.Draw(Choose, position);
+        }
+        catch (Exception failure)
+        {
+            _tested.Blame(_run, "the test can draw its calls", $"{failure}");
+            return null;
+        }
     }
 
     private ReadOptions DrawReads()
@@ -116,7 +137,11 @@ internal sealed class ClassClient : RepeatingFaults
         {
             Record(2, $"lost  {call}: {unknown.Message}");
         }
-        catch (ClerkUnavailableException failure)
+        catch (KvRejectedException rejection) when (_tested.Older.Count == 0)
+        {
+            _tested.Blame(_run, "the servers accept the calls of the test", $"{call}: {rejection.Message}");
+        }
+        catch (ClerkException failure) when (failure is ClerkUnavailableException or KvRejectedException)
         {
             call.HasFailed = true;
             Record(3, $"fails {call}: {failure.Message}");

@@ -1,5 +1,3 @@
-using RaftKv.KeyValue;
-using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -9,29 +7,28 @@ namespace RaftKv.Sim.Clients;
 /// <summary>Lets the servers of a seed host a class, and its clients call it.</summary>
 internal sealed class ClassWorkload : IWorkload
 {
-    private readonly CheckedClass _class;
-    private readonly ClassHistory _history;
+    private readonly List<ClassHistory> _histories = [];
     private readonly List<ClassClient> _clients = [];
-    private readonly Func<WorkloadSettings, ClassClient> _addClient;
     private readonly SeedConfiguration _configuration;
     private readonly ScenarioRun _run;
+    private readonly SimCluster _cluster;
+    private readonly ClassUnderTest _tested;
+    private int _lastClient;
+
+    // The position of a visitor's first call, if the state was far beyond its room then.
+    private int? _callWithoutRoom;
 
     public ClassWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested)
     {
         _run = run;
+        _cluster = cluster;
         _configuration = configuration;
-        _class = new CheckedClass(run, tested);
-        _history = new ClassHistory(run, tested);
-        _addClient = settings =>
-        {
-            _clients.Add(new ClassClient(run.World, cluster, settings, tested, _history, _clients.Count + 1));
-            return _clients[^1];
-        };
-        cluster.Configure = WithClass;
-        cluster.Current.Groups[0].CommandApplied += (_, command, result) => _history.Applied(command, result);
-        while (_clients.Count < configuration.Workload.Clerks)
-            _addClient(configuration.Workload);
+        _tested = tested;
+        Servers = new ClassServers(run, cluster, configuration, tested);
+        BeginHistory();
     }
+
+    public ClassServers Servers { get; }
 
     public IEnumerable<string> Waiting => _clients.SelectMany(client => client.Waiting);
 
@@ -39,36 +36,75 @@ internal sealed class ClassWorkload : IWorkload
 
     public TimeSpan LongestPause => _configuration.ElectionTimeout * 20;
 
-    public void Start() => _clients.ForEach(client => client.Start());
+    /// <summary>The state of the server that has applied the most; null before the first command.</summary>
+    private InstanceState? Latest =>
+        _cluster.ServersOf(_cluster.Current.Groups[0]).MaxBy(server => server.Replica.Applied)?.StateMachine
+            is { State.Class: { Commands: > 0, Object.Worker.IsBusy: false } } store
+            ? CheckedClass.StateOf(store)
+            : null;
 
-    public void Stop() => _clients.ForEach(client => client.Close());
+    public void Start()
+    {
+        Servers.Start();
+        _clients.ForEach(client => client.Start());
+    }
+
+    public void Stop()
+    {
+        Servers.Stop();
+        _clients.ForEach(client => client.Close());
+    }
+
+    /// <summary>Replaces the clients after a restore or a recovery, which may have lost their commands.</summary>
+    public void FollowNewCluster()
+    {
+        _clients.ForEach(client => client.Crash());
+        _clients.Clear();
+        BeginHistory();
+        _clients.ForEach(client => client.Start());
+    }
 
     public Func<bool> Visit(string name)
     {
-        var visitor = _addClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero });
+        if (Servers.RoomBytes > 0 && Latest is { Version.Number: > 0 } state
+            && state.Snapshot.Length > Servers.RoomBytes * 3 / 2)
+            _callWithoutRoom = _histories[^1].Calls.Count;
+        var visitor = AddClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero });
         visitor.Visit();
         return () => visitor.IsClosed;
     }
 
     public void Judge()
     {
-        if (_run.World.Failure is null)
-            _history.Judge(_class.Latest);
+        foreach (var history in _histories.TakeWhile(_ => _run.World.Failure is null))
+            history.Judge(history == _histories[^1] ? Latest : null);
+        if (_run.World.Failure is null && _callWithoutRoom is { } at && _histories[^1].Calls[at].Result is not null)
+            _run.Fail("a class stays within its memory", $"a full server has run {_histories[^1].Calls[at]}");
     }
 
     public SeedResult Complete(SeedResult result) => result with
     {
-        Operations = _history.Calls.Count,
-        UnknownOperations = _history.Calls.Count(call => call is { Result: null, HasFailed: false }),
+        Operations = _histories.Sum(history => history.Calls.Count),
+        UnknownOperations = _histories.Sum(one => one.Calls.Count(call => call is { Result: null, HasFailed: false })),
     };
 
-    /// <summary>Some seeds allow short values only, which would reject most calls.</summary>
-    private KvServerOptions WithClass(KvServerOptions options) => options with
+    private void BeginHistory()
     {
-        KeyValue = options.KeyValue with
-        {
-            Class = _class,
-            Limits = options.KeyValue.Limits with { MaxValueBytes = KvLimits.Default.MaxValueBytes },
-        },
-    };
+        var history = new ClassHistory(_run, _tested);
+        _histories.Add(history);
+        var group = _cluster.Current.Groups[0];
+        group.Class = () => Servers.Code;
+        group.ServerStarted += Servers.Watch;
+        group.Inherited += origin =>
+            history.BeginWith(LogStep.Replay(origin, _configuration.Sizes).State.Class, Servers.Code);
+        group.CommandApplied += (index, command, result) => history.Applied(index, command, result);
+        while (_clients.Count < _configuration.Workload.Clerks)
+            AddClient(_configuration.Workload);
+    }
+
+    private ClassClient AddClient(WorkloadSettings settings)
+    {
+        _clients.Add(new ClassClient(_run, _cluster, settings, _tested, _histories[^1], ++_lastClient));
+        return _clients[^1];
+    }
 }

@@ -5,9 +5,9 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// The class that some seeds of the store's sweep host. Its answers depend on what a snapshot could lose: the order of
-/// items, a comparer, the type of a record, and which objects are shared.
+/// items, a comparer, the type of a record, and which objects are shared. This first release declares no version.
 /// </summary>
-internal sealed class Ledger
+internal class Ledger
 {
     /// <summary>So many linked objects do not fit into one line of a snapshot.</summary>
     private const int LongChain = 70;
@@ -21,15 +21,17 @@ internal sealed class Ledger
     private Carry? _carried;
     private long _bookings;
 
-    public static ClassUnderTest Test { get; } = new ClassUnderTest(typeof(Ledger))
+    public static ClassUnderTest Test { get; } = Releases()
         .WithCall<Ledger>((ledger, draw) =>
             ledger.Book(draw.Choose("account", 3), draw.Choose("amount", 9) - 3, _notes[draw.Choose("note", 4)]))
         .WithCall<Ledger>((ledger, draw) => ledger.Close(draw.Choose("account", 9), draw.Choose("carry", 20) == 1))
         .WithCall<Ledger>((ledger, draw) => ledger.Undo())
+        .WithCall<Ledger>((ledger, draw) => ledger.Split(draw.Choose("account", 3), draw.Choose("parts", 3)))
+        .WithCall<Second>((ledger, draw) => ledger.Waive())
         .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)))
         .WithCall<Ledger>((ledger, draw) => ledger.Report());
 
-    public long Book(int account, int amount, string? note = null)
+    public virtual long Book(int account, int amount, string? note = null)
     {
         var balance = BalanceOf(account) + amount;
         if (balance < 0)
@@ -53,6 +55,11 @@ internal sealed class Ledger
             _carried = new Carry { Earlier = _carried };
     }
 
+    /// <summary>With a version, it may throw after its change.</summary>
+    public long Split(int account, int parts) =>
+        Book(account, 1) / (Replicated.Version > 0 ? parts : Math.Max(parts, 1));
+
+    [FreesMemory]
     public long? Undo()
     {
         _carried = null;
@@ -68,6 +75,34 @@ internal sealed class Ledger
     [Query]
     public (int Kinds, long[] ByNote, int Carried) Report() =>
         (_kinds.Count, [.. _byNote.Values.Select(account => account.Balance)], _carried?.Length ?? 0);
+
+    private static ClassUnderTest Releases() => new(typeof(Second))
+    {
+        Older = [new(typeof(Ledger)), new(typeof(First))],
+        Exceptions = [typeof(DivideByZeroException)],
+        DrawsAwkward = false,
+    };
+
+    [ClassVersion(1)]
+    private sealed class First : Ledger;
+
+    /// <summary>Has a new field, a new command, and a new rule for an old command.</summary>
+    [ClassVersion(2)]
+    private sealed class Second : Ledger
+    {
+        private long _fees = 100;
+
+        public override long Book(int account, int amount, string? note = null)
+        {
+            var number = base.Book(account, amount, note);
+            // Servers count different fees during the upgrade, which must not show.
+            if (Replicated.Version > 0)
+                _fees++;
+            return Replicated.Version >= 2 ? number + _fees : number;
+        }
+
+        public long Waive() => --_fees;
+    }
 
     private sealed class Account
     {

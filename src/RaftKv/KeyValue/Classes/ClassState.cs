@@ -1,99 +1,200 @@
 using System.Buffers;
 using System.IO.Hashing;
 using System.Text;
+using RaftKv.Consensus;
 
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// The part of a store's state that belongs to its <see cref="IHostedClass"/>. Until the first command, snapshots and
-/// hashes do not contain it. The operator's tools lack the class, so they keep its bytes as they are.
+/// The part of a store's state that belongs to its <see cref="IHostedClass"/>. Until the first command or version,
+/// snapshots and hashes do not contain it. The operator's tools lack the class, so they keep its bytes as they are.
 /// </summary>
 internal sealed class ClassState(KvOptions options)
 {
     /// <summary>Says why a program without a class cannot use some data.</summary>
     public const string NeedsHost = "this program hosts no replicated class";
 
-    private IHostedInstance? _instance;
-    private byte[] _stored = [];
+    private readonly ClassObject? _object = options.Class is { } hosted ? new ClassObject(hosted) : null;
+
+    // The state from a snapshot, until the class has loaded it, and the name of the class that has written it.
+    private ClassImage? _stored;
+    private string _writer = "";
+    private long _storedBytes;
 
     // A hash of all commands and their results. A hash of the state would cost a snapshot after each command.
     private ulong _digest;
 
-    /// <summary>The name of the class that has written the state.</summary>
-    public string Name { get; private set; } = options.Class?.Name ?? "";
+    /// <summary>The name of the class.</summary>
+    public string Name => options.Class?.Name ?? _writer;
+
+    /// <summary>The version in force. It never goes back.</summary>
+    public HostedVersion Version { get; private set; } = HostedVersion.None;
 
     /// <summary>The number of commands that the class has run or refused.</summary>
     public long Commands { get; private set; }
 
-    /// <summary>The length of the state in the last snapshot.</summary>
-    public long Bytes { get; private set; }
+    /// <summary>The length of the encoded state, when it was last measured.</summary>
+    public long Bytes => HasVersion && _object is not null ? _object.Size.Bytes : _storedBytes;
 
-    public bool IsUsed => Commands > 0;
+    /// <inheritdoc cref="StateSurvey.MemoryBytes"/>
+    public long MemoryBytes => _object?.Size.MemoryBytes ?? 0;
 
-    /// <summary>Why this program cannot run a request; <see langword="null"/> if it can.</summary>
+    public bool HasVersion => Version.Number > 0;
+
+    public bool IsUsed => Commands > 0 || HasVersion;
+
+    public ClassComparison Comparison { get; } = new();
+
+    /// <exception cref="IOException">The program has no class.</exception>
+    public ClassObject Object => _object ?? throw new IOException($"The log has a call, but {NeedsHost}.");
+
+    /// <summary>Is told of each exception that has become a result.</summary>
+    public Action<KvRequest, Exception>? Threw { get; set; }
+
+    /// <summary>Why the version in force cannot run a request; <see langword="null"/> if it can.</summary>
     public string? WhyUnknown(KvRequest request) =>
-        !request.IsOfClass ? null : options.Class is { } hosted ? hosted.WhyUnknown(request) : NeedsHost;
+        !request.IsOfClass ? null : options.Class is { } hosted ? hosted.WhyUnknown(request, Version) : NeedsHost;
+
+    /// <summary>
+    /// Why this program must not store an entry. The leader has checked a call with a stamp against its version. If
+    /// that is too new, this server stops when it comes to the entry.
+    /// </summary>
+    public string? WhyUnreadable(KvRequest request, CommandParts parts)
+    {
+        if (!request.IsOfClass)
+            return parts.Class is null ? null : $"a {request.Operation} has the stamp of a class";
+        if (options.Class is not { } hosted)
+            return NeedsHost;
+        return parts.Class is null ? hosted.WhyUnknown(request, HostedVersion.None) : null;
+    }
+
+    /// <summary>Applies the stamp of an entry, and the entry itself if it is one of the leader's calls.</summary>
+    /// <exception cref="IOException">This program is too old for the entry.</exception>
+    public void Apply(LogIndex index, ClassStamp stamp, KvRequest request)
+    {
+        if (stamp.Version > options.Class?.Newest.Number)
+            throw TooOld(stamp.Version, $"Entry {index}");
+        Comparison.Confirm(stamp);
+        if (LeaderCalls.Include(request))
+            ApplyLeaderCall(index, stamp, request);
+    }
 
     /// <summary>Runs a call or a query.</summary>
     /// <exception cref="IOException">The log has a command of another program, or of a newer one.</exception>
     public KvResult Run(KvRequest request)
     {
-        _instance ??= options.Class?.Create() ?? throw new IOException($"The log has a {request}, but {NeedsHost}.");
-        var result = _instance.Run(request, Commands);
         if (request.IsReadOnly)
-            return result;
+            return Object.Instance.Run(request, Commands).Result;
+        var (result, _, failure) = Object.RunCommand(request, Commands);
         Commands++;
-        _digest = HashMixer.Mix(_digest, XxHash3.HashToUInt64(request.Value.Span, (long)KvResultCodec.Digest(result)));
+        var hash = KvResultCodec.Digest(result);
+        _digest = HashMixer.Mix(_digest, XxHash3.HashToUInt64(request.Value.Span, (long)hash));
+        if (HasVersion)
+            Comparison.AddResult(Commands, request.Key, hash);
+        if (failure is not null)
+            Threw?.Invoke(request, failure);
         return result;
     }
 
     /// <summary>Adds this part to the hash of a state.</summary>
-    public ulong AddTo(ulong hash) => IsUsed ? HashMixer.Mix(hash, HashMixer.Mix(_digest, (ulong)Commands)) : hash;
+    public ulong AddTo(ulong hash)
+    {
+        if (HasVersion)
+            hash = HashMixer.Mix(hash, (ulong)Version.Number);
+        return IsUsed ? HashMixer.Mix(hash, HashMixer.Mix(_digest, (ulong)Commands)) : hash;
+    }
 
-    /// <summary>Writes the name, the number of commands, their hash, and the state.</summary>
+    /// <summary>Writes a class without a version: the name, the number of commands, their hash, the state.</summary>
     public void Write(IBufferWriter<byte> destination)
     {
-        var name = Encoding.UTF8.GetBytes(Name);
-        var state = _instance?.Save() ?? _stored;
-        Bytes = state.Length;
-        var writer = new SpanWriter(destination.GetSpan(name.Length + state.Length + (4 * SpanWriter.MaxVarintBytes)));
-        writer.Bytes(name);
-        writer.Varint((ulong)Commands);
-        writer.Fixed64(_digest);
-        writer.Bytes(state);
-        destination.Advance(writer.Written);
+        var state = _object is null ? _stored!.Join() : _object.Instance.Save();
+        _storedBytes = state.Length;
+        destination.Write(SpanWriter.Encode(WriteCommands));
+        KvSnapshot.WriteVarint(destination, (ulong)state.Length);
+        destination.Write(state.Span);
     }
 
     /// <summary>Reads what <see cref="Write"/> has written.</summary>
     /// <exception cref="IOException">The state is whole, but this program cannot serve it.</exception>
     public void Read(ref SpanReader reader, ReadOnlySpan<byte> block)
     {
-        var name = Encoding.UTF8.GetString(block[reader.Bytes("name of the class")]);
-        Commands = reader.Number("number of commands", 1, long.MaxValue);
-        _digest = reader.Fixed64("hash of the commands");
+        ReadCommands(ref reader, least: 1);
         var state = block[reader.Bytes("state of the class")].ToArray();
-        Bytes = state.Length;
-        if (options.Class is { } hosted)
-        {
-            _instance = Load(hosted, state, name);
-            return;
-        }
-
-        if (options.IsServed)
-            throw new IOException($"The snapshot has the state of the class {name}, but {NeedsHost}.");
-        Name = name;
-        _stored = state;
+        _storedBytes = state.Length;
+        if (_object is null)
+            _stored = new ClassImage(state, oldestReader: 0);
+        else
+            _object.Load(state, Version, _writer);
     }
 
-    private static IHostedInstance Load(IHostedClass hosted, byte[] state, string name)
+    /// <summary>Writes a class with a version, except for its <see cref="ClassImage"/>.</summary>
+    public void WriteHead(ref SpanWriter writer)
     {
-        try
+        Version.Write(ref writer);
+        WriteCommands(ref writer);
+    }
+
+    /// <summary>Reads what <see cref="WriteHead"/> has written.</summary>
+    public void ReadHead(ref SpanReader reader)
+    {
+        Version = HostedVersion.Read(ref reader);
+        ReadCommands(ref reader, least: 0);
+        _stored = new ClassImage();
+    }
+
+    /// <inheritdoc cref="ClassObject.SaveAsync"/>
+    public Task<ClassImage?> SaveAsync() => _object?.SaveAsync(Version) ?? Task.FromResult(_stored);
+
+    /// <inheritdoc cref="ClassImage.ReadBlock"/>
+    public bool ReadBlock(ref SpanReader reader, ReadOnlySpan<byte> block) => _stored!.ReadBlock(ref reader, block);
+
+    /// <summary>Takes the place of the state before a snapshot, and begins to load the class.</summary>
+    /// <exception cref="IOException">This program cannot serve the snapshot.</exception>
+    public void Replace(ClassState former)
+    {
+        Threw = former.Threw;
+        _object?.Worker = former.Object.Worker;
+        _storedBytes = _stored?.Length ?? _storedBytes;
+        if (_object is null || _stored is not { } image)
+            return;
+        if (image.OldestReader > options.Class!.Newest.Number)
+            throw TooOld(image.OldestReader, "The snapshot");
+        _stored = null;
+        _object.BeginLoad(image, Version, _writer);
+    }
+
+    private void ApplyLeaderCall(LogIndex index, ClassStamp stamp, KvRequest request)
+    {
+        if (request.Key == LeaderCalls.Survey.Key && HasVersion)
         {
-            return hosted.Load(state);
+            Object.BeginSurvey(Hashed);
         }
-        catch (InvalidDataException unfit)
+        else if (request.Key == LeaderCalls.Upgrade.Key && stamp.Version > Version.Number)
         {
-            throw new IOException($"{hosted.Name} cannot load the snapshot of {name}: {unfit.Message}", unfit);
+            Version = HostedVersion.Decode(request.Value.Span);
+            Object.BeginUpgrade(Version, isNew: Commands == 0, Hashed);
         }
+
+        void Hashed(IReadOnlyList<FieldHash> fields) => Comparison.AddSurvey(index, fields);
+    }
+
+    private IOException TooOld(int needed, string what) => new(
+        $"{what} needs version {needed} of {Name}, but this program has version {options.Class!.Newest.Number}. "
+        + "A version never goes back: start the newer program.");
+
+    private void WriteCommands(ref SpanWriter writer)
+    {
+        writer.Bytes(Encoding.UTF8.GetBytes(Name));
+        writer.Varint((ulong)Commands);
+        writer.Fixed64(_digest);
+    }
+
+    private void ReadCommands(ref SpanReader reader, long least)
+    {
+        _writer = Encoding.UTF8.GetString(reader.Key("name of the class").Span);
+        Commands = reader.Number("number of commands", least, long.MaxValue);
+        _digest = reader.Fixed64("hash of the commands");
+        if (_object is null && options.IsServed)
+            throw new IOException($"The snapshot has the state of the class {_writer}, but {NeedsHost}.");
     }
 }

@@ -8,25 +8,63 @@ internal interface IHostedClass
     /// <summary>The name of the class, for messages.</summary>
     string Name { get; }
 
-    /// <summary>Why the class cannot run a call or a query in any state; <see langword="null"/> if it can.</summary>
-    string? WhyUnknown(KvRequest request);
+    /// <summary>The version of this program's code.</summary>
+    HostedVersion Newest { get; }
+
+    /// <summary>Why a version cannot run a call or a query in any state; <see langword="null"/> if it can.</summary>
+    string? WhyUnknown(KvRequest request, HostedVersion version);
+
+    /// <summary>Whether a full server accepts a call that the class knows.</summary>
+    bool FreesMemory(KvRequest call);
 
     /// <summary>Creates the state before the first command.</summary>
-    IHostedInstance Create();
+    /// <exception cref="IOException">The code cannot run that version.</exception>
+    IHostedInstance Create(HostedVersion version);
 
     /// <summary>Creates the state that <see cref="IHostedInstance.Save"/> has written.</summary>
     /// <exception cref="InvalidDataException">The bytes do not fit the class.</exception>
-    IHostedInstance Load(ReadOnlyMemory<byte> state);
+    /// <exception cref="IOException">The code cannot run that version.</exception>
+    IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version);
 }
 
-/// <summary>One replica's instance of a <see cref="IHostedClass"/>.</summary>
+/// <summary>One replica's instance of a <see cref="IHostedClass"/>. Use it on one thread at a time.</summary>
 internal interface IHostedInstance
 {
+    /// <summary>The oldest code that finds all its fields in what <see cref="Save"/> writes.</summary>
+    int OldestReader { get; }
+
     /// <summary>Runs a call or a query that the class knows. An exception stops the replica.</summary>
     /// <param name="request">The request.</param>
     /// <param name="commands">The number of calls before it, since the cluster was founded.</param>
-    KvResult Run(KvRequest request, long commands);
+    CallOutcome Run(KvRequest request, long commands);
 
     /// <summary>Encodes the whole state.</summary>
+    /// <exception cref="NotSupportedException">A part cannot be stored.</exception>
     byte[] Save();
+
+    /// <summary>Measures and hashes the whole state.</summary>
+    /// <exception cref="NotSupportedException">A part cannot be stored.</exception>
+    StateSurvey Survey();
+
+    /// <summary>The state with which a newer version begins. It replaces this instance.</summary>
+    IHostedInstance Upgrade(HostedVersion version);
 }
+
+/// <summary>What a method has done on one server.</summary>
+/// <param name="Result">Its result.</param>
+/// <param name="GrowthBytes">The most by which <see cref="StateSurvey.MemoryBytes"/> has grown.</param>
+/// <param name="Failure">The exception that the result reports.</param>
+internal readonly record struct CallOutcome(KvResult Result, long GrowthBytes = 0, Exception? Failure = null);
+
+/// <summary>The size and the hashes of a state.</summary>
+/// <param name="Bytes">The length of its snapshot.</param>
+/// <param name="HeapBytes">The approximate memory of its objects.</param>
+/// <param name="Fields">The fields of the version in force; none if this code cannot hash all of them.</param>
+internal sealed record StateSurvey(long Bytes, long HeapBytes, IReadOnlyList<FieldHash> Fields)
+{
+    /// <summary>What the state counts in the account of its node.</summary>
+    public long MemoryBytes => Bytes + HeapBytes;
+}
+
+/// <summary>A hash of a field and of all before it.</summary>
+internal readonly record struct FieldHash(string Name, ulong Hash);

@@ -14,6 +14,7 @@ internal static class CommandPartsCodec
         Protocol = 1 << 0,
         NoRoom = 1 << 1,
         Caller = 1 << 2,
+        Class = 1 << 3,
     }
 
     public static void Write(ref SpanWriter writer, CommandParts parts)
@@ -23,6 +24,7 @@ internal static class CommandPartsCodec
         if (flags.HasFlag(Part.Protocol))
             writer.Varint((ulong)parts.Protocol);
         parts.Caller?.Write(ref writer);
+        parts.Class?.Write(ref writer);
     }
 
     public static CommandParts Read(ref SpanReader reader)
@@ -33,6 +35,7 @@ internal static class CommandPartsCodec
             Protocol = flags.HasFlag(Part.Protocol) ? (int)reader.Number("protocol", 1, int.MaxValue) : 0,
             HasNoRoom = flags.HasFlag(Part.NoRoom),
             Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
+            Class = flags.HasFlag(Part.Class) ? ClassStamp.Read(ref reader) : null,
         };
         return FlagsOf(parts) == flags ? parts : throw reader.Malformed("parts", "are unknown or empty");
     }
@@ -46,6 +49,8 @@ internal static class CommandPartsCodec
             flags |= Part.NoRoom;
         if (parts.Caller is not null)
             flags |= Part.Caller;
+        if (parts.Class is not null)
+            flags |= Part.Class;
         return flags;
     }
 }

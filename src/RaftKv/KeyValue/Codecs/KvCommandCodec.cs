@@ -53,14 +53,14 @@ internal static class KvCommandCodec
     }
 
     /// <summary>Throws if <see cref="Decode"/> would. Allocates nothing for a plain Put.</summary>
-    /// <returns>The request, which may lack the key and the value of a Put.</returns>
-    public static KvRequest Check(ReadOnlyMemory<byte> bytes)
+    /// <returns>The request, which may lack the key and the value of a Put, and the parts.</returns>
+    public static (KvRequest Request, CommandParts Parts) Check(ReadOnlyMemory<byte> bytes)
     {
         var reader = new SpanReader(bytes.Span, "command");
-        var version = ReadHead(ref reader).Version;
+        var head = ReadHead(ref reader);
         var request = KvRequestCodec.ReadForCheck(ref reader, bytes);
-        ReadEnd(ref reader, version, ref request);
-        return request;
+        ReadEnd(ref reader, head.Version, ref request);
+        return (request, head.Parts);
     }
 
     private static Head ReadHead(ref SpanReader reader)

@@ -23,6 +23,17 @@ internal ref struct SpanWriter
 
     public int Written { get; private set; }
 
+    /// <summary>Measures some fields, and writes them to a new array.</summary>
+    public static byte[] Encode(WriteFields write)
+    {
+        var measure = Measure;
+        write(ref measure);
+        var bytes = new byte[measure.Written];
+        var writer = new SpanWriter(bytes);
+        write(ref writer);
+        return bytes;
+    }
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Byte(byte value)
     {
@@ -63,3 +74,6 @@ internal ref struct SpanWriter
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);
 }
+
+/// <summary>Writes the same fields each time.</summary>
+internal delegate void WriteFields(ref SpanWriter writer);

@@ -23,12 +23,16 @@ internal sealed class KvDispatch(KvStateMachine machine)
         _session = null;
         _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
         _state.Format.Record(command.Parts.Protocol);
+        if (command.Parts.Class is { } stamp)
+            _state.Class.Apply(index, stamp, command.Request);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)
         {
             case KvOperation.BeginHistory:
                 _state.BeginHistory();
+                return KvResult.Applied(_state.Revision);
+            case KvOperation.Call when LeaderCalls.Include(command.Request):
                 return KvResult.Applied(_state.Revision);
             case KvOperation.ExpireLeases:
                 return _execution.Run(command.Request, command.Limits);

@@ -203,7 +203,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         try
         {
-            return _state.Class.WhyUnknown(KvCommandCodec.Check(command));
+            var (request, parts) = KvCommandCodec.Check(command);
+            return _state.Class.WhyUnreadable(request, parts);
         }
         catch (InvalidDataException problem)
         {
@@ -318,6 +319,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     private void Replace(KvState state)
     {
+        state.Class.Replace(_state.Class);
         _restore = null;
         foreach (var reader in PausedEventReaders.ToArray())
             reader.Dispose();

@@ -19,7 +19,8 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// </summary>
     public long CompactableBytes { get; private set; }
 
-    private long KeysBytes => EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes;
+    private long KeysBytes =>
+        EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes + state.Class.MemoryBytes;
 
     private long DeletedBytes => ((long)KvEntry.ObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 

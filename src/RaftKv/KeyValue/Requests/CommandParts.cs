@@ -17,4 +17,7 @@ internal sealed record CommandParts
 
     /// <summary>Who uses the command's session; <see langword="null"/>: its owner is not checked.</summary>
     public SessionCaller? Caller { get; init; }
+
+    /// <summary>The stamp of a call, if its class has a version.</summary>
+    public ClassStamp? Class { get; init; }
 }

@@ -66,6 +66,8 @@ public sealed record KvOptions
     /// <summary>The user's class that the store hosts; <see langword="null"/>: none.</summary>
     internal IHostedClass? Class { get; init; }
 
+    internal ClassServing ClassServing { get; init; } = new();
+
     /// <summary>Whether a server uses the state. Only a tool may hold the state of a class that it lacks.</summary>
     internal bool IsServed { get; init; }
 

@@ -58,7 +58,7 @@ internal static class KvSnapshot
 
         var leases = state.HasHistory ? state.Leases.Count : 0;
         var alarms = state.Alarms.Raised.Count;
-        var hasClass = state.Class.IsUsed;
+        var hasClass = state.Class is { IsUsed: true, HasVersion: false };
         var header = Begin(destination, 2 + ((7 + (3 * leases) + alarms) * SpanWriter.MaxVarintBytes));
         header.Byte(hasClass ? WithClass : alarms > 0 ? WithAlarms : state.HasHistory ? WithHistory : WithoutHistory);
         header.Varint((ulong)state.Revision);

@@ -8,7 +8,7 @@ namespace RaftKv.KeyValue;
 /// Writes a state as it was when this object was created, or what had changed since the last one, block by block (see
 /// <see cref="KvSnapshot"/>). Entries are copied on write. The small parts of sessions are copied at once.
 /// </summary>
-internal sealed class KvSnapshotCut : ISnapshotCut
+internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
 {
     private readonly KvState _state;
     private readonly IEntriesCut _entries;
@@ -20,6 +20,8 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     // Each call writes a part of the block, and returns whether the part of the snapshot is complete.
     private readonly Queue<Func<bool>> _parts;
+    private readonly Task<ClassImage?>? _class;
+    private int _classBytes;
 
     public KvSnapshotCut(KvState state, bool isChanges)
     {
@@ -43,9 +45,15 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         _sessions = new SessionsCut(state.Sessions, haveOwners: state.Format.IsRecorded).Write(_block);
         _history = state.HasHistory ? state.History.Cut(record) : null;
         KvSnapshot.WriteHash(state, _hash);
+        if (!state.Class.HasVersion)
+            return;
+        _class = state.Class.SaveAsync();
+        _parts.Enqueue(WriteClass);
     }
 
     private int BlockBytes => _state.Sizes.SnapshotBlockBytes;
+
+    public async Task<bool> WaitAsync() => _class is null || await _class is not null;
 
     public bool WriteNext(IBufferWriter<byte> writer)
     {
@@ -113,6 +121,10 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
         return false;
     }
+
+    private bool WriteClass() => _class is { IsCompletedSuccessfully: true, Result: { } image }
+        ? image.WriteBlock(_block, ref _classBytes, BlockBytes)
+        : throw new IOException($"The class cannot be saved: {_state.Class.Object.SnapshotProblem}", _class!.Exception);
 
     private static void EndBlock(ArrayBufferWriter<byte> block, IBufferWriter<byte> writer)
     {

@@ -18,6 +18,7 @@ internal sealed class KvSnapshotReader
     private long _revision;
     private KvKey? _previousKey;
     private bool _isOfFirstRelease;
+    private bool _hasClass;
 
     public KvSnapshotReader(KvOptions options)
     {
@@ -73,6 +74,9 @@ internal sealed class KvSnapshotReader
                 break;
             case Expected.History:
                 ReadRecords(ref reader, block);
+                break;
+            case Expected.Hash when _state.Class.HasVersion && !_hasClass:
+                _hasClass = _state.Class.ReadBlock(ref reader, block);
                 break;
             case Expected.Hash:
                 // The hash of the first release includes the sentences of rejections, which are gone now.

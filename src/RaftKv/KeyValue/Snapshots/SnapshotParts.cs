@@ -17,6 +17,7 @@ internal static class SnapshotParts
 
         /// <summary>With it, each session ends with its owner, and each result begins with a hash.</summary>
         Protocol = 1 << 0,
+        Class = 1 << 1,
     }
 
     public static bool AreIn(KvState state) => FlagsOf(state) != Part.None;
@@ -27,6 +28,8 @@ internal static class SnapshotParts
         KvSnapshot.WriteVarint(destination, (ulong)flags);
         if (flags.HasFlag(Part.Protocol))
             KvSnapshot.WriteVarint(destination, (ulong)state.Format.Protocol);
+        if (flags.HasFlag(Part.Class))
+            destination.Write(SpanWriter.Encode(state.Class.WriteHead));
     }
 
     public static void Read(ref SpanReader reader, KvState state)
@@ -34,6 +37,8 @@ internal static class SnapshotParts
         var flags = (Part)reader.Number("parts", least: 1);
         if (flags.HasFlag(Part.Protocol))
             state.Format.Record((int)reader.Number("protocol", 1, int.MaxValue));
+        if (flags.HasFlag(Part.Class))
+            state.Class.ReadHead(ref reader);
         if (FlagsOf(state) != flags)
             throw reader.Malformed("parts", "are unknown or empty");
     }
@@ -43,6 +48,8 @@ internal static class SnapshotParts
         var flags = Part.None;
         if (state.Format.Protocol > 0)
             flags |= Part.Protocol;
+        if (state.Class.HasVersion)
+            flags |= Part.Class;
         return flags;
     }
 }

@@ -23,7 +23,8 @@ internal sealed class FullStoreWatch : IDisposable
         server.StateMachine.Restored += () => SetFullAt(null);
     }
 
-    private long DataBytes => _server.UsedBytes - _server.StateMachine.State.Sessions.MemoryBytes;
+    private long DataBytes => _server.UsedBytes - _server.StateMachine.State.Sessions.MemoryBytes
+        + _server.StateMachine.State.Class.MemoryBytes;
 
     public void Dispose() => SetFullAt(null);
 

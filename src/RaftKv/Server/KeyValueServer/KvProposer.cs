@@ -11,6 +11,7 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral ref
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
         command = server.Gates.WithCaller(Stamp(command));
+        command = server.Class?.Leader.Stamp(command) ?? command;
         var memoryCost = server.Memory.CostOf(command.Request);
         if (space.Admit(command, memoryCost) is not { } admitted)
             return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");

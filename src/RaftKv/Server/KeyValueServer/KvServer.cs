@@ -39,6 +39,7 @@ public sealed class KvServer : IDisposable
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         Chores = new LeaderChores(this, options, electionTimeout / 3);
         Gates = new UpgradeGates(this, options);
+        Class = options.Class is { Newest.Number: > 0 } ? new ClassServer(this, options, _referral) : null;
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         ((IReplica)replica).Demands = new StoreDemands(this);
@@ -80,6 +81,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Whether the node serves the etcd API from this store.</summary>
     internal bool HasEtcdApi { get; set; }
+
+    /// <summary>Serves the hosted class, if its code declares a version.</summary>
+    internal ClassServer? Class { get; }
 
     /// <summary>Says which formats the members can apply.</summary>
     internal MemberVersions Versions => new(Node, Replica.Raft, StateMachine.State.Format.Protocol);
@@ -237,6 +241,7 @@ public sealed class KvServer : IDisposable
         Chores.Dispose();
         _fullness.Dispose();
         Replica.Dispose();
+        Class?.Dispose();
         Watches.WakeAll();
         StateMachine.Close();
         if (_isAlone)
@@ -272,7 +277,9 @@ public sealed class KvServer : IDisposable
     /// <summary>Answers a command that is not for this server's log; <see langword="null"/> if it is.</summary>
     private ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
     {
-        if (StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
+        if (command.Request.IsOfClass && Class?.Route(command, client) is { } answer)
+            return answer;
+        if (Class is null && StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
             return ValueTask.FromResult(new KvReply(KvStatus.Rejected, unknown));
         if (command.Operation == KvOperation.Watch)
             return Reader.WatchAsync(command.Request, client);
@@ -302,7 +309,10 @@ public sealed class KvServer : IDisposable
         return await ExecuteAsync(command, client);
     }
 
-    private ServerStatus Describe(ServerStatus status) => Memory.WithWarning(status) with
+    private ServerStatus WithWarnings(ServerStatus status) =>
+        Class?.Health.WithWarnings(status) ?? Memory.WithWarning(status);
+
+    private ServerStatus Describe(ServerStatus status) => WithWarnings(status) with
     {
         StoreBytes = UsedBytes,
         MaxStoreBytes = _options.Limits.MaxStoreBytes,

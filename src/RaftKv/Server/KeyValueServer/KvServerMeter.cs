@@ -41,6 +41,8 @@ public sealed class KvServerMeter : IDisposable
         AddLog();
         AddClients();
         AddMemory();
+        if (server.Class is { } hosted)
+            AddClass(hosted);
     }
 
     /// <summary>The meter. Add further instruments of the same node to it.</summary>
@@ -154,6 +156,14 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "etcd_server_quota_backend_bytes", "Size at which the store refuses to grow. The leader's limit applies.",
             () => _server.Limits.MaxStoreBytes, "By");
+    }
+
+    private void AddClass(ClassServer hosted)
+    {
+        var store = _server.StateMachine;
+        Gauge("raftkv_class_version", "The version of the class in force.", () => store.State.Class.Version.Number);
+        Gauge("raftkv_class_bytes", "The memory of the class's state.", () => store.State.Class.MemoryBytes);
+        Counter("raftkv_class_exceptions_total", "Exceptions of the class's methods.", () => hosted.Health.Exceptions);
     }
 
     private void AddMemory()

@@ -7,6 +7,7 @@ namespace RaftKv.Server;
 /// <summary>
 /// Keeps a command of a hosted class out of the log while a member lacks its method. Such a member would refuse the
 /// entry, and with it all later ones. The leader asks the members that it can reach before the method's first use.
+/// A class with a version needs no question, because all members have the methods of its version.
 /// </summary>
 internal sealed class MethodGate(KvServer server)
 {
@@ -14,7 +15,8 @@ internal sealed class MethodGate(KvServer server)
     private readonly Dictionary<KvKey, Task<string?>> _questions = [];
 
     /// <summary>Whether a request may enter the log without a question.</summary>
-    public bool Admits(KvRequest request) => request.Operation != KvOperation.Call || _passed.Contains(request.Key);
+    public bool Admits(KvRequest request) => request.Operation != KvOperation.Call || _passed.Contains(request.Key)
+        || server.StateMachine.State.Class.HasVersion;
 
     /// <summary>Admits the method of an applied command, so that a new leader need not ask again.</summary>
     public void Applied(KvRequest request)

@@ -38,7 +38,7 @@ internal sealed class ReplicaApplier<TResult>(
             if (entry.Index != Applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {Applied}");
-            if (!MayApply(entry))
+            if (replica.Snapshots.Aside is { IsBusy: true } || !MayApply(entry))
                 break;
             var wasBegun = replica.Snapshots.Slices is { IsApplying: true };
             if (Share is { HasRoom: false } || !TryApply(entry, out var result))

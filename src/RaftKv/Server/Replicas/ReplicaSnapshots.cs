@@ -33,6 +33,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>The state machine, if it applies long commands in several turns.</summary>
     public IAppliesInSlices<TResult>? Slices { get; } = machine as IAppliesInSlices<TResult>;
 
+    /// <summary>The owner of the state, if other threads work on it.</summary>
+    public IWorksAside? Aside { get; set; }
+
     /// <summary>Whether the state is that of the last applied entry, so that it may be read or cut.</summary>
     public bool IsStateWhole => !IsRestoring && Slices is not { IsApplying: true };
 
@@ -94,7 +97,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <returns>Whether it has begun one.</returns>
     public bool TakeIfDue(in LogEntry entry)
     {
-        if (!_compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges) || IsSaving)
+        var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges)
+            || Aside is { WantsSnapshot: true };
+        if (!isDue || IsSaving || (Aside is { KeepsLog: true } && LogBytes < options.MaxLogBytes / 2))
             return false;
         _compaction.Restart();
         _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
@@ -141,8 +146,10 @@ internal sealed class ReplicaSnapshots<TResult>(
         {
             var isChanges = !mustBeWhole && machine.CanCutChanges && persister.CanExtend(_lastCut);
             _lastCut = snapshot;
-            using var cut = new ReplicaCut(
-                raft.ConfigurationAt(snapshot.Index), isChanges ? machine.CutChanges() : machine.Cut());
+            var state = isChanges ? machine.CutChanges() : machine.Cut();
+            using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
+            if (state is IPreparedCut prepared && (!await prepared.WaitAsync() || replica.IsStopped))
+                return;
             _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes));
             var bytes = await persister.SaveSnapshotAsync(
                 snapshot, cut, static async () => await Task.Yield(), isChanges);

@@ -1,0 +1,64 @@
+using RaftKv.Client;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Classes;
+
+/// <summary>
+/// Sends the calls of a client. During a rolling upgrade, the client may be newer than the version in force. If the
+/// servers reject a call, it is sent again in the form of that version, unless that would lose a value.
+/// </summary>
+internal sealed class CallSender(
+    ReplicatedClass replicated, Func<KvRequest, CancellationToken, ValueTask<KvResult>> execute)
+{
+    public async Task<KvResult> SendAsync(ClassMethod method, object?[] arguments, CancellationToken cancellationToken)
+    {
+        var request = method.Encode(arguments, replicated.Rules);
+        try
+        {
+            return await execute(request, cancellationToken);
+        }
+        catch (KvRejectedException full) when (full.Refusal == KvRefusal.NoRoom)
+        {
+            throw new KvRejectedException(
+                $"{method} is rejected: the state has filled the servers' memory. Call a command with [FreesMemory], "
+                + "or give the servers more memory.")
+            {
+                Refusal = full.Refusal,
+            };
+        }
+        catch (KvRejectedException rejection) when (replicated.Schema is not null && rejection.Refusal is null)
+        {
+            // The client's own version may just have begun, so the same bytes get a second attempt, too.
+            var version = await AskForVersionAsync(cancellationToken);
+            if (version.Number > replicated.Newest.Number || TryConvert(method, request, version) is not { } older)
+                throw;
+            return await execute(older, cancellationToken);
+        }
+    }
+
+    /// <summary>Starts from the bytes, because the caller may have changed its arguments meanwhile.</summary>
+    private KvRequest? TryConvert(ClassMethod method, KvRequest request, HostedVersion version)
+    {
+        try
+        {
+            return method.Encode(method.ArgumentsOf(request, replicated.Rules), replicated.RulesOf(version));
+        }
+        catch (Exception unfit) when (unfit is NotSupportedException or InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<HostedVersion> AskForVersionAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var answer = await execute(HostedVersion.Question, cancellationToken);
+            return HostedVersion.Decode(answer.Value.GetValueOrDefault().Span);
+        }
+        catch (KvRejectedException)
+        {
+            return HostedVersion.None;
+        }
+    }
+}

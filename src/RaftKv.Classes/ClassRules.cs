@@ -1,0 +1,69 @@
+using RaftKv.Classes.Json;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Classes;
+
+/// <summary>How this code runs one version of its class: which calls it has, and how it encodes values.</summary>
+internal sealed class ClassRules
+{
+    private readonly ReplicatedClass _class;
+    private readonly StoredFormat _members;
+    private readonly Lazy<bool> _hasAllFields;
+
+    public ClassRules(ReplicatedClass replicated, HostedVersion version)
+    {
+        _class = replicated;
+        Version = version;
+        var schema = Number > 0 ? ClassSchema.Parse(version.Schema) : null;
+        Func<Type, string, bool?>? has = schema is null ? null : (type, name) => _class.Schema!.Has(schema, type, name);
+        _members = new StoredFormat(Number, StoredUse.State, has);
+        _hasAllFields = new(() => Number == 0 || _class.Schema!.RequireFit(version, _class.Newest.Number));
+        // The schema of a class with its own serializer has only commands.
+        var hasField = replicated.HasOwnSerializer ? null : has;
+        State = Create(StoredUse.State, hasField);
+        Arguments = Create(StoredUse.Argument, hasField);
+        Results = Create(StoredUse.Result, hasField);
+        Answers = Create(StoredUse.Result, null);
+    }
+
+    public HostedVersion Version { get; }
+
+    public int Number => Version.Number;
+
+    public ClassSerializer State { get; }
+
+    public ClassSerializer Arguments { get; }
+
+    /// <summary>Encodes the results of commands, on which all servers must agree.</summary>
+    public ClassSerializer Results { get; }
+
+    /// <summary>Encodes the results of queries, with all fields of this code. Clients decode results with it.</summary>
+    public ClassSerializer Answers { get; }
+
+    /// <summary>Whether this code still has every field of the version.</summary>
+    public bool HasAllFields => _hasAllFields.Value;
+
+    public bool StopsOnException => Number == 0 || _class.StopsOnException;
+
+    /// <exception cref="IOException">This code cannot run the version; the message names the member.</exception>
+    public ClassRules RequireFit()
+    {
+        try
+        {
+            _ = HasAllFields;
+            return this;
+        }
+        catch (InvalidDataException unfit)
+        {
+            throw new IOException($"{_class.Name} cannot run its stored version {Number}: {unfit.Message}.", unfit);
+        }
+    }
+
+    public bool Has(ClassMethod method) => method.IsQuery || _members.Has(_class.Type, method.NameInSchema);
+
+    public bool HasArgument(ClassMethod method, int position) => method.IsQuery || Version == _class.Newest
+        || _members.Has(_class.Type, ClassSchema.ArgumentName(method, position));
+
+    private ClassSerializer Create(StoredUse use, Func<Type, string, bool?>? has) =>
+        _class.SerializerFor(new StoredFormat(Number, use, has));
+}

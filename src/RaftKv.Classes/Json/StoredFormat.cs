@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+
+namespace RaftKv.Classes.Json;
+
+/// <summary>What a value is stored for.</summary>
+internal enum StoredUse
+{
+    /// <summary>A snapshot. Each part must come back as it was.</summary>
+    State,
+
+    /// <summary>An argument. A view becomes a copy of its items, but no field may be lost.</summary>
+    Argument,
+
+    /// <summary>A result. A client ignores the fields that it does not know.</summary>
+    Result,
+}
+
+/// <summary>
+/// How one version of a class stores values. Newer code leaves out the fields that the version lacks, so that it writes
+/// the same bytes as the version's own code.
+/// </summary>
+/// <param name="version">The version; 0: the class has none.</param>
+/// <param name="use">What the values are for.</param>
+/// <param name="has">Whether the version has a member of a type; <see langword="null"/>: it has all.</param>
+internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string, bool?>? has = null)
+{
+    /// <summary>The member of a schema which says that the objects of a type stay shared.</summary>
+    public const string Identity = "(identity)";
+
+    private readonly ConcurrentDictionary<ObjectShape, Layout> _layouts = [];
+    private readonly ConcurrentDictionary<(Type, string), bool> _members = [];
+
+    /// <summary>The format of a class without a version, which release 0.3.0 reads.</summary>
+    public static StoredFormat Unversioned { get; } = new(0, StoredUse.State);
+
+    /// <summary>The format of a state with every field of this program.</summary>
+    public static StoredFormat CompleteState { get; } = new(int.MaxValue, StoredUse.State);
+
+    /// <summary>Whether enums have names, all sharing is kept, and what would change is refused.</summary>
+    public bool IsExact => version > 0;
+
+    public StoredUse Use => use;
+
+    public bool Has(Type type, string member) => has is null
+        || _members.GetOrAdd((type, member), static (key, ask) => ask(key.Item1, key.Item2) ?? true, has);
+
+    public Layout LayoutOf(ObjectShape shape) =>
+        _layouts.GetOrAdd(shape, static (key, format) => format.CreateLayout(key), this);
+
+    public InvalidDataException Lacks(Type type, string member) =>
+        new($"{Shape.NameOf(type)} has no {member}{(has is null ? "" : $" in version {version}")}");
+
+    private Layout CreateLayout(ObjectShape shape)
+    {
+        if (IsExact)
+            shape.RequireExact();
+        var hasIdentity = !shape.Type.IsValueType && (has?.Invoke(shape.Type, Identity) ?? shape.HasIdentity);
+        return new Layout(Array.FindAll(shape.Fields, field => Has(shape.Type, field.Name)), hasIdentity);
+    }
+
+    /// <summary>The fields of a type that the version has, and whether its objects stay shared.</summary>
+    internal sealed record Layout(StoredField[] Fields, bool HasIdentity);
+}

@@ -1,0 +1,148 @@
+using System.IO.Hashing;
+using RaftKv.Classes;
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>
+/// Checks each call that a server runs. It compares the server's instance with that of the first server that has run
+/// the call in the same state. It compares that first one with a copy that has just loaded its snapshot, so that a
+/// mistake shows at once, and not only after a restart at the right moment.
+/// </summary>
+internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
+{
+    private const string Copy = "a server that has just loaded its snapshot";
+
+    /// <summary>One in this many calls is also tried with an awkward argument, on a copy.</summary>
+    private const int CallsPerAwkwardOne = 3;
+
+    private readonly ClassMistakes _mistakes = new(tested);
+    private readonly Dictionary<Start, (string Server, ObservedCall Call)> _first = [];
+    private readonly SortedDictionary<string, KvRequest> _latestCalls = new(StringComparer.Ordinal);
+    private readonly IDecisions _choose = run.World.Decisions.Stream(Concern.Workload, 1);
+
+    private string Server => run.World.Scheduler.Current?.Name ?? "a server";
+
+    public void Created(InstanceState state)
+    {
+        if (state.DifferenceFrom(new InstanceState(state.Class.Create(state.Version))) is { } difference)
+            Fail(_mistakes.OfUnrepeatable(tested.Constructor), $"two new instances differ in {difference}");
+    }
+
+    public ObservedCall Run(ClassInstance instance, InstanceState before, KvRequest call, long commands)
+    {
+        var start = new Start(
+            commands, before.Version.Number, XxHash3.HashToUInt64(before.Snapshot), call.Key,
+            XxHash3.HashToUInt64(call.Value.Span));
+        var isFirst = !_first.TryGetValue(start, out var other);
+        var culture = Server[^1];
+        return Storing(Step, () =>
+        {
+            var own = ObservedCall.Run(instance, call, culture);
+            if (isFirst)
+                other = (Copy, ObservedCall.Run(before.Load(), call, culture + 1));
+            if (call.IsReadOnly && before.DifferenceFrom(own.State) is { } change)
+                Fail(ClassMistakes.WritingQuery, $"{Step()} changes {change}. Remove [Query], or the change.");
+            if (own.DifferenceFrom(other.Call, call) is { } difference)
+            {
+                Fail(
+                    _mistakes.Explain(before, call),
+                    $"after {Step()}, {Server} and {other.Server} differ in {difference}");
+            }
+
+            if (!isFirst)
+                return own;
+            _first.Add(start, (Server, own));
+            tested.Called?.Invoke(tested.Class.MethodOf(call), own.Outcome.Result.Succeeded);
+            Judge(own, before, call, Step);
+            TryAwkward(before, call);
+            return own;
+        }) ?? new ObservedCall(new CallOutcome(KvResult.Rejected(ClassMistakes.Unstorable)), before);
+
+        string Step() => $"{(call.IsReadOnly ? "the query" : $"command {commands + 1},")} {tested.Describe(call)}";
+    }
+
+    private void Judge(ObservedCall observed, InstanceState before, KvRequest call, Func<string> step)
+    {
+        var (result, _, failure) = observed.Outcome;
+        if (failure is not null && (result.Status != KvStatus.Ok || !tested.Expects(failure)))
+        {
+            Fail(
+                ClassMistakes.Throws,
+                $"in {step()}, {tested.Class.MethodOf(call)} has thrown {failure.GetType().Name}: {failure.Message}\n"
+                + failure.StackTrace);
+        }
+
+        if (failure is null && !result.Succeeded && before.DifferenceFrom(observed.State) is { } change)
+            Fail(ClassMistakes.LateRefusal, $"{step()} throws after it has changed {change}");
+        if (call.IsReadOnly)
+            return;
+        var restored = observed.State.Load();
+        if (observed.State.DifferenceFrom(new InstanceState(restored)) is { } lost)
+            Fail(ClassMistakes.ForgottenField, $"after {step()}, {Server} and {Copy} differ in {lost}");
+        // On the copy, so that an invariant cannot change a server.
+        foreach (var (name, holds) in tested.Invariants)
+            CheckInvariant(name, () => holds(restored.Value), step);
+    }
+
+    private void CheckInvariant(string name, Func<bool> holds, Func<string> step)
+    {
+        try
+        {
+            if (!holds())
+                Fail(name, $"it does not hold after {step()}");
+        }
+        catch (Exception failure)
+        {
+            Fail(name, $"it throws after {step()}: {failure}");
+        }
+    }
+
+    /// <summary>A stored value may hurt only later, so a call of each method follows.</summary>
+    private void TryAwkward(InstanceState state, KvRequest call)
+    {
+        var method = tested.Class.MethodOf(call);
+        _latestCalls[method.Name] = call;
+        if (!tested.DrawsAwkward || state.Version.Number == 0 || _choose.Choose("awkward", CallsPerAwkwardOne) > 0
+            || new AwkwardArguments(_choose).Vary(tested.Class, call) is not { } awkward)
+            return;
+        var copy = state.Load();
+        var story = $"the awkward call {tested.Describe(awkward)}";
+        foreach (var next in _latestCalls.Values.Prepend(awkward))
+        {
+            if (!ReferenceEquals(next, awkward))
+                story += $", then {tested.Describe(next)}";
+            var observed = Storing(() => story, () =>
+            {
+                var after = ObservedCall.Run(copy, next);
+                Judge(after, state, next, () => story);
+                return after;
+            });
+            if (observed is null || (ReferenceEquals(next, awkward) && state.DifferenceFrom(observed.State) is null))
+                return;
+            state = observed.State;
+        }
+    }
+
+    private ObservedCall? Storing(Func<string> step, Func<ObservedCall> observe)
+    {
+        try
+        {
+            return observe();
+        }
+        catch (Exception problem) when (problem is NotSupportedException or InvalidDataException)
+        {
+            Fail(ClassMistakes.Unstorable, $"after {step()}: {problem.Message}");
+            return null;
+        }
+    }
+
+    private void Fail((string Property, string Advice) mistake, string difference) =>
+        Fail(mistake.Property, $"{difference}. {mistake.Advice}");
+
+    private void Fail(string property, string detail) => tested.Blame(run, property, detail);
+
+    /// <summary>All that decides the outcome of a call. After a restore, the numbers of commands repeat.</summary>
+    private sealed record Start(long Commands, int Version, ulong State, KvKey Method, ulong Arguments);
+}

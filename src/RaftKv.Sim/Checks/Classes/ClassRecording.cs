@@ -1,0 +1,120 @@
+using System.Text;
+using System.Text.Json;
+using RaftKv.Classes;
+using RaftKv.Classes.Json;
+using RaftKv.KeyValue;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>Commands, results and snapshots of one version of a class. Later code must repeat them.</summary>
+/// <param name="Format">The version of the file's format.</param>
+/// <param name="Version">The version of the class.</param>
+/// <param name="Stages">The first state, and those after further commands.</param>
+internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRecording.Stage[] Stages)
+{
+    private const int FirstFormat = 1;
+    private const int StageCount = 4;
+    private const int DrawsPerStage = 40;
+
+    private static readonly JsonSerializerOptions _json = new()
+    {
+        WriteIndented = true,
+        NewLine = "\n",
+        Encoder = LeafShape.Options.Encoder,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    public static ClassRecording Of(ClassUnderTest tested, IDecisions choose)
+    {
+        var instance = tested.Class.Create();
+        var draws = new CallDraws(tested);
+        List<Stage> stages = [new([], TextOf(instance.Save()))];
+        while (stages.Count <= StageCount)
+        {
+            List<Command> commands = [];
+            foreach (var call in Enumerable.Range(0, DrawsPerStage).Select(_ => draws.Draw(choose)).OfType<KvRequest>())
+            {
+                var result = ObservedCall.Run(instance, call).Outcome.Result;
+                draws.Returned(call, result);
+                if (!call.IsReadOnly)
+                    commands.Add(
+                        new Command(tested.Class.MethodOf(call).Name, TextOf(call.Value.Span), TextOf(result)));
+            }
+
+            stages.Add(new Stage([.. commands], TextOf(instance.Save())));
+        }
+
+        return new ClassRecording(FirstFormat, tested.Class.Newest, [.. stages]);
+    }
+
+    /// <exception cref="JsonException">The text is no recording.</exception>
+    public static ClassRecording Parse(string text) =>
+        JsonSerializer.Deserialize<ClassRecording>(text, _json) is { Format: FirstFormat, Stages: [_, _, ..] } recording
+            ? recording
+            : throw new JsonException("it has no commands, or a newer release has written it");
+
+    public string ToJson() => JsonSerializer.Serialize(this, _json) + "\n";
+
+    /// <summary>Lets new code go on from a new instance and from each snapshot, and then begin its version.</summary>
+    /// <returns>The first difference; null if there is none.</returns>
+    public string? Replay(ClassUnderTest tested)
+    {
+        var code = tested.Class;
+        if (Version.Number > code.Newest.Number)
+            return $"it has version {Version.Number}, and a version never goes back";
+        InstanceState? first = null;
+        for (var start = 0; start <= Stages.Length; start++)
+        {
+            var instance = start == 0 ? code.Create(Version) : Load(code, Stages[start - 1]);
+            var origin = start == 0 ? "from a new instance" : $"from snapshot {start}";
+            var differences = Stages.Skip(start).Select(stage => Replay(tested, instance, stage));
+            if (differences.OfType<string>().FirstOrDefault() is { } difference)
+            {
+                return $"{origin}, {difference}. Keep the old behaviour while Replicated.Version is {Version.Number}, "
+                    + "and give the new one a higher version";
+            }
+
+            var upgraded = new InstanceState(code.Load(instance.Save(), code.Newest));
+            if (upgraded.DifferenceFrom(first ??= upgraded) is { } unlike)
+                return $"{origin}, the new version begins with another state than after a replay, in {unlike}";
+        }
+
+        return tested.Invariants.Where(invariant => !invariant.Holds(first!.Load().Value))
+            .Select(invariant => $"'{invariant.Name}' does not hold when the new version begins").FirstOrDefault();
+    }
+
+    /// <summary>One character for each byte keeps JSON readable, and any other format whole.</summary>
+    private static string TextOf(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
+
+    private static string TextOf(in KvResult result) =>
+        (result.Succeeded ? "returns " : "throws ") + TextOf(result.Value.GetValueOrDefault().Span);
+
+    private ClassInstance Load(ReplicatedClass code, Stage stage) =>
+        code.Load(Encoding.Latin1.GetBytes(stage.Snapshot), Version);
+
+    private string? Replay(ClassUnderTest tested, ClassInstance instance, Stage stage)
+    {
+        foreach (var command in stage.Commands)
+        {
+            var call = new KvRequest(KvOperation.Call, command.Method, Encoding.Latin1.GetBytes(command.Arguments));
+            if (tested.Class.WhyUnknown(call, Version) is { } unknown)
+                return unknown;
+            var result = TextOf(ObservedCall.Run(instance, call).Outcome.Result);
+            if (result != command.Result)
+                return $"{tested.Describe(call)} has another result: {InstanceState.Contrast(result, command.Result)}";
+        }
+
+        // A snapshot of the old version leaves out the new fields.
+        var reached = new InstanceState(new InstanceState(instance).Load());
+        return reached.DifferenceFrom(new InstanceState(Load(tested.Class, stage))) is { } difference
+            ? $"the commands lead to another state than the recorded one, in {difference}"
+            : null;
+    }
+
+    /// <summary>Some commands, and the state after them.</summary>
+    internal sealed record Stage(Command[] Commands, string Snapshot);
+
+    internal sealed record Command(string Method, string Arguments, string Result);
+}

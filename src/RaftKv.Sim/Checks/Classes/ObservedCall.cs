@@ -1,0 +1,59 @@
+using System.Globalization;
+using RaftKv.Classes;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>What a call has done on one instance.</summary>
+internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
+{
+    /// <summary>The cultures of the servers. The second has other letters, numbers and dates.</summary>
+    public static IReadOnlyList<CultureInfo> Cultures { get; } = [CultureInfo.InvariantCulture, Turkish()];
+
+    /// <summary>Runs a call. A class without a version keeps the culture of the test.</summary>
+    /// <exception cref="NotSupportedException">The new state cannot be stored.</exception>
+    public static ObservedCall Run(ClassInstance instance, KvRequest call, int culture = 0)
+    {
+        var own = CultureInfo.CurrentCulture;
+        if (instance.Class.Schema is not null)
+            CultureInfo.CurrentCulture = Cultures[culture % Cultures.Count];
+        CallOutcome outcome;
+        try
+        {
+            outcome = instance.Run(call);
+        }
+        catch (InvalidOperationException stop)
+        {
+            outcome = new CallOutcome(KvResult.Rejected(stop.Message), Failure: stop.InnerException);
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = own;
+        }
+
+        return new ObservedCall(outcome, new InstanceState(instance));
+    }
+
+    /// <summary>Describes the first difference in the state or the result; null if there is none.</summary>
+    public string? DifferenceFrom(ObservedCall other, KvRequest call)
+    {
+        if (State.DifferenceFrom(other.State) is { } difference)
+            return difference;
+        return ClassHistory.AreEqual(Outcome.Result, other.Outcome.Result)
+            ? null
+            : $"the result: {InstanceState.Contrast(ResultText(call), other.ResultText(call))}";
+    }
+
+    public string ResultText(KvRequest call) => State.Class.MethodOf(call).Describe(Outcome.Result, State.Class.Rules);
+
+    /// <summary>A process without the data of cultures gets at least the formats.</summary>
+    private static CultureInfo Turkish()
+    {
+        var known = Array.Find(CultureInfo.GetCultures(CultureTypes.SpecificCultures), one => one.Name == "tr-TR");
+        var culture = (CultureInfo)(known ?? CultureInfo.InvariantCulture).Clone();
+        culture.NumberFormat.NumberDecimalSeparator = ",";
+        culture.NumberFormat.NumberGroupSeparator = ".";
+        culture.DateTimeFormat.ShortDatePattern = "d.MM.yyyy";
+        return CultureInfo.ReadOnly(culture);
+    }
+}

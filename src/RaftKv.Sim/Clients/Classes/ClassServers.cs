@@ -1,0 +1,96 @@
+using RaftKv.Classes;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>
+/// Gives the servers of a seed their class, and deploys newer code. A server starts with the latest deployed release.
+/// </summary>
+internal sealed class ClassServers : RepeatingFaults
+{
+    private const long MemoryLimitBytes = 1L << 30;
+
+    private readonly SimCluster _cluster;
+    private readonly SeedConfiguration _configuration;
+    private readonly CheckedClass[] _releases;
+    private readonly IDecisions _delays;
+    private int _deployed;
+
+    public ClassServers(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested)
+        : base(run.World, configuration.Class?.DeployEvery ?? default, Concern.Workload, lane: 2)
+    {
+        _cluster = cluster;
+        _configuration = configuration;
+        _delays = run.World.Decisions.Stream(Concern.Workload, 3);
+        var checks = new CallChecks(run, tested);
+        var heapBytesPerByte = RoomBytes == 0 ? 0 : MemoryAccount.StoreShareOf(MemoryLimitBytes) / RoomBytes;
+        _releases =
+            [.. tested.Older.Append(tested.Class).Select(code => new CheckedClass(code, checks, heapBytesPerByte))];
+        _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
+        cluster.Configure = WithClass;
+    }
+
+    /// <inheritdoc cref="ClassSettings.RoomBytes"/>
+    public int RoomBytes => _configuration.Class?.RoomBytes ?? 0;
+
+    /// <summary>The latest deployed code.</summary>
+    public ReplicatedClass Code => _releases[_deployed].Release;
+
+    /// <returns>Whether there was a newer release.</returns>
+    public bool DeployNext()
+    {
+        if (_deployed == _releases.Length - 1)
+            return false;
+        _deployed++;
+        return true;
+    }
+
+    /// <summary>The checks have found the states equal and storable, so no server may say otherwise.</summary>
+    public void Watch(KvServer server) => server.StateMachine.Applied += (_, _, _) =>
+    {
+        if ((server.Class?.Health.OwnDifference ?? server.StateMachine.State.Class.Object.SnapshotProblem) is { } alarm)
+            World.Fail("servers with equal states raise no alarm", alarm);
+    };
+
+    protected override void Strike()
+    {
+        var running = _cluster.Machines.Where(machine => machine is { Server: not null, IsExiting: false }).ToList();
+        if (running.FindAll(machine => ClassOn(machine).Object.Class != _releases[_deployed]) is [_, ..] old)
+            old[Choose.Choose("server", old.Count)].Exit("gets newer code", _configuration.ElectionTimeout / 4);
+        else if (running.Exists(machine => ClassOn(machine) is { Commands: > 0 } on && on.Version == Code.Newest))
+            DeployNext();
+    }
+
+    private static ClassState ClassOn(Machine machine) => machine.Server!.StateMachine.State.Class;
+
+    /// <summary>Some seeds allow short values only, which would reject most calls.</summary>
+    private KvServerOptions WithClass(KvServerOptions options) => options with
+    {
+        KeyValue = options.KeyValue with
+        {
+            Class = _releases[_deployed],
+            ClassServing = new() { RunAside = RunAsideAsync, CompareEvery = _configuration.ElectionTimeout * 2 },
+            Memory = RoomBytes == 0 ? options.KeyValue.Memory : new MemoryAccount(MemoryLimitBytes),
+            Limits = options.KeyValue.Limits with { MaxValueBytes = KvLimits.Default.MaxValueBytes },
+        },
+    };
+
+    /// <summary>Another thread is a delay, in which the loop goes on. A few jobs are slow.</summary>
+    private async Task RunAsideAsync(Action job)
+    {
+        var time = _cluster.Hosts.First(host => host.Platform?.Loop.IsCurrent == true).Platform!.Time;
+        var isSlow = _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped
+            && _delays.Choose("slow job", 30) == 0;
+        if (isSlow)
+            await Task.Delay(_configuration.ElectionTimeout, time);
+        else
+            await Task.Yield();
+        job();
+    }
+}

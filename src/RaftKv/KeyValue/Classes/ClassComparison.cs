@@ -1,0 +1,79 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Compares a server's results and fields with the leader's, whose hashes follow in later entries. Because they are in
+/// the log, a replay is compared with the first run, too. Nothing here is part of the replicated state.
+/// </summary>
+internal sealed class ClassComparison
+{
+    /// <summary>The most results in one stamp, so that the longest call still fits into a message.</summary>
+    private const int MaxResultsPerStamp = 64;
+
+    /// <summary>The most results that wait for the leader's. Beyond it, the oldest are not compared.</summary>
+    private const int MaxUnconfirmed = 1 << 16;
+
+    // The results and the survey that no applied entry has confirmed yet.
+    private readonly Dictionary<long, (KvKey Method, ulong Hash)> _results = [];
+    private (long Index, IReadOnlyList<FieldHash> Fields)? _survey;
+    private long _firstCall = 1;
+    private long _lastCall;
+
+    // What this server has put into stamps as the leader.
+    private long _stampedCall;
+    private long _stampedSurvey;
+
+    /// <summary>The first difference, and the leader from which this server differs.</summary>
+    public (NodeId Leader, string Place)? Difference { get; set; }
+
+    /// <summary>Whether the log lacks some of this server's hashes.</summary>
+    public bool HasUnconfirmed => _results.Count > 0 || _survey is not null;
+
+    public void AddResult(long call, KvKey method, ulong hash)
+    {
+        if (_results.Count == 0)
+            _firstCall = call;
+        _results.Add(call, (method, hash));
+        _lastCall = call;
+        if (_results.Count > MaxUnconfirmed)
+            _results.Remove(_firstCall++);
+    }
+
+    public void AddSurvey(LogIndex index, IReadOnlyList<FieldHash> fields) => _survey = (index.Value, fields);
+
+    /// <summary>Lets the next stamps repeat all that is unconfirmed, because earlier ones may be lost.</summary>
+    public void StampAgain() => _stampedCall = _stampedSurvey = 0;
+
+    /// <summary>Creates the leader's next stamp.</summary>
+    public ClassStamp Stamp(int version, NodeId leader)
+    {
+        var first = Math.Max(_firstCall, _stampedCall + 1);
+        var results = new ulong[Math.Clamp(_lastCall + 1 - first, 0, MaxResultsPerStamp)];
+        for (var i = 0; i < results.Length; i++)
+            results[i] = _results[first + i].Hash;
+        _stampedCall = first + results.Length - 1;
+        var stamp = new ClassStamp(version, leader, first, results);
+        if (_survey is not var (index, fields) || index == _stampedSurvey)
+            return stamp;
+        _stampedSurvey = index;
+        return stamp with { SurveyIndex = index, Fields = [.. fields.Select(field => field.Hash)] };
+    }
+
+    /// <summary>Compares the hashes in an applied entry.</summary>
+    public void Confirm(ClassStamp stamp)
+    {
+        for (; _firstCall <= _lastCall && _firstCall - stamp.FirstCall < stamp.Results.Count; _firstCall++)
+        {
+            _results.Remove(_firstCall, out var own);
+            if (_firstCall >= stamp.FirstCall && own.Hash != stamp.Results[(int)(_firstCall - stamp.FirstCall)])
+                Difference ??= (stamp.Leader, $"the result of command {_firstCall}, {own.Method.Quoted()}");
+        }
+
+        if (_survey is not var (index, fields) || index != stamp.SurveyIndex)
+            return;
+        _survey = null;
+        foreach (var (own, _) in fields.Zip(stamp.Fields).Where(pair => pair.First.Hash != pair.Second))
+            Difference ??= (stamp.Leader, $"{own.Name} after entry {index}");
+    }
+}

@@ -1,0 +1,111 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// One server's instance of a class, and the work that touches all of it: loading, upgrading, measuring and saving. The
+/// <see cref="ClassWorker"/> does that work, and the loop uses the instance only while the worker is idle.
+/// </summary>
+internal sealed class ClassObject(IHostedClass hosted)
+{
+    /// <summary>A restart repeats each survey since the last snapshot, so a snapshot follows this many.</summary>
+    private const int SurveysPerSnapshot = 8;
+
+    private IHostedInstance? _instance;
+    private int _surveys;
+
+    public IHostedClass Class => hosted;
+
+    public ClassWorker Worker { get; set; } = new();
+
+    public IHostedInstance Instance => _instance ??= hosted.Create(HostedVersion.None);
+
+    /// <summary>The last survey.</summary>
+    public StateSurvey Size { get; private set; } = new(0, 0, []);
+
+    /// <summary>The most by which the state has grown since the last survey.</summary>
+    public long GrowthBytes { get; private set; }
+
+    /// <summary>Whether a command has run since the last survey.</summary>
+    public bool HasChanged { get; private set; }
+
+    /// <summary>Why no snapshot can replace the log; <see langword="null"/> if the last one could.</summary>
+    public string? SnapshotProblem { get; private set; }
+
+    public bool WantsSnapshot { get; set; }
+
+    public CallOutcome RunCommand(KvRequest request, long commands)
+    {
+        var outcome = Instance.Run(request, commands);
+        GrowthBytes += outcome.GrowthBytes;
+        HasChanged = true;
+        return outcome;
+    }
+
+    /// <exception cref="IOException">The state is whole, but this program cannot serve it.</exception>
+    public void Load(ReadOnlyMemory<byte> state, HostedVersion version, string writer)
+    {
+        try
+        {
+            _instance = hosted.Load(state, version);
+        }
+        catch (InvalidDataException unfit)
+        {
+            throw new IOException($"{hosted.Name} cannot load the snapshot of {writer}: {unfit.Message}", unfit);
+        }
+    }
+
+    public void BeginLoad(ClassImage image, HostedVersion version, string writer) =>
+        BeginSurvey(_ => { }, before: () => Load(image.Join(), version, writer));
+
+    /// <summary>Begins a version. A snapshot follows, so that no restart needs the older rules.</summary>
+    public void BeginUpgrade(HostedVersion version, bool isNew, Action<IReadOnlyList<FieldHash>> hashed)
+    {
+        WantsSnapshot = true;
+        BeginSurvey(hashed, before: () => _instance = isNew ? hosted.Create(version) : Instance.Upgrade(version));
+    }
+
+    public void BeginSurvey(Action<IReadOnlyList<FieldHash>> hashed, Action? before = null)
+    {
+        WantsSnapshot |= ++_surveys >= SurveysPerSnapshot || SnapshotProblem is not null;
+        Worker.Add(
+            () =>
+            {
+                before?.Invoke();
+                return Try(Instance.Survey);
+            },
+            survey =>
+            {
+                SnapshotProblem = survey.Problem ?? SnapshotProblem;
+                Size = survey.Value ?? new StateSurvey(Size.Bytes, Size.HeapBytes + GrowthBytes, []);
+                GrowthBytes = 0;
+                HasChanged = false;
+                hashed(Size.Fields);
+            });
+    }
+
+    /// <summary>Encodes the state, and loads it once. Commands wait only for the encoding.</summary>
+    /// <returns><see langword="null"/> if there is a <see cref="SnapshotProblem"/>.</returns>
+    public async Task<ClassImage?> SaveAsync(HostedVersion version)
+    {
+        WantsSnapshot = false;
+        _surveys = 0;
+        var saved = new TaskCompletionSource<(ClassImage? Value, string? Problem)>();
+        Worker.Add(() => Try(() => new ClassImage(Instance.Save(), Instance.OldestReader)), saved.SetResult);
+        var (image, problem) = await saved.Task;
+        if (image is not null)
+            await Worker.RunBesideAsync(() => problem = Try(() => hosted.Load(image.Join(), version)).Problem);
+        SnapshotProblem = problem;
+        return problem is null ? image : null;
+    }
+
+    private static (T? Value, string? Problem) Try<T>(Func<T> work)
+    {
+        try
+        {
+            return (work(), null);
+        }
+        catch (Exception problem) when (problem is NotSupportedException or InvalidDataException)
+        {
+            return (default, problem.Message);
+        }
+    }
+}

@@ -1,0 +1,14 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>How one server serves a class with a version. None of it changes a result.</summary>
+internal sealed record ClassServing
+{
+    /// <summary>Runs a job on another thread, up to two at once; <see langword="null"/>: on the loop.</summary>
+    public Func<Action, Task>? RunAside { get; init; }
+
+    /// <summary>The least time between two comparisons of the whole states.</summary>
+    public TimeSpan CompareEvery { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether the operator accepts that the stored entries give other results than they did.</summary>
+    public bool AcceptsReplay { get; init; }
+}

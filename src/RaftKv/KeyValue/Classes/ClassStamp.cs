@@ -1,0 +1,66 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.KeyValue;
+
+/// <summary>What the leader adds to each entry of a class with a version.</summary>
+/// <param name="Version">The version that all members support.</param>
+/// <param name="Leader">The leader, whose hashes these are.</param>
+/// <param name="FirstCall">The number of the call to which the first of the results belongs.</param>
+/// <param name="Results">Hashes of the results that the leader has got since its last entry.</param>
+internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IReadOnlyList<ulong> Results)
+{
+    /// <summary>The entry after which the leader has hashed the <see cref="Fields"/>; 0: none.</summary>
+    public long SurveyIndex { get; init; }
+
+    /// <inheritdoc cref="StateSurvey.Fields"/>
+    public IReadOnlyList<ulong> Fields { get; init; } = [];
+
+    public static ClassStamp Read(ref SpanReader reader) => new(
+        (int)reader.Number("version of the class", 1, int.MaxValue),
+        new NodeId((int)reader.Number("leader", 1, int.MaxValue)), reader.Number("first call"), ReadHashes(ref reader))
+    {
+        SurveyIndex = reader.Number("index of the survey"),
+        Fields = ReadHashes(ref reader),
+    };
+
+    public void Write(ref SpanWriter writer)
+    {
+        writer.Varint((ulong)Version);
+        writer.Varint((ulong)Leader.Value);
+        writer.Varint((ulong)FirstCall);
+        WriteHashes(ref writer, Results);
+        writer.Varint((ulong)SurveyIndex);
+        WriteHashes(ref writer, Fields);
+    }
+
+    private static ulong[] ReadHashes(ref SpanReader reader)
+    {
+        var hashes = new ulong[reader.Count("number of hashes", sizeof(ulong))];
+        for (var i = 0; i < hashes.Length; i++)
+            hashes[i] = reader.Fixed64("hash");
+        return hashes;
+    }
+
+    private static void WriteHashes(ref SpanWriter writer, IReadOnlyList<ulong> hashes)
+    {
+        writer.Varint((ulong)hashes.Count);
+        foreach (var hash in hashes)
+            writer.Fixed64(hash);
+    }
+}
+
+/// <summary>The calls that a leader makes by itself, without a session. No method can have their names.</summary>
+internal static class LeaderCalls
+{
+    /// <summary>Begins the <see cref="HostedVersion"/> in its value.</summary>
+    public static KvRequest Upgrade { get; } = new(KvOperation.Call, "$upgrade");
+
+    /// <summary>Lets every server measure and hash its state.</summary>
+    public static KvRequest Survey { get; } = new(KvOperation.Call, "$survey");
+
+    /// <summary>Only carries a stamp, when no call of a client comes.</summary>
+    public static KvRequest Confirm { get; } = new(KvOperation.Call, "$confirm");
+
+    public static bool Include(KvRequest request) =>
+        request.Operation == KvOperation.Call && request.Key.Span.StartsWith((byte)'$');
+}

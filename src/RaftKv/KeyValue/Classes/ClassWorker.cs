@@ -1,0 +1,66 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Does the long work on the instance of a class outside the loop, one job after the other. The replica applies nothing
+/// meanwhile, so each job sees the state of the moment at which it was added. Without a server, jobs run at once.
+/// </summary>
+internal sealed class ClassWorker
+{
+    private readonly Queue<(Action Job, Action Done)> _jobs = [];
+
+    /// <summary>Raised when the last job is done.</summary>
+    public event Action? Idle;
+
+    /// <summary>Raised when a job has thrown. The worker stays busy for good.</summary>
+    public event Action<Exception>? Failed;
+
+    /// <inheritdoc cref="ClassServing.RunAside"/>
+    public Func<Action, Task>? RunAside { get; set; }
+
+    public bool IsBusy => _jobs.Count > 0;
+
+    /// <param name="job">Runs on any thread.</param>
+    /// <param name="done">Runs on the loop, before the next job.</param>
+    public void Add<T>(Func<T> job, Action<T> done)
+    {
+        if (RunAside is null)
+        {
+            done(job());
+            return;
+        }
+
+        T result = default!;
+        _jobs.Enqueue((() => result = job(), () => done(result)));
+        if (_jobs.Count == 1)
+            RunAll(RunAside);
+    }
+
+    /// <summary>Runs a job that does not touch the instance, so that nobody waits for it.</summary>
+    public async Task RunBesideAsync(Action job)
+    {
+        if (RunAside is null)
+            job();
+        else
+            await RunAside(job);
+    }
+
+    private async void RunAll(Func<Action, Task> runAside)
+    {
+        try
+        {
+            while (_jobs.TryPeek(out var next))
+            {
+                await runAside(next.Job);
+                next.Done();
+                _jobs.Dequeue();
+            }
+        }
+        catch (Exception fault)
+        {
+            Failed?.Invoke(fault);
+            return;
+        }
+
+        Idle?.Invoke();
+    }
+}

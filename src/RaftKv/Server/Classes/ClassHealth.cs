@@ -1,0 +1,137 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>Tells the operator about a class with a version: in the log, the health check and the status.</summary>
+internal sealed partial class ClassHealth
+{
+    /// <summary>The name of the health check.</summary>
+    public const string Check = "class";
+
+    private const int WarningPercent = 80;
+
+    /// <summary>A method is logged at most once in this time, because a caller may repeat a bad call.</summary>
+    private static readonly TimeSpan _logInterval = TimeSpan.FromSeconds(1);
+
+    private readonly KvServer _server;
+    private readonly IHostedClass _class;
+    private readonly ClassMembers _members;
+    private readonly ILogger _log;
+    private readonly Dictionary<KvKey, long> _loggedAt = [];
+    private LogIndex? _acceptedThrough;
+    private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
+
+    public ClassHealth(KvServer server, KvOptions options, ClassMembers members)
+    {
+        _server = server;
+        _class = options.Class!;
+        _members = members;
+        _log = server.Node.Platform.Logging.CreateLogger("RaftKv.Class");
+        _acceptedThrough = options.ClassServing.AcceptsReplay ? server.Replica.Raft.LastIndex : null;
+        State.Threw = Threw;
+        server.StateMachine.Applied += (index, _, _) => OnApplied(index);
+        server.Node.Health.Add(Check, () => OwnDifference ?? DifferenceOfAllOthers() ?? SnapshotFault);
+    }
+
+    /// <summary>The exceptions of methods that have become answers. Any thread may read it.</summary>
+    public long Exceptions { get; private set; }
+
+    public string? OwnDifference => State.Comparison.Difference is var (leader, place)
+        ? $"{State.Name} on {Self.Name} differs from {(leader == Self ? "its own first run" : leader.Name)} in {place}"
+            + ". The class is not deterministic, or its code has changed without a new version"
+        : null;
+
+    private NodeId Self => _server.Replica.Raft.Id;
+
+    private ClassState State => _server.StateMachine.State.Class;
+
+    private string? SnapshotFault => State.Object.SnapshotProblem is { } problem
+        ? $"no snapshot of {State.Name} can replace the log: {problem}. Let a command correct the state"
+        : null;
+
+    /// <summary>Why a call must not make the log longer; <see langword="null"/> if it may.</summary>
+    public string? WhyLogIsFull(KvRequest call) =>
+        _server.Replica.Snapshots is var snapshots && snapshots.LogBytes >= snapshots.MaxLogBytes
+        && SnapshotFault is { } fault && !_class.FreesMemory(call)
+            ? $"only commands with [FreesMemory] are accepted, because {fault}"
+            : null;
+
+    /// <summary>Adds the warnings of the class to a status.</summary>
+    public ServerStatus WithWarnings(ServerStatus status)
+    {
+        var waiting = _class.Newest.Number > State.Version.Number
+            ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer and have the same one"
+            : null;
+        return status with { Warnings = [.. status.Warnings, .. new[] { MemoryWarning(), waiting }.OfType<string>()] };
+    }
+
+    private string? MemoryWarning()
+    {
+        var share = (double)State.MemoryBytes + _server.Memory.RoomBytes;
+        return State.MemoryBytes < share * WarningPercent / 100
+            ? null
+            : $"{State.Name} takes {State.MemoryBytes >> 20} MiB of the {(long)share >> 20} MiB that the smallest "
+                + "member has for it. When they are full, only commands with [FreesMemory] are accepted";
+    }
+
+    /// <summary>A leader with which nobody agrees is a suspect, too.</summary>
+    private string? DifferenceOfAllOthers()
+    {
+        var others = _members.All.Where(one => one.Member.Id != Self).Select(one => one.Report?.Difference)
+            .OfType<string>().ToArray();
+        return others.Contains("") ? null : others.FirstOrDefault();
+    }
+
+    private void Threw(KvRequest request, Exception failure)
+    {
+        Exceptions++;
+        var time = _server.Node.Time;
+        if (_loggedAt.TryGetValue(request.Key, out var last) && time.GetElapsedTime(last) < _logInterval)
+            return;
+        _loggedAt[request.Key] = time.GetTimestamp();
+        LogException(_log, request.Key.Quoted(), State.Name, Exceptions, failure);
+    }
+
+    private void OnApplied(LogIndex index)
+    {
+        if (index <= _acceptedThrough)
+            State.Comparison.Difference = null;
+        if (index >= _acceptedThrough)
+        {
+            _acceptedThrough = null;
+            State.Object.WantsSnapshot = State.HasVersion;
+        }
+
+        LogChanges();
+    }
+
+    private void LogChanges()
+    {
+        if (State.Version.Number != _logged.Version)
+            LogVersion(_log, State.Version.Number, State.Name);
+        var differs = State.Comparison.Difference is not null;
+        if (differs && !_logged.Differs)
+            LogFault(_log, OwnDifference!);
+        if (State.Object.SnapshotProblem != _logged.SnapshotProblem && SnapshotFault is { } fault)
+            LogFault(_log, fault);
+        var isShort = State.MemoryBytes == _logged.MemoryBytes ? _logged.IsShort : MemoryWarning() is not null;
+        if (isShort && !_logged.IsShort)
+            LogMemory(_log, MemoryWarning()!);
+        _logged = (State.Version.Number, differs, State.Object.SnapshotProblem, State.MemoryBytes, isShort);
+    }
+
+    [LoggerMessage(LogLevel.Information, "version {Version} of {Class} is in force")]
+    private static partial void LogVersion(ILogger logger, int version, string @class);
+
+    [LoggerMessage(LogLevel.Warning, "the method {Method} of {Class} has thrown; exceptions so far: {Count}")]
+    private static partial void LogException(
+        ILogger logger, string method, string @class, long count, Exception failure);
+
+    [LoggerMessage(LogLevel.Error, "{Fault}")]
+    private static partial void LogFault(ILogger logger, string fault);
+
+    [LoggerMessage(LogLevel.Warning, "{Warning}")]
+    private static partial void LogMemory(ILogger logger, string warning);
+}

@@ -1,0 +1,150 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>What the leader knows of the class on each member. It asks them regularly, outside the log.</summary>
+/// <param name="server">The store.</param>
+/// <param name="own">Makes this server's own report.</param>
+internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
+{
+    /// <summary>The time between two questions to a member that answers, in election time-outs.</summary>
+    private const int TimeoutsBetweenQuestions = 3;
+
+    private static readonly KvCommand _question =
+        new(ClassReport.Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
+
+    private readonly List<Peer> _peers = [];
+
+    /// <summary>Raised when a member has answered.</summary>
+    public event Action? Answered;
+
+    /// <summary>Each member, with its last report; <see langword="null"/> if it does not answer.</summary>
+    public IEnumerable<(Member Member, ClassReport? Report)> All => Raft.Configuration.Members.Select(
+        member => (member, member.Id == Raft.Id ? own() : _peers.Find(peer => peer.Id == member.Id)?.Report));
+
+    private Raft Raft => server.Replica.Raft;
+
+    /// <summary>Asks the members whose reports are old or missing.</summary>
+    public void Ask()
+    {
+        Forget(peer => Raft.Configuration.Find(peer.Id)?.Address != peer.Address);
+        var interval = Raft.Options.ElectionTimeout * TimeoutsBetweenQuestions;
+        foreach (var member in Raft.Configuration.Members.Where(member => member.Id != Raft.Id))
+        {
+            var peer = _peers.Find(known => known.Id == member.Id) ?? Add(member);
+            if (!peer.IsAsked && (peer.Report is null || server.Node.Time.GetElapsedTime(peer.AnsweredAt) >= interval))
+                Ask(peer);
+        }
+    }
+
+    /// <summary>The newer version that all members have; <see langword="null"/> while some have not said.</summary>
+    /// <param name="isNew">
+    /// Whether the class has no data. A new cluster must not wait for its last member, so a majority is enough then.
+    /// </param>
+    /// <returns><see cref="HostedVersion.None"/> if the version in force must stay.</returns>
+    public HostedVersion? NextVersion(bool isNew)
+    {
+        var all = All.ToArray();
+        var reports = all.Select(one => one.Report).OfType<ClassReport>().ToArray();
+        var voters = all.Where(one => one.Member.Role == MemberRole.Voter).ToArray();
+        var isEnough = isNew
+            ? 2 * voters.Count(one => one.Report is not null) > voters.Length && _peers.TrueForAll(one => one.WasAsked)
+            : reports.Length == all.Length;
+        if (!isEnough)
+            return null;
+        var next = reports.Append(own()).MinBy(report => report.Newer.Number)!.Newer;
+        // A member shows that its code fits the version in force by running it.
+        var allAgree = Array.TrueForAll(
+            reports, one => one.InForce == own().InForce && (one.Newer.Number > next.Number || one.Newer == next));
+        return allAgree ? next : HostedVersion.None;
+    }
+
+    /// <summary>Closes the connections, because this server does not lead.</summary>
+    public void ForgetAll() => Forget(_ => true);
+
+    private void Forget(Predicate<Peer> isGone)
+    {
+        var gone = _peers.FindAll(isGone);
+        _peers.RemoveAll(isGone);
+        gone.ForEach(peer => peer.Channel.Dispose());
+    }
+
+    private Peer Add(Member member)
+    {
+        var node = server.Node;
+        var channel = new RpcChannel(
+            node.Platform, node.AsClient, member.Address, node.Options.NodeOf(member.Id),
+            node.Options.Rpc.ForOneCall(Raft.Options.MemberCallTimeout), server.Group);
+        _peers.Add(new Peer(member.Id, member.Address, channel));
+        return _peers[^1];
+    }
+
+    private async void Ask(Peer peer)
+    {
+        // The leader's own link tries to connect, so a second connection need not.
+        if (server.Node.Links.WhyUnreachable(peer.Id) is not null)
+        {
+            peer.Report = null;
+            peer.WasAsked = true;
+            return;
+        }
+
+        peer.IsAsked = true;
+        var answer = await peer.Channel.CallAsync(_question, Raft.Options.MemberCallTimeout, CancellationToken.None);
+        peer.IsAsked = false;
+        peer.WasAsked = true;
+        peer.AnsweredAt = server.Node.Time.GetTimestamp();
+        peer.Report = ClassReport.In(answer.Reply);
+        if (peer.Report is not null)
+            Answered?.Invoke();
+    }
+
+    private sealed record Peer(NodeId Id, string Address, RpcChannel Channel)
+    {
+        public ClassReport? Report { get; set; }
+
+        public long AnsweredAt { get; set; }
+
+        public bool IsAsked { get; set; }
+
+        public bool WasAsked { get; set; }
+    }
+}
+
+/// <summary>What a member says about its class.</summary>
+/// <param name="InForce">The version that it runs.</param>
+/// <param name="Newer">The version of its code, if that is newer; otherwise none.</param>
+/// <param name="Difference">How it differs from a leader; empty if it does not.</param>
+internal sealed record ClassReport(int InForce, HostedVersion Newer, string Difference)
+{
+    /// <summary>A server whose class has no version rejects it, also one of release 0.3.0.</summary>
+    public static KvRequest Question { get; } = new(KvOperation.Query, "$report");
+
+    /// <returns><see langword="null"/> if the member has not answered.</returns>
+    public static ClassReport? In(KvReply? reply)
+    {
+        if (reply is not { Status: KvStatus.Ok, Result.Value: { } value })
+            return reply?.Status == KvStatus.Rejected ? new ClassReport(0, HostedVersion.None, "") : null;
+        try
+        {
+            var reader = new SpanReader(value.Span, "report of a class");
+            return new ClassReport(
+                (int)reader.Number("version", 0, int.MaxValue), HostedVersion.Read(ref reader),
+                Encoding.UTF8.GetString(reader.Key("difference").Span));
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    public void Write(ref SpanWriter writer)
+    {
+        writer.Varint((ulong)InForce);
+        Newer.Write(ref writer);
+        writer.Bytes(Encoding.UTF8.GetBytes(Difference));
+    }
+}

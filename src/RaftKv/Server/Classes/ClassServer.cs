@@ -1,0 +1,87 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>The part of a server that serves a class whose code declares a version. It routes the requests.</summary>
+internal sealed class ClassServer : IWorksAside, IDisposable
+{
+    private readonly KvServer _server;
+    private readonly IHostedClass _class;
+    private readonly Referral _referral;
+    private readonly ClassQueries _queries;
+
+    public ClassServer(KvServer server, KvOptions options, Referral referral)
+    {
+        _server = server;
+        _class = options.Class!;
+        _referral = referral;
+        _queries = new ClassQueries(server, referral);
+        var members = new ClassMembers(server, Report);
+        Leader = new ClassLeader(server, options, members);
+        Health = new ClassHealth(server, options, members);
+        var worker = State.Object.Worker;
+        worker.RunAside = options.ClassServing.RunAside;
+        worker.Failed += server.Replica.Fail;
+        worker.Idle += OnIdle;
+        server.Replica.Snapshots.Aside = this;
+    }
+
+    public ClassLeader Leader { get; }
+
+    public ClassHealth Health { get; }
+
+    public bool IsBusy => State.Object.Worker.IsBusy;
+
+    public bool WantsSnapshot => State.Object.WantsSnapshot;
+
+    /// <summary>With the log, a restart with the right code repairs a server that differs.</summary>
+    public bool KeepsLog => State.Comparison.Difference is not null;
+
+    private ClassState State => _server.StateMachine.State.Class;
+
+    /// <summary>Answers a request of the class; <see langword="null"/> if it takes the way of all commands.</summary>
+    public ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
+    {
+        if (command.Operation == KvOperation.Query)
+        {
+            return command.Key == ClassReport.Question.Key
+                ? ValueTask.FromResult(new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write))))
+                : _queries.AnswerAsync(command, client);
+        }
+
+        var leads = _server.Replica is { Raft.Role: Role.Leader, IsStopped: false };
+        // Only the leader is sure of the version. A call without a client is the question of a MethodGate.
+        if (!leads && command.ClientId != default)
+            return null;
+        if (leads && !Leader.Admits())
+            return ExecuteLaterAsync(command, client);
+        return (State.WhyUnknown(command.Request) ?? Health.WhyLogIsFull(command.Request)) is { } problem
+            ? ValueTask.FromResult(new KvReply(KvStatus.Rejected, problem))
+            : null;
+    }
+
+    public void Dispose()
+    {
+        Leader.Dispose();
+        _queries.Dispose();
+    }
+
+    private ClassReport Report() => new(
+        State.Version.Number, _class.Newest.Number > State.Version.Number ? _class.Newest : HostedVersion.None,
+        Health.OwnDifference ?? "");
+
+    private async ValueTask<KvReply> ExecuteLaterAsync(KvCommand command, RpcReply? client) =>
+        await Leader.WaitUntilItAdmitsAsync()
+            ? await _server.ExecuteAsync(command, client)
+            : _referral.To(NodeId.None);
+
+    private void OnIdle()
+    {
+        if (_server.Replica.IsStopped)
+            return;
+        _server.StateMachine.State.Memory.Measure();
+        ((IReplicaLoop)_server.Replica).ScheduleTurn();
+    }
+}

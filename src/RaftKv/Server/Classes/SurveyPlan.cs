@@ -1,0 +1,46 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Decides when the servers measure and compare the whole state of a class. Commands wait meanwhile, so a large state
+/// is surveyed less often, unless it may have outgrown the memory.
+/// </summary>
+internal sealed class SurveyPlan(KvServer server, TimeSpan interval)
+{
+    /// <summary>The pause after a survey, in multiples of its duration: usually, and in a full server.</summary>
+    private const int UsualPause = 100;
+    private const int PauseWhenFull = 4;
+
+    /// <summary>The state may exceed its room by this part of its size. Otherwise surveys would never end.</summary>
+    private const int ToleratedPart = 8;
+
+    private long _endedAt = server.Node.Time.GetTimestamp();
+    private TimeSpan _duration;
+
+    public bool IsFull => server.Memory.RoomBytes <= 0;
+
+    /// <summary>Whether calls must wait, because the state may have filled its room or made new room.</summary>
+    public bool IsUrgent => HasChanged && (IsFull
+        ? Pause >= _duration * PauseWhenFull
+        : State.Object.GrowthBytes > Math.Max(server.Memory.RoomBytes, State.MemoryBytes / ToleratedPart));
+
+    public bool IsDue => IsUrgent || (HasChanged && Pause >= interval && Pause >= _duration * UsualPause);
+
+    private bool HasChanged => State is { HasVersion: true, Object.HasChanged: true };
+
+    private ClassState State => server.StateMachine.State.Class;
+
+    private TimeSpan Pause => server.Node.Time.GetElapsedTime(_endedAt);
+
+    /// <summary>Waits for the survey that has just begun, and notes how long it takes.</summary>
+    public async Task TimeAsync()
+    {
+        var began = server.Node.Time.GetTimestamp();
+        var ended = new TaskCompletionSource<bool>();
+        State.Object.Worker.Add(() => true, ended.SetResult);
+        await ended.Task;
+        _duration = server.Node.Time.GetElapsedTime(began);
+        _endedAt = server.Node.Time.GetTimestamp();
+    }
+}

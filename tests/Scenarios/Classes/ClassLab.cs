@@ -1,0 +1,81 @@
+using RaftKv.Classes;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Classes;
+
+/// <summary>A <see cref="LabCluster"/> of three servers that host a class.</summary>
+internal sealed class ClassLab(Rig rig)
+{
+    public LabCluster Cluster { get; } = new(rig, 3);
+
+    public Rig Rig => rig;
+
+    public ClassServing Serving { get; set; } = new() { RunAside = job => AfterAsync(rig, Rig.Ms(1), job) };
+
+    public long MemoryBytes { get; set; }
+
+    public IEnumerable<int> Versions =>
+        Cluster.Servers.Select(server => server.StateMachine.State.Class.Version.Number);
+
+    public IEnumerable<string> Faults => Cluster.Servers.SelectMany(server => server.Node.Health.Faults);
+
+    public Clerk Clerk => field ??= Cluster.NewClerk();
+
+    public static void Run<T>(Func<ClassLab, Task> test, Action<ClassLab>? prepare = null) => Rig.Run(async rig =>
+    {
+        var lab = new ClassLab(rig);
+        prepare?.Invoke(lab);
+        lab.Install<T>();
+        await lab.Cluster.StartAsync();
+        await lab.RestAsync();
+        await test(lab);
+    });
+
+    public static async Task AfterAsync(Rig rig, TimeSpan delay, Action job)
+    {
+        await rig.SleepAsync(delay);
+        job();
+    }
+
+    public ReplicatedClient<T> Client<T>()
+        where T : class => new(Clerk);
+
+    public KvServer Server(int id) => Cluster.Servers.Single(server => server.Replica.Raft.Id.Value == id);
+
+    /// <summary>Restarts some servers with other code, one after the other.</summary>
+    public async Task DeployAsync<T>(params int[] ids)
+    {
+        Install<T>();
+        foreach (var id in ids)
+        {
+            await Cluster.StopAsync(id);
+            await Cluster.StartAsync(id);
+            await RestAsync();
+        }
+    }
+
+    public async Task LeadAsync(int id)
+    {
+        await Cluster.Leader.Replica.TransferAsync(new NodeId(id));
+        await RestAsync();
+        Assert.Same(Server(id), Cluster.Leader);
+    }
+
+    /// <summary>Waits until the leader has asked the members, and all have compared their states.</summary>
+    public Task RestAsync() => rig.SleepAsync(LabCluster.ElectionTimeout * 5);
+
+    private void Install<T>() => Cluster.Configure = options => options with
+    {
+        KeyValue = new KvOptions
+        {
+            Class = ReplicatedClass.ForServer(typeof(T)),
+            ClassServing = Serving,
+            Memory = new MemoryAccount(MemoryBytes),
+        },
+    };
+}
