@@ -99,6 +99,9 @@ internal sealed class Machine
     /// <summary>The etcd API of the node, which stops before it; null: it has none.</summary>
     public IDisposable? Services { get; set; }
 
+    /// <summary>The first requests of the calls on which those services work.</summary>
+    public IEnumerable<object> OpenCalls { get; set; } = [];
+
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
 

@@ -99,6 +99,9 @@ internal static class PropertyText
         "damage is noticed" =>
             "A server that starts with less than it has confirmed could lose a committed write. So it checks the "
             + "checksums and the sequence of its files, and cuts off only a last batch that a crash can have torn.",
+        Cluster.Holders.Property =>
+            "A server keeps memory, pins and slots for its callers. It gives them back however a call ends: with an "
+            + "answer, with a lost leader, or because the caller has left.",
         "a server does its duties" =>
             "Each step of a server must follow from what that server knows. A step that breaks a rule is reported "
             + "at once, even if it happens to do no harm in this run.",

@@ -26,6 +26,7 @@ internal sealed class Simulation
     private readonly SeedFaults _faults;
     private readonly OperatorActs? _operator;
     private readonly Settling? _settling;
+    private readonly Holders? _holders;
 
     public Simulation(ScenarioRun run, SeedConfiguration configuration, ClassUnderTest? tested = null)
     {
@@ -51,6 +52,8 @@ internal sealed class Simulation
         {
             run.NoteCheck("beliefs and bounds");
             ServerBeliefs.Watch(_world, _cluster, configuration.Inspects);
+            _holders = new Holders(_world, _cluster);
+            _holders.Start();
             _settling = new Settling(_world, _cluster, configuration);
         }
 
@@ -68,6 +71,7 @@ internal sealed class Simulation
     /// <summary>Follows a run that has passed, and checks limits that faults would hide.</summary>
     public void RunDrills()
     {
+        _holders?.Stop();
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
             _run.Check("a damaged copy", new DamageDrill(_world, machine, machine.Server).Run);

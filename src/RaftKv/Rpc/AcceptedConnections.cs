@@ -36,6 +36,8 @@ internal sealed class AcceptedConnections : IDisposable
     /// <summary>The number of connections, including those that have not identified themselves.</summary>
     public int Count => _all.Count;
 
+    public IEnumerable<RpcServerConnection> All => _all.Values;
+
     /// <summary>Why a connection was refused in the last seconds; <see langword="null"/> if none was.</summary>
     public string? RecentRefusal =>
         _refusal is var (reason, at) && _time.GetElapsedTime(at) < _refusalLasts ? reason : null;

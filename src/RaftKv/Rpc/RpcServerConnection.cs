@@ -60,6 +60,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Whether the dialler is waiting for a response.</summary>
     public bool IsAwaitingReply => _unanswered > 0;
 
+    /// <summary>The number of requests in flight.</summary>
+    public int Unanswered => _unanswered;
+
     /// <summary>How many unanswered requests are long polls, see <see cref="RpcReply.BeginLongPoll"/>.</summary>
     public int LongPolls { get; set; }
 

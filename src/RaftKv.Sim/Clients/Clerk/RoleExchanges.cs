@@ -42,7 +42,10 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
             while (cluster.Current == known && !IsStopped && Lags(revision))
                 await Task.Delay(_pause, platform.Time);
             if (cluster.Current == known && !IsStopped)
+            {
                 users.Settled = (World.Now, revision);
+                World.Scheduler.Record(null, TraceKind.Membership, 1, 0, $"all servers have the new roles");
+            }
         }
 
         IsBusy = false;

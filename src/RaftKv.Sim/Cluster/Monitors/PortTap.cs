@@ -18,6 +18,9 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
     /// <summary>The protocol version; 0 until the dialler is welcomed.</summary>
     public int Version { get; private set; }
 
+    /// <summary>The number of requests that have arrived, and have no response yet.</summary>
+    public int Unanswered => _unanswered.Count;
+
     private bool IsFaulty => remote == StrangerFaults.HostName;
 
     public void Receiving(in Frame frame)

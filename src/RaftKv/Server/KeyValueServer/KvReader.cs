@@ -14,6 +14,9 @@ internal sealed class KvReader(KvServer server, Referral referral)
     private readonly Queue<TaskCompletionSource> _waitingForPlace = [];
     private int _freePlaces = server.StateMachine.Sizes.PausedReads;
 
+    /// <summary>The number of reads that have a place for their later slices.</summary>
+    public int LongReads => Machine.Sizes.PausedReads - _freePlaces;
+
     private KvStateMachine Machine => server.StateMachine;
 
     /// <summary>Answers a read as soon as the state is recent enough for its consistency.</summary>

@@ -8,6 +8,8 @@ internal sealed class HeldRequests
 {
     private List<TaskCompletionSource>? _held;
 
+    public int Count => _held?.Count ?? 0;
+
     /// <summary>Waits until the failover has ended, with or without a leader.</summary>
     public Task WaitAsync()
     {

@@ -17,6 +17,9 @@ internal sealed class PendingProposals<TResult>(Func<long> now)
     /// <summary>The number of waiting callers.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The entries for which callers wait.</summary>
+    public IEnumerable<LogIndex> Indexes => _waiting.Keys;
+
     /// <summary>The number of callers that got no result.</summary>
     public long Failed { get; private set; }
 

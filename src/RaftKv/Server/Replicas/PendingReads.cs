@@ -19,6 +19,9 @@ internal sealed class PendingReads
     /// <summary>The number of waiting callers.</summary>
     public int Count => _undecided.Count + _waiting.Count;
 
+    /// <summary>The first entry for which a caller waits.</summary>
+    public LogIndex? FirstIndex => _waiting.TryPeek(out _, out var read) ? read.Index : null;
+
     /// <summary>Registers a caller before the core gets its read.</summary>
     /// <returns>The number for the read.</returns>
     public long Register(out Task<ReadOutcome> outcome)

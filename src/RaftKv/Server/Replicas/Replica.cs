@@ -103,6 +103,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal int WaitingReads => _pendingReads.Count;
 
+    internal LogIndex? FirstReadIndex => _pendingReads.FirstIndex;
+
     /// <summary>The log's part in the account of the node.</summary>
     internal KeyValue.MemoryHold? LogMemory { get; set; }
 

@@ -156,6 +156,10 @@ internal sealed class EtcdMembers
             server, options, platform, _settings.Limits, hasher,
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
         _cluster.Machines[host].Services = services;
+        _cluster.Machines[host].OpenCalls =
+            from served in _calls
+            where served.Call.Loop == platform.Loop && !served.Call.HasEnded
+            select served.Call.Client.Exchange.Request;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
