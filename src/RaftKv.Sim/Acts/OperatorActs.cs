@@ -54,7 +54,8 @@ internal sealed class OperatorActs
             (2, loss.Replace),
             (4, damage.Damage),
             (2, _restarts.Restart),
-            (6, _restarts.Upgrade),
+            // A restore or a recovery upgrades all nodes at once, so this must often come first.
+            (_settings.VariesOrder ? 30 : 6, _restarts.Upgrade),
             (10 * (1 - withKeys), _restarts.Deploy),
             (3 * withKeys, strangers.Meet),
             (2 * withKeys, new SecondLifeActs(_site, _backups).Repeat),

@@ -53,7 +53,7 @@ public sealed class CombinationTests
             if (!isWanted(schedule.Configuration))
                 continue;
             var result = schedule.Run(TextWriter.Null);
-            Assert.Null(result.Violation);
+            Assert.True(result.Violation is null, $"seed {seed}: {result.Violation}");
             patterns.RemoveAll(pattern => result.Trace.Any(line => Regex.IsMatch(line.Text, pattern)));
         }
 
