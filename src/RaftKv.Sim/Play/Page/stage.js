@@ -72,7 +72,7 @@ function placesOf({servers, clients}, width) {
   // The ring is turned so that its bottom is flat, and stretched to fill its space.
   const turn = count % 2 ? 0 : -0.5;
   const angles = Array.from({length: count}, (_, position) => 2 * Math.PI * (position + turn) / count);
-  const xs = stretched(angles.map(Math.sin), width * (count === 3 ? 0.3 : 0.37), width - (count % 2 ? 66 : 100));
+  const xs = stretched(angles.map(Math.sin), width * (count === 3 ? 0.3 : 0.37), width - (count === 3 ? 66 : 100));
   const ys = stretched(angles.map(angle => -Math.cos(angle)), -ringRadiusY, ringRadiusY);
   servers.forEach(({name}, position) => places.set(name, {x: xs[position], y: stageHeight / 2 + ys[position]}));
   const spacing = Math.min(44, (stageHeight - 30) / clients.length);
