@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Server;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Checks;
