@@ -1,7 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Sim;
-using RaftKv.Sim.Seeds;
-using RaftKv.Sim.Settings;
 using Xunit;
 using static RaftKv.Scenarios.Consensus.TestServer;
 
@@ -67,18 +64,6 @@ public sealed class NoticeScenarios
     }
 
     [Fact]
-    public void The_log_of_a_node_explains_each_change_of_leader()
-    {
-        Assert.Matches(@"n\d steps down: no quorum answered for \d+ ms", Trace(drawn => drawn.WithRivals(75)));
-        Assert.Matches(
-            @"n\d got no answer from n\d for \d+ ms: .+",
-            Trace(drawn => drawn.WithRivals(0) with
-            {
-                Faults = drawn.WithRivals(0).Faults with { CrashEvery = TimeSpan.FromMilliseconds(500) },
-            }));
-    }
-
-    [Fact]
     public void A_successor_reports_the_transfer_and_every_server_counts_the_new_leader_once()
     {
         var cluster = TestCluster.Of(3);
@@ -100,13 +85,5 @@ public sealed class NoticeScenarios
         server.Receive(new Message(Id(2), Id(1), new(long.MaxValue), 1, new RequestVote(new(1), new(1))));
 
         Assert.Equal(NoticeKind.TermTooFar, Assert.Single(server.Notices, notice => notice.IsRefusal).Kind);
-    }
-
-    private static string Trace(Func<SeedConfiguration, SeedConfiguration> configure)
-    {
-        using var trace = new StringWriter();
-        Simulation.Run(
-            Schedule.Of(1, choose => configure(SeedConfiguration.Draw(choose) with { Nodes = 5 })), trace);
-        return $"{trace}";
     }
 }

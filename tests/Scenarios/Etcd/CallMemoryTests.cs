@@ -3,7 +3,6 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;

@@ -5,7 +5,6 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
-using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Samples;
 using Xunit;

@@ -5,7 +5,6 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
-using RaftKv.Sim;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;

@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Server;
-using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;

@@ -2,8 +2,6 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
-using Xunit;
 
 namespace RaftKv.Scenarios.Rigs;
 

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Platform;
-using RaftKv.Sim;
 using RaftKv.Sim.World;
 using Xunit;
 

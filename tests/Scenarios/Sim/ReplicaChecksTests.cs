@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Consensus;
-using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using Xunit;

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;

@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;

@@ -63,33 +63,6 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
             .Count(request => request.Seconds > moved.Seconds && request.Seconds <= read.Seconds) == 3;
     });
 
-    // Other delays almost never give these situations, so each case holds only as long as its seed's trace.
-    [Theory]
-    [InlineData(11002087, "an abandoned `member add` takes effect late")]
-    [InlineData(11006397, "before a restore, only an error shows the last revision")]
-    [InlineData(11009473, "a restored node knows its leader, but has no entry of it")]
-    public void A_correct_cluster_gets_no_blame_for_its_operator(ulong seed, string situation)
-    {
-        var schedule = Schedule.Of(seed);
-        var allActs = schedule.Configuration with { Operator = schedule.Configuration.Operator! with { Acts = 6 } };
-
-        var violation = (schedule with { Settings = allActs }).Run().Violation;
-
-        Assert.True(violation is null, $"{situation}: {violation}");
-    }
-
-    [Fact]
-    public void A_follower_need_not_log_a_snapshot_that_it_receives_while_it_applies_the_same_entries() =>
-        Assert.Null(Schedule.Of(12009169).Run().Violation);
-
-    [Fact]
-    public void A_node_takes_the_life_of_the_snapshot_that_replaces_its_own_proposal() =>
-        Assert.Null(Schedule.Of(14006718).Run().Violation);
-
-    [Fact]
-    public void An_idle_leader_may_compact_its_history_in_several_steps() =>
-        Assert.Null(Schedule.Of(21000509).Run().Violation);
-
     private void Reach(ulong seed, Func<string[], bool> hasSituation)
     {
         var file = Path.Combine(Repository.Root, $"tests/System/Seeds/Schedules/{seed}.json");

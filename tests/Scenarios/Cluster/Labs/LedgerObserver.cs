@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 

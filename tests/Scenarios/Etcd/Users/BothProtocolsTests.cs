@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using RaftKv.Client;
-using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;

@@ -1,14 +1,7 @@
 using RaftKv.Client;
-using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
-using RaftKv.Scenarios.Releases;
 using RaftKv.Scenarios.Rigs;
-using RaftKv.Server;
-using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
-using RaftKv.Sim.World;
-using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;

@@ -1,6 +1,5 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;

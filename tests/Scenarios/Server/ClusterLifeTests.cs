@@ -1,15 +1,16 @@
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
 using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
 
-/// <summary>The leader of a cluster that an older release has begun, and that has no life yet.</summary>
-public sealed class LateLifeTests
+/// <summary>A node that does not know the life of its cluster yet.</summary>
+public sealed class ClusterLifeTests
 {
     [Fact]
-    public void It_proposes_a_life_when_all_have_said_in_its_term_that_they_would_keep_one() =>
+    public void A_leader_proposes_a_life_when_all_have_said_in_its_term_that_they_would_keep_one() =>
         LabReplica.Run(async (rig, lab) =>
         {
             await lab.LeadAsync();
@@ -38,5 +39,24 @@ public sealed class LateLifeTests
                 life.Judge(group, message, stamp ?? LifeStamp.Proposed(0));
                 return rig.SleepAsync(Rig.Ms(5));
             }
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restored_node_without_an_entry_votes_for_nobody_who_has_a_life(bool isCandidateBound) =>
+        LabReplica.Run(async (rig, lab) =>
+        {
+            var (candidate, term) = (new NodeId(2), new Term(1));
+            await lab.FollowAsync(candidate, term);
+            lab.Replica.Snapshots.TakeNow();
+            await rig.SleepAsync(Rig.Moment);
+            var theirs = LifeStamp.LifeFrom(4);
+            var stamp = isCandidateBound ? LifeStamp.Bound(theirs) : LifeStamp.Proposed(theirs);
+            var request = new Message(candidate, LabReplica.Self, term, 1, new RequestVote(new(3), term));
+
+            var verdict = lab.NewLife(rig.NewDisk()).Judge(GroupId.First, request, stamp);
+
+            Assert.Equal(isCandidateBound ? LifeVerdict.Drop : LifeVerdict.Pass, verdict);
         });
 }
