@@ -30,6 +30,19 @@ public sealed class ChangesTests
     }
 
     [Fact]
+    public void Changes_that_refer_to_a_value_that_the_state_lacks_are_refused()
+    {
+        var other = KvRig.WithHistory();
+        other.Execute(KvRequest.Put("other", new byte[1_000]));
+        Apply(KvRequest.Put("k", new byte[1_000]));
+        _ = _rig.Snapshot;
+        Apply(KvRequest.Put("k", Bytes("2")));
+
+        Assert.Throws<InvalidDataException>(
+            () => SnapshotTests.RestoreParts(new(new KvOptions()), [other.Snapshot, _rig.Changes]));
+    }
+
+    [Fact]
     public void After_many_changes_the_next_snapshot_contains_the_whole_state()
     {
         Assert.False(_rig.Machine.CanCutChanges);

@@ -33,6 +33,21 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(ProtocolVersions.WithHistory)]
+    public void The_protocol_of_a_peer_is_unknown_until_its_welcome(int protocol)
+    {
+        var self = new RpcIdentity("c", new(2)) { Versions = new(1, protocol) };
+        using var links = new PeerLinks(_world.Platform, self, _world.Options, () => 0, id => id);
+        links.Send(GroupId.First, RpcWorld.Vote(), new Configuration([new(new(1), "one", MemberRole.Voter)]));
+        Assert.Equal(0, links.VersionOf(new(1)));
+
+        _world.Network.Deliver();
+
+        Assert.Equal(protocol, links.VersionOf(new(1)));
+    }
+
+    [Theory]
     [InlineData("nowhere one")]
     [InlineData("one nowhere one")]
     public void A_member_that_has_moved_is_judged_by_its_present_address(string addresses)

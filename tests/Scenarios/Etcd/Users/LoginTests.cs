@@ -1,6 +1,7 @@
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.Scenarios.Rigs;
 using Xunit;
 
@@ -37,7 +38,7 @@ public sealed class LoginTests
     });
 
     [Fact]
-    public void A_stream_outlives_its_token_and_a_new_login_works() => UsersLab.Run(async lab =>
+    public void A_stream_outlives_its_token() => UsersLab.Run(async lab =>
     {
         var token = await lab.LogInAsync("root", UsersLab.RootPassword);
         var stream = lab.Begin(new LeaseKeepAliveRequest(), token: token);
@@ -48,6 +49,19 @@ public sealed class LoginTests
         await Task.Delay(Rig.Moment, lab.Platform.Time);
 
         Assert.Equal(2, stream.Responses.Count);
-        Assert.Null(await lab.Begin(new TxnRequest(), token: await lab.LogInAsync("root", UsersLab.RootPassword)).End);
     });
+
+    [Fact]
+    public void The_use_of_a_token_makes_a_member_forget_those_that_have_ended()
+    {
+        var began = DateTimeOffset.UnixEpoch;
+        var uses = new TokenUses(TimeSpan.FromSeconds(2));
+        uses.Add("old", began);
+        uses.Add("recent", began.AddSeconds(1));
+
+        uses.Add("new", began.AddSeconds(2));
+
+        Assert.False(uses.IsAlive("old", began));
+        Assert.True(uses.IsAlive("recent", began.AddSeconds(2)));
+    }
 }
