@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
