@@ -24,7 +24,9 @@ internal static class ServerProgram
                 return Build(Path.Combine(folder.FullName, project, $"{name}.csproj"), error);
         }
 
-        error.WriteLine($"There is no {packed}. Use --program in the tool raftkv-sim, or in a clone of RaftKv.");
+        error.WriteLine(
+            $"There is no {packed}. For SimService.RaftKv, set CopyRaftKvServer to true in the test's project. "
+            + "Use --program in the tool raftkv-sim, or in a clone of RaftKv.");
         return null;
     }
 
