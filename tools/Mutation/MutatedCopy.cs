@@ -69,9 +69,10 @@ internal sealed partial class MutatedCopy(string directory)
     /// <summary>Builds the unit tests, too.</summary>
     public void AddTests()
     {
-        // The reference puts this program beside the tests, where it loads them and the mutated store.
+        // The references put this program beside all tests, where it loads them and the mutated store.
         var tests = Path.Combine(directory, "tests/Scenarios");
-        _ = Run("dotnet", ["add", tests, "reference", Path.Combine(directory, "tools/Mutation")]);
+        foreach (var project in new[] { "tools/Mutation", "tests/Consensus" })
+            _ = Run("dotnet", ["add", tests, "reference", Path.Combine(directory, project)]);
         LeaveOutErrors(Compile("tests/Scenarios"));
         _host = ("tests/Scenarios", "RaftKv.Scenarios");
     }

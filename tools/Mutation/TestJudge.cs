@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Reflection;
-using System.Runtime.Loader;
 
 namespace RaftKv.Mutation;
 
@@ -8,6 +7,7 @@ namespace RaftKv.Mutation;
 internal static class TestJudge
 {
     private const string Tests = "RaftKv.Scenarios";
+    private const string TestsOfCore = "RaftKv.Consensus.Tests";
 
     /// <summary>How long the tests of one mutant take at most if it changes nothing.</summary>
     private static readonly TimeSpan _testTimeMost = TimeSpan.FromSeconds(10);
@@ -70,6 +70,6 @@ internal static class TestJudge
     }
 
     private static UnitTests Load(string[] folders) => new(
-        AssemblyLoadContext.Default.LoadFromAssemblyName(new AssemblyName(Tests)),
+        [Assembly.Load(Tests), Assembly.Load(TestsOfCore)],
         [.. folders.Select(folder => $"{Tests}.{folder}.")]);
 }

@@ -4,37 +4,27 @@ using Xunit.Sdk;
 
 namespace RaftKv.Mutation;
 
-/// <summary>Runs tests of an assembly in this process, one at a time.</summary>
+/// <summary>Runs tests of some assemblies in this process, one at a time.</summary>
 internal sealed class UnitTests
 {
-    private readonly ITestFrameworkExecutor _executor;
+    private readonly OrderedDictionary<ITestCase, ITestFrameworkExecutor> _executors = [];
 
     /// <summary>Finds the tests whose class has a name that begins with one of these.</summary>
-    public UnitTests(Assembly assembly, params string[] classes)
+    public UnitTests(Assembly[] assemblies, params string[] classes)
     {
         var framework = new XunitTestFramework(new Sink(_ => { }));
-        var found = new List<ITestCase>();
-        using var discoverer = framework.GetDiscoverer(Reflector.Wrap(assembly));
-        using (var sink = new Sink(message =>
+        foreach (var assembly in assemblies)
         {
-            if (message is ITestCaseDiscoveryMessage { TestCase: var test })
-                found.Add(test);
-        }))
-        {
-            discoverer.Find(includeSourceInformation: false, sink, new Options());
-            sink.WaitForEnd();
+            var executor = framework.GetExecutor(assembly.GetName());
+            foreach (var test in Find(framework, assembly).Where(IsWanted).DistinctBy(test => test.DisplayName))
+                _executors.Add(test, executor);
         }
 
-        Cases =
-        [
-            .. found.Where(test => Array.Exists(
-                classes, name => test.TestMethod.TestClass.Class.Name.StartsWith(name, StringComparison.Ordinal)))
-                .DistinctBy(test => test.DisplayName),
-        ];
-        _executor = framework.GetExecutor(assembly.GetName());
+        bool IsWanted(ITestCase test) => Array.Exists(
+            classes, name => test.TestMethod.TestClass.Class.Name.StartsWith(name, StringComparison.Ordinal));
     }
 
-    public IReadOnlyList<ITestCase> Cases { get; }
+    public IReadOnlyList<ITestCase> Cases => _executors.Keys;
 
     /// <summary>Runs a test.</summary>
     /// <returns>Whether it passed, and its CPU time, which does not depend on the load of the machine.</returns>
@@ -43,9 +33,23 @@ internal sealed class UnitTests
         var passed = true;
         var began = Environment.CpuUsage.TotalTime;
         using var sink = new Sink(message => passed &= message is not (ITestFailed or IErrorMessage));
-        _executor.RunTests([test], sink, new Options());
+        _executors[test].RunTests([test], sink, new Options());
         sink.WaitForEnd();
         return (passed, Environment.CpuUsage.TotalTime - began);
+    }
+
+    private static List<ITestCase> Find(XunitTestFramework framework, Assembly assembly)
+    {
+        var found = new List<ITestCase>();
+        using var discoverer = framework.GetDiscoverer(Reflector.Wrap(assembly));
+        using var sink = new Sink(message =>
+        {
+            if (message is ITestCaseDiscoveryMessage { TestCase: var test })
+                found.Add(test);
+        });
+        discoverer.Find(includeSourceInformation: false, sink, new Options());
+        sink.WaitForEnd();
+        return found;
     }
 
     /// <summary>Receives what happens in a run.</summary>

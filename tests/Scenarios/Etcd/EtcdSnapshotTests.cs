@@ -5,7 +5,6 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
-using RaftKv.Fuzz.Targets;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
@@ -140,7 +139,7 @@ public sealed class EtcdSnapshotTests
             KvRequest.Append("log", "b"u8.ToArray()), KvRequest.Append("log", "c"u8.ToArray())])
             Apply(request, client);
 
-        var moved = Restore(EtcdSnapshotTarget.Export(store));
+        var moved = Restore(SnapshotImage.Export(store, BoltMeta.SmallestPageBytes));
 
         for (var revision = store.OldestRevision; revision <= store.Revision; revision++)
             Assert.Equal(List(store, revision), List(moved, revision));

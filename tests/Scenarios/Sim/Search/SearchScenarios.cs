@@ -4,7 +4,7 @@ using RaftKv.Sim.Search;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Scenarios.Sim.Search;
 
 /// <summary>The core alone under all faults.</summary>
 public sealed class SearchScenarios
