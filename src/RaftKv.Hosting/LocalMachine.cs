@@ -59,6 +59,7 @@ public sealed class LocalMachine : IDisposable
         Platform = new NodePlatform(_loop, _loop.Timers, _network, _disk, new OsEntropy(), logging)
         {
             CollectorPauses = GC.GetTotalPauseDuration,
+            FreeDiskBytes = _disk.FreeBytesAsync,
         };
     }
 

@@ -14,4 +14,9 @@ public interface IScratchFile : IDisposable
     /// <summary>Writes bytes, which may extend the file.</summary>
     /// <exception cref="IOException">The disk has failed or is full.</exception>
     void Write(long offset, ReadOnlySpan<byte> data);
+
+    /// <summary>Gives the space of bytes back that nobody will read, if the file system can. It never fails.</summary>
+    void Discard(long offset, long length)
+    {
+    }
 }

@@ -21,4 +21,7 @@ public sealed record NodePlatform(
 {
     /// <summary>The total time for which garbage collection has paused this process. For messages only.</summary>
     public Func<TimeSpan> CollectorPauses { get; init; } = static () => TimeSpan.Zero;
+
+    /// <summary>Asks for the free space in <see cref="Disk"/>; the largest number if it is unknown.</summary>
+    internal Func<ValueTask<long>> FreeDiskBytes { get; init; } = static () => new(long.MaxValue);
 }

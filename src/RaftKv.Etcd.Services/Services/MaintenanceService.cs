@@ -35,10 +35,9 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster, Me
                 return new HashResponse { Header = hash.Header, Hash = hash.Hash };
             }),
         new AlarmService(store).Method,
-        Method.Immediate(
+        Method.Unary(
             "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", DefragmentRequest.Parser,
-            Method.ForAdministrators,
-            _ => new DefragmentResponse { Header = HeaderThatEtcdLacks() }),
+            Method.ForAdministrators, DefragmentAsync),
         Method.Unary(
             "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", MoveLeaderRequest.Parser,
             Method.ForAdministrators, MoveLeaderAsync) with { Action = $"{new TransferRequest(NodeId.None)}" },
@@ -73,6 +72,16 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster, Me
                 AlarmService.Describe(server.StateMachine),
             },
         };
+    }
+
+    private async ValueTask<DefragmentResponse> DefragmentAsync(DefragmentRequest request, Call call)
+    {
+        await store.CatchUpAsync();
+        if (await store.Server.Disk.ReclaimAsync(call.Cancellation) is { } problem)
+            throw EtcdException.Of(GrpcStatus.ResourceExhausted, $"no room to defragment: {problem}");
+        return store.Server.Replica.IsStopped
+            ? throw EtcdException.Stopped()
+            : new DefragmentResponse { Header = HeaderThatEtcdLacks() };
     }
 
     /// <summary>Hashes all keys at a revision, so that clients can compare the members.</summary>

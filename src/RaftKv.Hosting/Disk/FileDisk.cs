@@ -94,6 +94,24 @@ internal sealed class FileDisk : IDisk, IDisposable
     /// <inheritdoc/>
     public ValueTask FlushDirectoryAsync() => _thread.RunAsync(_paths.Flush);
 
+    /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>
+    public async ValueTask<long> FreeBytesAsync()
+    {
+        var bytes = long.MaxValue;
+        await _thread.RunAsync(() =>
+        {
+            try
+            {
+                bytes = new DriveInfo(_paths.Data).AvailableFreeSpace;
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+            {
+                // A write that finds no room says so, too.
+            }
+        });
+        return bytes;
+    }
+
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
         PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"));

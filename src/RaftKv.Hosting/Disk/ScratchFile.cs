@@ -31,6 +31,9 @@ internal sealed class ScratchFile(string path) : IScratchFile
     public void Write(long offset, ReadOnlySpan<byte> data) => RandomAccess.Write(Handle, data, offset);
 
     /// <inheritdoc/>
+    public void Discard(long offset, long length) => UnixFile.PunchHole(Handle, offset, length);
+
+    /// <inheritdoc/>
     public void Dispose() => _file.Dispose();
 
     /// <inheritdoc/>

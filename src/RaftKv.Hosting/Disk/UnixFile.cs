@@ -17,6 +17,7 @@ internal static partial class UnixFile
     private const int FullSyncOnMac = 51;
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
     private const int ExclusiveWithoutWaiting = 2 | 4;
+    private const int PunchHoleAndKeepSize = 2 | 1;
 
     /// <summary>Makes the content and the length of a file durable.</summary>
     /// <exception cref="IOException">
@@ -72,6 +73,13 @@ internal static partial class UnixFile
             ThrowUnlessInterrupted("lock", path);
     }
 
+    /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
+    public static void PunchHole(SafeFileHandle file, long offset, long length)
+    {
+        if (OperatingSystem.IsLinux() && Environment.Is64BitProcess)
+            _ = Allocate(file, PunchHoleAndKeepSize, offset, length);
+    }
+
     /// <summary>Whether a file could not be opened or locked because another process has locked it.</summary>
     public static bool IsInUse(Exception failure) =>
         failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolationOnWindows;
@@ -89,6 +97,9 @@ internal static partial class UnixFile
             throw new IOException(
                 $"Cannot {what} {path}: {Marshal.GetLastPInvokeErrorMessage()}", Marshal.GetLastPInvokeError());
     }
+
+    [LibraryImport("libc", EntryPoint = "fallocate")]
+    private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int DataSync(SafeFileHandle file);

@@ -43,6 +43,13 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
         data.CopyTo(_content.AsSpan((int)offset));
     }
 
+    public void Discard(long offset, long length)
+    {
+        ObjectDisposedException.ThrowIf(_content is null, this);
+        if (offset < _content.Length)
+            _content.AsSpan((int)offset, (int)Math.Min(length, _content.Length - offset)).Clear();
+    }
+
     public void Dispose() => _content = null;
 
     /// <inheritdoc/>

@@ -22,6 +22,9 @@ internal static class Leftovers
     /// <summary>In each direction, one for Raft and one for each of up to four Clerks inside the node.</summary>
     private const int ConnectionsPerPeer = 10;
 
+    /// <summary>The headers and checksums of a snapshot, and members that have left since.</summary>
+    private const int SnapshotOverheadBytes = 500;
+
     // Beside these, a node may have a timer for each machine to which it connects.
     private const int TimersOfNode = 8;
     private const int TimersPerGroup = 3;
@@ -77,7 +80,20 @@ internal static class Leftovers
             (server.Replica.WaitingReads, "reads that wait"),
             (server.Memory.PendingBytes, "bytes set aside for writes in progress"));
         found ??= store.History.CanDrop ? "compacted history that nobody needs" : null;
+        found ??= OfDeletedData(server);
         return found is null ? null : $"{found} in {server.Group}";
+    }
+
+    /// <summary>A store that has shrunk to less than half gives its disk back, if that has room.</summary>
+    private static string? OfDeletedData(KvServer server)
+    {
+        var store = server.StateMachine;
+        var stored = server.Replica.Snapshots.NewestWholeBytes;
+        var members = Consensus.ConfigurationCodec.Encode(server.Replica.Raft.Configuration).Length;
+        var most = (2 * (store.StateBytes + members)) + store.Sizes.ShrunkBytes + SnapshotOverheadBytes;
+        return stored > most && !server.Disk.LackedRoom
+            ? $"a snapshot of {stored} bytes for a store of {store.StateBytes}"
+            : null;
     }
 
     /// <summary>The account has exactly the memory of the running servers.</summary>

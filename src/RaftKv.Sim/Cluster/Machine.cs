@@ -26,7 +26,11 @@ internal sealed class Machine
     public Machine(SimWorld world, string address, int id, Func<Machine, KvServerOptions> options)
     {
         (_world, _options, Address, Id) = (world, options, address, id);
-        Host = world.AddNode(address, platform => _service?.Invoke(platform with { Disk = Open(Directory) }));
+        Host = world.AddNode(address, platform => _service?.Invoke(platform with
+        {
+            Disk = Open(Directory),
+            FreeDiskBytes = () => new(Host!.DiskFaults.CapacityBytes - Disk.Volume.UsedBytes),
+        }));
         Host.FaultHandler = failure =>
         {
             Ended(Host.Platform!.Loop, failure);

@@ -72,9 +72,14 @@ internal static class AbstractState
             MessageKind.InstallSnapshot => message.InstallSnapshot.Snapshot.Index,
             _ => raft.LastIndex,
         };
+        // A chunk is early if one before it is lost or late, and is behind if it is repeated.
+        var isChunk = message.Kind == MessageKind.InstallSnapshot;
+        var chunksAhead = isChunk ? message.InstallSnapshot.Offset - receiver.ExpectedOffset : 0;
         return With(
             ((ulong)message.Kind * 8) + (ulong)raft.Role,
             isLate,
+            chunksAhead > 0,
+            chunksAhead < 0,
             receiver.IsUp,
             message.Term < raft.Term,
             message.Term > raft.Term,

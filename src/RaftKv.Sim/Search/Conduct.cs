@@ -76,7 +76,7 @@ internal sealed class Conduct
             "confirm exactly the durable entries that a request of its term has shown to match, a heartbeat's at once",
         MessageKind.AppendReply =>
             "reject only a request that does not match, and name the last entry on which the logs may agree",
-        MessageKind.InstallSnapshot => "send the piece that its status reports",
+        MessageKind.InstallSnapshot => "send the next chunk in the window after the bytes that its status reports",
         _ => "ask for a read by lease exactly if all its waiting reads allow one",
     };
 
@@ -135,9 +135,16 @@ internal sealed class Conduct
         return reply == new AppendReply(false, hint, log.TermAt(hint), append.Round, _raft.IsBlank);
     }
 
-    private bool IsReported(Message piece) => _raft.DescribeFollowers().All(follower => follower.Id != piece.To
-        || (follower.SnapshotBytesReceived == piece.InstallSnapshot.Offset
-            && follower.SnapshotBytes == piece.InstallSnapshot.TotalBytes));
+    private bool IsReported(Message chunk)
+    {
+        // The status leaves out a removed member.
+        if (_raft.DescribeFollowers().Where(follower => follower.Id == chunk.To).ToArray() is not [var status])
+            return true;
+        var inflight = _raft.Followers.Single(follower => follower.Id == chunk.To).SnapshotProgress.InflightChunks;
+        return chunk.InstallSnapshot.Offset == status.SnapshotBytesReceived + inflight - 1
+            && chunk.InstallSnapshot.TotalBytes == status.SnapshotBytes
+            && inflight <= Math.Min(CoreServer.WindowBytes, _raft.Options.MaxInflightAppends);
+    }
 
     private bool IsRightQuestion(ReadIndex question)
     {

@@ -9,10 +9,12 @@ namespace RaftKv.Sim.Search;
 
 /// <summary>
 /// Drives one core as a replica does, and reports to the same checks. Its state machine has no content, and its
-/// snapshots have one or two pieces of one byte.
+/// snapshots have a few pieces of one byte.
 /// </summary>
 internal sealed class CoreServer
 {
+    public const int WindowBytes = 3;
+
     /// <summary>A prime, so that forgeries do not keep step with the heartbeats.</summary>
     private const int MsBetweenForgeries = 97;
 
@@ -62,6 +64,9 @@ internal sealed class CoreServer
     public bool HoldsLease => Raft.HoldsLease(Clock.TicksAt(_cluster.Now));
 
     public bool HasSnapshotWork => _snapshotWork.Count > 0;
+
+    /// <summary>The offset of the chunk that this server would store next.</summary>
+    public long ExpectedOffset => _received.Pieces;
 
     private ClusterChecks Checks => _cluster.Checks;
 
@@ -238,13 +243,16 @@ internal sealed class CoreServer
     private Input ReadPiece(SnapshotRead read)
     {
         var offset = read.Snapshot == Raft.Snapshot ? read.Offset : 0;
-        var pieces = 1 + (Raft.Snapshot.Index.Value % 2);
-        return Input.SnapshotRead(read, new InstallSnapshot(Raft.Snapshot, offset, pieces, _piece));
+        var window = _cluster.Settings.HasSnapshotWindow ? WindowBytes : 0;
+        var pieces = 1 + (2 * window) + (Raft.Snapshot.Index.Value % 2);
+        return Input.SnapshotReadInWindow(read, new InstallSnapshot(Raft.Snapshot, offset, pieces, _piece), window);
     }
 
     private Input StorePiece(Message message)
     {
         var piece = message.InstallSnapshot;
+        if (piece.Offset >= piece.TotalBytes)
+            throw new InvariantViolationException("messages make sense", $"{Raft.Id} got {piece}");
         if (piece.Snapshot != _received.Snapshot)
             _received = (piece.Snapshot, 0);
         if (piece.Offset == _received.Pieces)

@@ -40,6 +40,9 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     /// <summary>Whether a message has one entry, and the limits of flow control are reached after a few.</summary>
     public bool HasSmallLimits { get; init; }
 
+    /// <summary>Whether snapshots have enough chunks for a window, and travel in one.</summary>
+    public bool HasSnapshotWindow { get; init; }
+
     /// <summary>The deviations, in the order of their times.</summary>
     public IReadOnlyList<Deviation> Deviations { get; init; } = [];
 
@@ -57,6 +60,7 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
             QuorumCheckers = AllNoneOrSome(),
             LeaseTakers = choose.Choose("leases", 2) == 0 ? 0 : AllNoneOrSome(),
             HasSmallLimits = choose.Choose("small limits", 2) == 0,
+            HasSnapshotWindow = choose.Choose("snapshot window", 2) == 0,
         };
 
         int AllNoneOrSome() => choose.Choose("servers", 4) switch

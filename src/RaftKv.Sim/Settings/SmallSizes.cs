@@ -14,6 +14,7 @@ internal static class SmallSizes
             LogChunkBits = Pick(old.LogChunkBits, 1, 3, 6),
             MovedBytes = Pick(old.MovedBytes, 1, 500),
             UnflushedBytes = Pick(old.UnflushedBytes, 4096),
+            ShrunkBytes = Pick(old.ShrunkBytes, 1, 500),
             FilesOfChanges = Pick(old.FilesOfChanges, 1, 3),
             ChunksOfSmallState = Pick(old.ChunksOfSmallState, 0, 0),
             FilesBehindReader = Pick(old.FilesBehindReader, 2),

@@ -128,6 +128,9 @@ public readonly record struct Input
     /// </summary>
     public InstallSnapshot Chunk => _rest is PieceRead read ? read.Chunk : default;
 
+    /// <summary>The most bytes in flight, for <see cref="InputKind.SnapshotRead"/>. One chunk always may be.</summary>
+    internal long WindowBytes => _number;
+
     /// <summary>The offset of the next missing byte, for <see cref="InputKind.SnapshotStored"/>.</summary>
     public long NextOffset => _number;
 
@@ -190,7 +193,11 @@ public readonly record struct Input
 
     /// <summary>A piece of this server's snapshot was read for <paramref name="read"/>.</summary>
     public static Input SnapshotRead(in SnapshotRead read, in InstallSnapshot chunk) =>
-        new(InputKind.SnapshotRead, rest: new PieceRead(read, chunk));
+        SnapshotReadInWindow(read, chunk, windowBytes: 0);
+
+    /// <summary>The same, for a follower that takes further chunks while it stores one.</summary>
+    internal static Input SnapshotReadInWindow(in SnapshotRead read, in InstallSnapshot chunk, long windowBytes) =>
+        new(InputKind.SnapshotRead, windowBytes, rest: new PieceRead(read, chunk));
 
     /// <summary>The piece in <paramref name="message"/> was stored, or was not the expected one.</summary>
     public static Input SnapshotStored(in Message message, long nextOffset, bool complete) =>

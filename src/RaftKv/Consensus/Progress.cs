@@ -25,10 +25,11 @@ public sealed class Progress
     private long _firstRelevantNumber;
     private readonly CatchUp _catchUp = new();
 
-    internal Progress(NodeId id, int maxInflightAppends, long maxInflightBytes)
+    internal Progress(NodeId id, RaftOptions options)
     {
         Id = id;
-        Inflights = new Inflights(maxInflightAppends, maxInflightBytes);
+        Inflights = new Inflights(options.MaxInflightAppends, options.MaxInflightBytes);
+        SnapshotProgress = new SnapshotProgress(options);
     }
 
     /// <summary>The follower.</summary>
@@ -77,7 +78,7 @@ public sealed class Progress
     /// <summary>Whether the follower was removed and is only being informed of that.</summary>
     internal bool IsRemoved { get; set; }
 
-    internal SnapshotProgress SnapshotProgress { get; } = new();
+    internal SnapshotProgress SnapshotProgress { get; }
 
     /// <summary>The follower's condition in the leader's last report.</summary>
     internal NoticeKind Condition { get; set; }

@@ -51,13 +51,13 @@ public sealed partial class Raft
     private void SendSnapshot(Progress follower)
     {
         var progress = follower.SnapshotProgress;
-        if (progress.NeedsPiece(_now, _options.ElectionTimeout.Ticks))
+        if (progress.NeedsChunk(_now))
         {
             // A resent piece must wait for the rate limit, too, because it uses bandwidth again.
             if (_now < _pace.OpensAt)
                 _isPaced = true;
             else
-                Ask(follower, progress.Number == 0 ? ++_lastNumber : progress.Number);
+                Ask(follower);
         }
 
         // If this heartbeat is accepted, the follower has installed the snapshot but its reply was lost.
@@ -65,17 +65,17 @@ public sealed partial class Raft
             SendAppend(follower.Id, ++_lastNumber, progress.Snapshot.Index, progress.Snapshot.Term, default);
     }
 
-    private void Ask(Progress follower, long number)
+    private void Ask(Progress follower)
     {
         var progress = follower.SnapshotProgress;
-        progress.Ask(number);
-        _effects.SnapshotReads.Add(new(follower.Id, number, Term, progress.Snapshot, progress.Offset));
+        var offset = progress.Ask(_now, ref _lastNumber);
+        _effects.SnapshotReads.Add(new(follower.Id, progress.Reading, Term, progress.Snapshot, offset));
     }
 
-    private void OnSnapshotRead(in SnapshotRead read, in InstallSnapshot chunk)
+    private void OnSnapshotRead(in SnapshotRead read, in InstallSnapshot chunk, long windowBytes)
     {
         if (Role != Role.Leader || read.Term != Term || Follower(read.To) is not { } follower
-            || follower.State != ReplicationState.Snapshot || follower.SnapshotProgress.Number != read.Number)
+            || follower.State != ReplicationState.Snapshot || follower.SnapshotProgress.Reading != read.Number)
         {
             return;
         }
@@ -91,9 +91,10 @@ public sealed partial class Raft
         var configuration = chunk.Snapshot == progress.Snapshot
             ? progress.Configuration
             : _configurations.At(chunk.Snapshot.Index);
-        progress.Send(chunk.Snapshot, configuration, chunk.Offset, chunk.TotalBytes, _now);
+        var install = chunk with { Configuration = configuration };
+        progress.Sent(install, windowBytes, _now);
         _pace.Sent(chunk.Data.Length, _now);
-        Send(new Message(Id, follower.Id, Term, read.Number, chunk with { Configuration = configuration }));
+        Send(new Message(Id, follower.Id, Term, read.Number, install));
     }
 
     private void OnSnapshotReply(in Message message, Progress follower)
@@ -109,12 +110,8 @@ public sealed partial class Raft
         }
 
         var progress = follower.SnapshotProgress;
-        // If the follower could not store the piece, resend it after a while, not at once.
-        if (follower.State == ReplicationState.Snapshot && message.Number == progress.Number
-            && reply.Snapshot == progress.Snapshot && reply.NextOffset != progress.Offset)
-        {
-            progress.Continue(reply.NextOffset);
-        }
+        if (follower.State == ReplicationState.Snapshot && reply.Snapshot == progress.Snapshot)
+            progress.Answered(message.Number, reply.NextOffset, _now);
     }
 
     private void OnInstallSnapshot(in Message message)

@@ -188,7 +188,7 @@ public sealed partial class Raft
                 OnSnapshotTaken(input.Snapshot, input.Index);
                 break;
             case InputKind.SnapshotRead:
-                OnSnapshotRead(input.SnapshotPiece, input.Chunk);
+                OnSnapshotRead(input.SnapshotPiece, input.Chunk, input.WindowBytes);
                 break;
             case InputKind.SnapshotStored:
                 OnSnapshotStored(input.Message, input.NextOffset, input.Complete);

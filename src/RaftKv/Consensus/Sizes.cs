@@ -17,6 +17,9 @@ internal sealed record Sizes
     /// <summary>The most bytes per flush of a snapshot or a blank segment, because the log may wait.</summary>
     public int UnflushedBytes { get; init; } = 1 << 20;
 
+    /// <summary>A store gives its disk back by itself only if it has shrunk by more than this.</summary>
+    public int ShrunkBytes { get; init; } = 16 << 20;
+
     /// <summary>After so many files with changes, the next snapshot contains the whole state.</summary>
     public int FilesOfChanges { get; init; } = 32;
 

@@ -1,10 +1,26 @@
 namespace RaftKv.Consensus;
 
 /// <summary>
-/// The progress of a snapshot to one follower. Pieces are sent one at a time, and the follower says where to continue.
+/// The progress of a snapshot to one follower. Storage reads one chunk at a time, and a window of them is in flight.
+/// The follower stores them in order, and each reply says where to continue. After a loss, the leader goes back there.
 /// </summary>
-internal sealed class SnapshotProgress
+/// <remarks>
+/// The window begins at one chunk, and grows with each reply. It shrinks when replies come later than they did, because
+/// heartbeats wait behind the chunks on a narrow link.
+/// </remarks>
+internal sealed class SnapshotProgress(RaftOptions options)
 {
+    /// <summary>Chunks may queue for this part of an election time-out.</summary>
+    private const int QueuedPartOfTimeout = 6;
+
+    // The unanswered chunks. They lie without a gap from Offset on.
+    private readonly List<Chunk> _inflight = [];
+    private int _windowChunks;
+    private long _windowBytes;
+    private int _longestChunk;
+    private long _shortestRoundTrip;
+    private long _advancedAt;
+
     /// <summary>The snapshot being sent.</summary>
     public SnapshotId Snapshot { get; private set; }
 
@@ -14,34 +30,106 @@ internal sealed class SnapshotProgress
     /// </summary>
     public Configuration Configuration { get; private set; } = Configuration.Empty;
 
-    /// <summary>The offset of the outstanding or next piece in bytes.</summary>
+    /// <summary>The offset of the first byte that the follower has not acknowledged.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>The length of the snapshot in bytes; 0 until the first piece is sent.</summary>
+    /// <summary>The length of the snapshot in bytes; 0 until the first chunk is sent.</summary>
     public long TotalBytes { get; private set; }
 
-    /// <summary>The number of the outstanding piece; 0 if the next piece was not requested yet.</summary>
-    public long Number { get; private set; }
+    /// <summary>The number of the chunk that storage is reading; 0: none.</summary>
+    public long Reading { get; private set; }
 
-    /// <summary>When the outstanding piece was sent; <see langword="null"/> while storage is reading it.</summary>
-    public long? SentAt { get; private set; }
+    /// <summary>The number of unanswered chunks.</summary>
+    public int InflightChunks => _inflight.Count;
 
-    public void Start(SnapshotId snapshot, Configuration configuration) =>
-        (Snapshot, Configuration, Offset, TotalBytes, Number) = (snapshot, configuration, 0, 0, 0);
+    /// <summary>The offset after the last chunk in flight.</summary>
+    public long NextOffset => _inflight.Count > 0 ? _inflight[^1].End : Offset;
 
-    /// <summary>Whether to send the next piece, or to resend the outstanding one because it seems lost.</summary>
-    public bool NeedsPiece(long now, long patience) => Number == 0 || now - SentAt >= patience;
+    /// <summary>The last chunk waits for all others, because storage may delete the snapshot once it is read.</summary>
+    private bool HasRoom => _inflight.Count == 0
+        || (_inflight.Count < _windowChunks && NextOffset + _longestChunk - Offset <= _windowBytes
+            && NextOffset + _longestChunk < TotalBytes);
 
-    /// <summary>Records a request for the piece at <see cref="Offset"/>. A resent piece has the same number.</summary>
-    public void Ask(long number) => (Number, SentAt) = (number, null);
+    public void Start(SnapshotId snapshot, Configuration configuration)
+    {
+        (Snapshot, Configuration) = (snapshot, configuration);
+        TotalBytes = 0;
+        ContinueAt(0);
+    }
 
-    /// <summary>
-    /// Records that the piece was sent. Storage may have returned the start of a newer snapshot instead.
-    /// </summary>
-    public void Send(SnapshotId snapshot, Configuration configuration, long offset, long totalBytes, long now) =>
-        (Snapshot, Configuration, Offset, TotalBytes, SentAt) =
-            (snapshot, configuration, offset, totalBytes, now);
+    /// <summary>Whether to send the next chunk, or to resend the oldest one because it seems lost.</summary>
+    public bool NeedsChunk(long now) => Reading == 0 && (HasRoom || SeemsLost(now));
 
-    /// <summary>Continues at <paramref name="offset"/>, as the follower has requested.</summary>
-    public void Continue(long offset) => (Offset, Number) = (offset, 0);
+    /// <summary>Chooses the chunk to read. A resent one keeps its number, so that a late reply still counts.</summary>
+    /// <returns>Its offset.</returns>
+    public long Ask(long now, ref long lastNumber)
+    {
+        if (!SeemsLost(now))
+        {
+            Reading = ++lastNumber;
+            return NextOffset;
+        }
+
+        _inflight.RemoveRange(1, _inflight.Count - 1);
+        _windowChunks = 1;
+        Reading = _inflight[0].Number;
+        return Offset;
+    }
+
+    /// <summary>Records that the chunk was read and sent.</summary>
+    /// <param name="chunk">The chunk. Storage may have returned the start of a newer snapshot instead.</param>
+    /// <param name="windowBytes">See <see cref="Input.WindowBytes"/>.</param>
+    /// <param name="now">The time.</param>
+    public void Sent(in InstallSnapshot chunk, long windowBytes, long now)
+    {
+        var number = Reading;
+        if (chunk.Snapshot != Snapshot || chunk.Offset != NextOffset)
+            ContinueAt(chunk.Offset);
+        (Snapshot, Configuration, TotalBytes) = (chunk.Snapshot, chunk.Configuration!, chunk.TotalBytes);
+        Reading = 0;
+        _windowBytes = windowBytes;
+        _longestChunk = Math.Max(_longestChunk, chunk.Data.Length);
+        _inflight.Add(new Chunk(number, chunk.Offset, chunk.Offset + chunk.Data.Length, now));
+    }
+
+    /// <summary>Records the reply to a chunk. It also acknowledges the earlier ones.</summary>
+    public void Answered(long number, long nextOffset, long now)
+    {
+        var position = _inflight.FindIndex(each => each.Number == number);
+        // If the follower could not store the chunk, resend it after a while, not at once.
+        if (position < 0 || nextOffset == _inflight[position].Offset)
+            return;
+        var chunk = _inflight[position];
+        if (nextOffset != chunk.End || number == Reading)
+        {
+            ContinueAt(nextOffset);
+            return;
+        }
+
+        _inflight.RemoveRange(0, position + 1);
+        Offset = nextOffset;
+        _advancedAt = now;
+        ResizeWindow(now - chunk.SentAt);
+    }
+
+    private bool SeemsLost(long now) =>
+        _inflight.Count > 0 && now - Math.Max(_inflight[0].SentAt, _advancedAt) >= options.ElectionTimeout.Ticks;
+
+    private void ResizeWindow(long roundTrip)
+    {
+        _shortestRoundTrip = Math.Min(_shortestRoundTrip, roundTrip);
+        var isQueuing = roundTrip - _shortestRoundTrip > options.ElectionTimeout.Ticks / QueuedPartOfTimeout;
+        _windowChunks = Math.Clamp(_windowChunks + (isQueuing ? -1 : 1), 1, options.MaxInflightAppends);
+    }
+
+    private void ContinueAt(long offset)
+    {
+        Offset = offset;
+        Reading = 0;
+        _inflight.Clear();
+        _windowChunks = 1;
+        _shortestRoundTrip = long.MaxValue;
+    }
+
+    private readonly record struct Chunk(long Number, long Offset, long End, long SentAt);
 }

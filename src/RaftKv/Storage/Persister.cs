@@ -46,6 +46,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
         _appendedToken = write.Token;
     }
 
+    /// <summary>The snapshot to which the durable log refers.</summary>
+    public SnapshotId SnapshotInForce => log.Durable.Snapshot;
+
     /// <summary>The newest durable snapshot, whether the log refers to it or not.</summary>
     public SnapshotFile? NewestSnapshot => snapshots.Newest;
 
@@ -94,10 +97,14 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <param name="isChanges">
     /// Whether the content is what has changed since the newest snapshot. <see cref="CanExtend"/> must allow it.
     /// </param>
+    /// <param name="isOptional">Whether a full disk gives a <see cref="NoRoomException"/>, and is no failure.</param>
     /// <returns>The length of the content in bytes; <see langword="null"/> if the snapshot was ignored.</returns>
     public ValueTask<long?> SaveSnapshotAsync(
-        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false) =>
-        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges));
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, bool isOptional = false) =>
+        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional));
+
+    /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
+    public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
 
     /// <summary>Whether the next snapshot may contain only the changes since this one.</summary>
     public bool CanExtend(SnapshotId id) => snapshots.CanExtend(id);

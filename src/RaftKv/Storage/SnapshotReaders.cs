@@ -28,6 +28,9 @@ internal sealed class SnapshotReaders(int mostAdded)
     /// <summary>Records that a reader gets the last piece.</summary>
     public void Ends(NodeId reader) => _readers.Remove(reader);
 
+    /// <summary>Records that some readers will ask for nothing more.</summary>
+    public void Forget(Func<NodeId, bool> hasLeft) => _readers.Keys.Where(hasLeft).ToList().ForEach(Ends);
+
     /// <summary>Records that a file was added.</summary>
     public void Added() => _added++;
 }

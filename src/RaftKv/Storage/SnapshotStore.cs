@@ -73,30 +73,38 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     /// <summary>Makes a snapshot durable, unless it is already durable or older than the current one.</summary>
     /// <returns>The length of the content in bytes; <see langword="null"/> if nothing was written.</returns>
-    public async ValueTask<long?> SaveAsync(SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges)
+    /// <exception cref="NoRoomException">The disk is full, and the snapshot is optional.</exception>
+    public async ValueTask<long?> SaveAsync(
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges, bool isOptional)
     {
         var since = isChanges ? Newest : null;
         if (!IsWanted(id, !isChanges))
             return null;
-        var writer = await CreateAsync(id, since);
-        var piece = new ArrayBufferWriter<byte>();
-        for (var more = true; more;)
+        SnapshotWriter? writer = null;
+        long? bytes;
+        try
         {
-            piece.ResetWrittenCount();
-            more = cut.WriteNext(piece);
-            await writer.WriteAsync(piece.WrittenMemory);
-            await takeTurn();
-            if (IsWanted(id, !isChanges))
-                continue;
-            await writer.DiscardAsync();
-            return null;
+            writer = await CreateAsync(id, since);
+            bytes = await WriteAsync(writer, cut, takeTurn);
+            if (isOptional && bytes is not null)
+                await writer.SealAsync();
+        }
+        catch (IOException failure) when (isOptional && NoRoomException.IsCauseOf(failure))
+        {
+            if (writer is not null)
+                await writer.DiscardAsync();
+            throw new NoRoomException(failure.Message);
         }
 
-        var bytes = writer.Length;
-        await writer.EndContentAsync();
-        await CompleteAsync(writer);
+        if (bytes is null)
+            await writer.DiscardAsync();
+        else
+            await CompleteAsync(writer);
         return bytes;
     }
+
+    /// <summary>Keeps no snapshot any more for a reader that has given up; see <see cref="ReadAsync"/>.</summary>
+    public void ForgetReaders(Func<NodeId, bool> hasLeft) => _readers.Forget(hasLeft);
 
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
     public async ValueTask<SnapshotReceipt> StoreChunkAsync(
@@ -214,6 +222,25 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         options.SnapshotChunkBytes,
         since,
         options.Sizes);
+
+    /// <returns>The length of the content; <see langword="null"/> if the snapshot is no longer wanted.</returns>
+    private async ValueTask<long?> WriteAsync(SnapshotWriter writer, ISnapshotCut cut, Func<Task> takeTurn)
+    {
+        var piece = new ArrayBufferWriter<byte>();
+        for (var more = true; more;)
+        {
+            piece.ResetWrittenCount();
+            more = cut.WriteNext(piece);
+            await writer.WriteAsync(piece.WrittenMemory);
+            await takeTurn();
+            if (!IsWanted(writer.Id, isWhole: writer.Base is null))
+                return null;
+        }
+
+        var bytes = writer.Length;
+        await writer.EndContentAsync();
+        return bytes;
+    }
 
     /// <returns>Whether the piece fits to the others.</returns>
     private async ValueTask<bool> StoreAsync(SnapshotReceiver reception, ReadOnlyMemory<byte> data)

@@ -27,6 +27,7 @@ internal sealed class SnapshotWriter
     private int _filled;
     private long _chunks;
     private uint _checksum;
+    private SnapshotHeader? _sealed;
 
     private SnapshotWriter(
         IDisk disk, IDiskFile file, string temporaryName, GroupId group, SnapshotId id, int chunkBytes,
@@ -87,8 +88,8 @@ internal sealed class SnapshotWriter
         return WriteAsync(checksum);
     }
 
-    /// <summary>Flushes the stream, gives the file its final name and makes that durable.</summary>
-    public async Task<SnapshotFile> CompleteAsync(string name)
+    /// <summary>Ends the stream and flushes it. After that, the file needs no further room.</summary>
+    public async Task<SnapshotHeader> SealAsync()
     {
         var header = new SnapshotHeader(
             _group, Id, Length, _chunkBytes, Base?.Id.Index ?? LogIndex.Zero, ContentChecksum);
@@ -96,6 +97,14 @@ internal sealed class SnapshotWriter
             EndChunk();
         _file.Write(0, header.Encode());
         await FlushAsync();
+        _sealed = header;
+        return header;
+    }
+
+    /// <summary>Flushes the stream, gives the file its final name and makes that durable.</summary>
+    public async Task<SnapshotFile> CompleteAsync(string name)
+    {
+        var header = _sealed ?? await SealAsync();
         await _disk.RenameAsync(_temporaryName, name);
         await _disk.FlushDirectoryAsync();
         return new SnapshotFile(_file, name, header) { Base = Base };

@@ -72,7 +72,8 @@ public sealed class SurroundingsTests : IDisposable
         await member.PrintsAsync(Serves);
         var credentials = new TlsCredentials(_certificates.Files("peers", "dialer.crt"), NullLogger.Instance);
 
-        await CloseAsync(_port, OpenWatchAsync);
+        for (var attempt = 0; attempt < 5; attempt++)
+            await CloseAsync(_port, OpenWatchAsync);
         await CloseAsync(_port + 1, _ => Task.CompletedTask);
 
         async Task CloseAsync(int port, Func<SslStream, Task> use)
@@ -86,6 +87,7 @@ public sealed class SurroundingsTests : IDisposable
             await tls.AuthenticateAsClientAsync(options);
             await use(tls);
             await tls.ShutdownAsync();
+            client.Client.Shutdown(SocketShutdown.Send);
             Assert.Null(await Record.ExceptionAsync(() => raw.CopyToAsync(Stream.Null)));
         }
     }
@@ -161,7 +163,7 @@ public sealed class SurroundingsTests : IDisposable
         Assert.Contains("--peer-cert-allowed-cn", member.Output);
     }
 
-    /// <summary>Sends the preface, empty settings and the headers of a call. The answer to a ping follows.</summary>
+    /// <summary>Sends the preface, empty settings and a watch of the key "k", and waits until it is created.</summary>
     private static async Task OpenWatchAsync(SslStream tls)
     {
         string[] fields =
@@ -171,12 +173,13 @@ public sealed class SurroundingsTests : IDisposable
         ];
         var headers = string.Concat(
             fields.Select((text, at) => $"{(at % 2 == 0 ? "\0" : "")}{(char)text.Length}{text}"));
-        var (settings, ping) = (Frame(4, 0, 0, ""), Frame(6, 0, 0, "answered"));
+        const string created = "\u0018\u0001";
+        var (settings, request) = (Frame(4, 0, 0, ""), Frame(0, 0, 1, "\0\0\0\0\u0005\n\u0003\n\u0001k"));
         var latin = System.Text.Encoding.Latin1;
         var call = Frame(1, 4, 1, headers);
-        await tls.WriteAsync(latin.GetBytes($"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n{settings}{call}{ping}"));
+        await tls.WriteAsync(latin.GetBytes($"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n{settings}{call}{request}"));
         var buffer = new byte[1024];
-        for (var seen = ""; !seen.Contains("answered", StringComparison.Ordinal);)
+        for (var seen = ""; !seen.EndsWith(created, StringComparison.Ordinal);)
             seen += latin.GetString(buffer, 0, await tls.ReadAtLeastAsync(buffer, 1));
 
         static string Frame(int kind, int flags, int stream, string body) =>

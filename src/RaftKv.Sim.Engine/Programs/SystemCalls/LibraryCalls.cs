@@ -30,6 +30,10 @@ internal static unsafe class LibraryCalls
 
     public static int libc_flock(nint descriptor, int operation) => FileCalls.FLock(descriptor, operation);
 
+    /// <summary>Like some real file systems, the simulated one has no holes.</summary>
+    public static int libc_fallocate(nint descriptor, int mode, long offset, long length) =>
+        SystemError.Set(SystemError.InvalidArgument);
+
     public static int libc_umask(int mask) => 0;
 
     public static int libc_eventfd(uint initial, int flags) => ProgramProcess.Current.Polls.CreateEvent();

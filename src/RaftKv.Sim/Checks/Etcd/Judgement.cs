@@ -32,7 +32,8 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false, Insta
             .Where(call => call.Request is CompactionRequest && (call.IsUnknown || call.Error is null)).ToList();
         var watches = calls.Where(call => call.Request is WatchRequest)
             .Select(call => new WatchCheck(call, keys, compactions, configuration.Etcd!.Limits.MaxRequestBytes).Run());
-        var first = calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
+        var members = new MemberChecks(keys, calls, mayDisksFill: configuration.Faults.DiskErrorEvery > TimeSpan.Zero);
+        var first = calls.SelectMany(members.Check).Concat(watches.OfType<Finding>())
             .Concat(SnapshotCheck.Run(last, all, rules)).MinBy(finding => finding.Ticks);
         return new(first, Last: last);
     }

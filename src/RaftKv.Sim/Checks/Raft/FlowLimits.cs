@@ -68,14 +68,28 @@ internal sealed class FlowLimits(KvServer server)
             throw Broken($"sends {bytes} bytes of entries at once, but may send {_raft.Options.MaxAppendBytes}");
     }
 
+    private void CheckWindows()
+    {
+        var mostBytes = Math.Min(_raft.Options.MaxInflightBytes, server.Replica.Snapshots.MaxLogBytes);
+        foreach (var follower in _raft.Followers)
+        {
+            var window = follower.SnapshotProgress;
+            // The leader learns the length of a chunk only when it has read it.
+            var bytes = window.NextOffset - window.Offset - _largestPiece;
+            if (window.InflightChunks > _raft.Options.MaxInflightAppends || bytes > mostBytes)
+                throw Broken($"has {window.InflightChunks} chunks of a snapshot in flight to {follower.Id}");
+        }
+    }
+
     private void CheckPiece(int bytes)
     {
+        _largestPiece = Math.Max(_largestPiece, bytes);
+        CheckWindows();
         var rate = _raft.Options.SnapshotBytesPerSecond;
         if (rate == 0)
             return;
         var now = server.Node.Time.GetElapsedTime(_startedAt);
         _paidAt = (_paidAt > now ? _paidAt : now) + TimeSpan.FromSeconds((double)bytes / rate);
-        _largestPiece = Math.Max(_largestPiece, bytes);
         // All followers get a piece at once, and one more may have been on its way from the disk.
         var burst = 2.0 * _raft.Configuration.Members.Count * _largestPiece;
         var excess = (_paidAt - now).TotalSeconds * rate;

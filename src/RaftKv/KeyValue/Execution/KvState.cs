@@ -74,6 +74,8 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
     public KvHistory History { get; } = new(options.Sizes, space, work);
 
+    public ScratchSpace? Scratch => space;
+
     public KvPast Past => new(this);
 
     public KvLeases Leases { get; } = new(work);

@@ -12,11 +12,15 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 {
     private const int UnitBits = 10;
 
+    /// <summary>The most units that one step discards, because the loop waits for the file system.</summary>
+    private const int UnitsInStep = 1024;
+
     // The free places by the logarithm of their length. The first ones are used first, which keeps the file short.
     private readonly SortedSet<int>[] _free =
         [.. Enumerable.Range(0, largestOrder + 1).Select(_ => new SortedSet<int>())];
     private IScratchFile? _file;
     private int _end;
+    private int _writtenEnd;
 
     public ValueMemory Memory => memory;
 
@@ -29,12 +33,21 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     /// <summary>The number of reads from the file so far.</summary>
     public long Reads { get; private set; }
 
+    /// <summary>The bytes that are stored.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The most <see cref="Bytes"/> since the free places were last discarded.</summary>
+    public long PeakBytes { get; private set; }
+
     /// <summary>Stores bytes.</summary>
     /// <returns>Their place.</returns>
     public int Write(ReadOnlySpan<byte> bytes)
     {
         var place = Allocate(OrderOf(bytes.Length));
         (_file ??= memory.CreateFile()).Write((long)place << UnitBits, bytes);
+        _writtenEnd = Math.Max(_writtenEnd, place + (1 << OrderOf(bytes.Length)));
+        Bytes += bytes.Length;
+        PeakBytes = Math.Max(PeakBytes, Bytes);
         return place;
     }
 
@@ -47,10 +60,23 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 
     public void Free(int place, int length)
     {
+        Bytes -= length;
         var order = OrderOf(length);
         for (; order < largestOrder && _free[order].Remove(place ^ (1 << order)); order++)
             place &= ~(1 << order);
         _free[order].Add(place);
+    }
+
+    /// <summary>Gives the free places back to the file system. Values may come and go between its steps.</summary>
+    public async Task DiscardFreeAsync(Func<Task> takeTurn)
+    {
+        PeakBytes = Bytes;
+        for (var next = 0; !IsClosed && FirstFree(next) is var (start, end);)
+        {
+            next = Math.Min(end, start + UnitsInStep);
+            _file!.Discard((long)start << UnitBits, (long)(next - start) << UnitBits);
+            await takeTurn();
+        }
     }
 
     /// <summary>Closes the file.</summary>
@@ -65,6 +91,23 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     public override string ToString() => $"{_file}";
 
     private static int OrderOf(int length) => BitOperations.Log2((uint)(length - 1) >> UnitBits << 1 | 1);
+
+    /// <summary>The first free units from one on, in the part of the file that was ever written.</summary>
+    private (int Start, int End)? FirstFree(int from)
+    {
+        (int Start, int End) first = (_writtenEnd, 0);
+        for (var order = 0; order <= largestOrder; order++)
+        {
+            var lowest = from >> order << order;
+            if (_free[order].Count == 0 || _free[order].Max < lowest)
+                continue;
+            var place = _free[order].GetViewBetween(lowest, int.MaxValue).Min;
+            if (Math.Max(place, from) < first.Start)
+                first = (Math.Max(place, from), place + (1 << order));
+        }
+
+        return first.Start < _writtenEnd ? first : null;
+    }
 
     private int Allocate(int order)
     {

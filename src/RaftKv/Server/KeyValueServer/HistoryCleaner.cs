@@ -35,6 +35,7 @@ internal sealed class HistoryCleaner(KvServer server)
         try
         {
             server.StateMachine.DropCompacted();
+            server.Disk.HistoryFreed();
         }
         catch (IOException fault)
         {

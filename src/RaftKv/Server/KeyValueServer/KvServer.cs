@@ -40,6 +40,7 @@ public sealed class KvServer : IDisposable
         Chores = new LeaderChores(this, options, electionTimeout / 3);
         Gates = new UpgradeGates(this, options);
         Class = options.Class is { Newest.Number: > 0 } ? new ClassServer(this, options, _referral) : null;
+        Disk = new DiskReclaimer(this);
         HistoryCleaner.Start(this);
         replica.CompleteStatus = Describe;
         ((IReplica)replica).Demands = new StoreDemands(this);
@@ -69,6 +70,8 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Says why the leader must not propose a request, for a store with a special content.</summary>
     internal Func<KvRequest, string?>? WhyForbidden { get; set; }
+
+    internal DiskReclaimer Disk { get; }
 
     /// <summary>Requests that wait for changes.</summary>
     internal WaitingWatches Watches { get; }

@@ -151,7 +151,7 @@ public sealed class KvServerMeter : IDisposable
             "etcd_mvcc_db_total_size_in_bytes", "Size of the store that counts towards the quota.",
             () => _server.UsedBytes, "By");
         Gauge(
-            "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the store has nothing to defragment.",
+            "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the size counts no free space.",
             () => _server.UsedBytes, "By");
         Gauge(
             "etcd_server_quota_backend_bytes", "Size at which the store refuses to grow. The leader's limit applies.",

@@ -211,6 +211,7 @@ public sealed class RaftNode : IDisposable
             (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, _life?.Stamp ?? default),
             observer);
         replica.Notices.WhyUnreachable = Links.WhyUnreachable;
+        replica.Snapshots.Transfers.TakesWindow = peer => Links.VersionOf(peer) >= Wire.ProtocolVersions.WithParts;
         replica.MaxCommandBytes = _options.Rpc.MaxPayloadBytes;
         if (_disposed)
         {

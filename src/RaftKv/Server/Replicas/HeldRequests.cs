@@ -1,8 +1,8 @@
 namespace RaftKv.Server;
 
 /// <summary>
-/// Requests that arrive while a dead leader is being replaced. Their clients would pause before they asked again, which
-/// takes longer than the election.
+/// Requests that wait for an event of their replica, such as the end of a failover. Their clients would pause before
+/// they asked again, which takes longer than the election.
 /// </summary>
 internal sealed class HeldRequests
 {
@@ -10,7 +10,7 @@ internal sealed class HeldRequests
 
     public int Count => _held?.Count ?? 0;
 
-    /// <summary>Waits until the failover has ended, with or without a leader.</summary>
+    /// <summary>Waits for the event.</summary>
     public Task WaitAsync()
     {
         // With one task for all, only the first caller would continue in the same turn.

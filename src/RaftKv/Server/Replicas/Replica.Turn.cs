@@ -45,11 +45,14 @@ public sealed partial class Replica<TResult>
                 _pendingReads.LeaderLost(_raft.CommitIndex);
             if (!_raft.IsReplacingLeader)
                 NextLeader.Release();
+            if (!Snapshots.PacesCommands)
+                Snapshots.Paced.Release();
+            NextTurn.Release();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
             if (!_stopped)
             {
-                LogMemory?.Resize(Snapshots.LogBytes);
+                LogMemory?.Resize(Snapshots.LogBytes + Snapshots.Transfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
                 _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
                 Notices.TurnEnded();

@@ -55,7 +55,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _watch = new TurnWatch(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _watch, observer);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot, Now);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(send, observer);
         _commitNotice = new(_raft);
@@ -87,6 +87,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     /// <summary>The requests that wait for the end of a failover.</summary>
     internal HeldRequests NextLeader { get; } = new();
+
+    /// <summary>Maintenance that waits for a state of the replica. It looks again after each turn.</summary>
+    internal HeldRequests NextTurn { get; } = new();
+
+    /// <inheritdoc cref="NodePlatform.FreeDiskBytes"/>
+    internal Func<ValueTask<long>> FreeDiskBytes => _platform.FreeDiskBytes;
 
     internal ReplicaSnapshots<TResult> Snapshots { get; }
 
@@ -182,12 +188,16 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Task.FromResult(Stopped<TResult>());
-        if (Snapshots.IsLogTooLong)
+        var mustWait = Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
+        if (mustWait ? Snapshots.Paced.IsFull : Snapshots.IsLogTooLong)
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
             (Traces ??= new()).Propose(number, trace);
-        _inbox.Add(Input.Propose(number, command));
+        if (mustWait)
+            Snapshots.Paced.Add(Input.Propose(number, command));
+        else
+            _inbox.Add(Input.Propose(number, command));
         return outcome;
     }
 
@@ -269,6 +279,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _pendingReads.Stop();
         _transfers.Stop();
         NextLeader.Release();
+        NextTurn.Release();
     }
 
     /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>

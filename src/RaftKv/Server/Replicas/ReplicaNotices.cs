@@ -65,6 +65,9 @@ internal sealed class ReplicaNotices(
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);
 
+    public void CannotShrink(string reason) =>
+        ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"keeps the files of deleted data: {reason}");
+
     public void SnapshotRestored(SnapshotId snapshot) => ReplicaLog.SnapshotRestored(logger, name, snapshot);
 
     /// <summary>Logs a fault. The message of a failed disk is enough; all other faults get their stack, too.</summary>

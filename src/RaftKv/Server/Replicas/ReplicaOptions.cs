@@ -44,8 +44,8 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// The most memory for the log. At half of it a snapshot is taken, whatever <see cref="SnapshotLogPercent"/> says.
-    /// If the log is full before the snapshot is saved, commands get <see cref="ProposalStatus.Busy"/>, and a follower
-    /// accepts no entries. Otherwise clients that write faster than the disk saves snapshots could use up the memory.
+    /// If the log is full before the snapshot is saved, commands wait or get <see cref="ProposalStatus.Busy"/>, and a
+    /// follower accepts no entries. Otherwise clients that outrun the snapshots could use up the memory.
     /// </summary>
     public long MaxLogBytes { get; init; } = long.MaxValue;
 

@@ -10,19 +10,26 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    ReplicaNotices notices, SnapshotId recovered)
+    ReplicaNotices notices, SnapshotId recovered, Func<long> now)
 {
     /// <summary>A snapshot begins with half of the log and the trailing entries, so about this part is free.</summary>
     private const int PacedPartOfLog = 3;
+
+    /// <summary>A client that asks for no chunk of its backup for so long has given up.</summary>
+    private const long BackupSilenceTicks = TimeSpan.TicksPerMinute;
 
     private readonly CompactionPolicy _compaction = new(options);
 
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
     private SnapshotId _lastCut = recovered;
-    private bool _storing;
+    private long _clientReadAt;
 
-    // The whole snapshot that is being saved, and the size of the state at its beginning.
-    private (ReplicaCut Cut, long StateBytes)? _whole;
+    // The whole snapshot that is being saved, and the sizes of the state and the log at its beginning.
+    private (ReplicaCut Cut, long StateBytes, long LogBytes)? _whole;
+
+    public PacedProposals Paced { get; } = new(replica, options.Raft.MaxUncommittedBytes);
+
+    public SnapshotTransfers Transfers => field ??= new(replica, persister, options, () => IsRestoring);
 
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
@@ -47,26 +54,18 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <summary>
     /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
-    /// that shortens it. A whole snapshot may take long, so its progress releases the room bit by bit. Then all writes
-    /// slow down, instead of timing out at its end.
+    /// that shortens it.
     /// </summary>
-    public bool IsLogTooLong
-    {
-        get
-        {
-            if (!IsSaving)
-                return false;
-            var unsaved = _whole is var (cut, stateBytes) ? 1 - ((double)cut.WrittenBytes / stateBytes) : 0;
-            var withheldBytes = Math.Max(0, unsaved) * options.MaxLogBytes / PacedPartOfLog;
-            return LogBytes + withheldBytes >= options.MaxLogBytes;
-        }
-    }
+    public bool IsLogTooLong => IsSaving && LogBytes >= PacedLimit(options.MaxLogBytes);
+
+    /// <summary>Whether commands wait for the next steps of a whole snapshot. Those then start a turn.</summary>
+    public bool PacesCommands => _whole is not null && raft.Role == Role.Leader && IsLogTooLong;
 
     /// <summary>
     /// Whether a follower must accept no entries. It allows a quarter more than the leader, so that the leader usually
     /// stops first, which costs less than entries that are sent again.
     /// </summary>
-    public bool RefusesEntries => (IsSaving || IsRestoring) && LogBytes - (LogBytes / 5) >= options.MaxLogBytes;
+    public bool RefusesEntries => (IsSaving || IsRestoring) && LogBytes >= PacedLimit(1.25 * options.MaxLogBytes);
 
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
@@ -77,20 +76,21 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>The length of the newest durable snapshot with everything that it builds on.</summary>
     public long NewestBytes => persister.NewestSnapshot is { } file ? new SnapshotChain(file).StreamBytes : 0;
 
+    /// <summary>The length of the newest durable snapshot that has the whole state.</summary>
+    public long NewestWholeBytes => persister.NewestWholeSnapshot?.StreamBytes ?? 0;
+
+    /// <summary>The newest durable snapshot, whether the log refers to it or not.</summary>
+    public SnapshotId Newest => persister.NewestSnapshot?.Id ?? SnapshotId.None;
+
+    /// <inheritdoc cref="Persister.SnapshotInForce"/>
+    public SnapshotId InForce => persister.SnapshotInForce;
+
     /// <summary>Starts the snapshot work that the core has asked for.</summary>
     public void Start(Effects effects)
     {
         if (effects.Restore is { } snapshot)
             _ = RestoreAsync(snapshot);
-        foreach (var read in effects.SnapshotReads)
-            _ = ReadForFollowerAsync(read);
-        foreach (var chunk in effects.SnapshotChunks)
-        {
-            // Store one piece at a time, and none during a restore, because a newer snapshot would delete the file that
-            // the restore reads. The leader sends the piece again.
-            if (!IsRestoring && !_storing)
-                _ = StoreSnapshotAsync(chunk);
-        }
+        Transfers.Start(effects);
     }
 
     /// <summary>Counts an entry that was just applied, and begins a snapshot if one is due.</summary>
@@ -110,6 +110,16 @@ internal sealed class ReplicaSnapshots<TResult>(
     public void TakeNow(bool mustBeWhole = false) =>
         _ = TakeSnapshotAsync(new SnapshotId(replica.Applied, raft.Log.TermAt(replica.Applied)), mustBeWhole);
 
+    /// <summary>Like <see cref="TakeNow"/>, for a whole snapshot that only saves space.</summary>
+    /// <exception cref="NoRoomException">The disk is full.</exception>
+    public Task TakeOptionalAsync() => TakeSnapshotAsync(
+        new SnapshotId(replica.Applied, raft.Log.TermAt(replica.Applied)), mustBeWhole: true, isOptional: true);
+
+    /// <summary>Lets the snapshots go that were kept for an abandoned transfer or backup.</summary>
+    public void ForgetIdleReaders() => persister.ForgetSnapshotReaders(reader => reader == NodeId.None
+        ? now() - _clientReadAt > BackupSilenceTicks
+        : raft.OldestSnapshotInTransfer is null);
+
     /// <inheritdoc cref="IReplica.ReadSnapshotAsync"/>
     public async Task<InstallSnapshot?> ReadForClientAsync(SnapshotRequest request)
     {
@@ -127,6 +137,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         try
         {
             Moments.Reach(Moment.SnapshotReadByClient);
+            _clientReadAt = now();
             var chunk = await persister.ReadSnapshotAsync(snapshot, offset);
             return new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
         }
@@ -137,8 +148,28 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
     }
 
+    /// <summary>
+    /// A whole snapshot may take long, so its progress releases the last room in the log bit by bit. Then all writes
+    /// slow down, instead of timing out at its end.
+    /// </summary>
+    private double PacedLimit(double limit)
+    {
+        if (_whole is not var (cut, stateBytes, logBytes))
+            return limit;
+        var unsaved = Math.Max(0, 1 - ((double)cut.WrittenBytes / stateBytes));
+        var pacedBytes = Math.Clamp(limit - logBytes, 0, limit / PacedPartOfLog);
+        return limit - (unsaved * pacedBytes);
+    }
+
+    private async Task EndStepAsync()
+    {
+        if (!Paced.IsEmpty && !PacesCommands)
+            replica.ScheduleTurn();
+        await Task.Yield();
+    }
+
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
-    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeWhole = false)
+    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeWhole = false, bool isOptional = false)
     {
         IsSaving = true;
         Moments.Reach(Moment.SnapshotCut);
@@ -150,9 +181,8 @@ internal sealed class ReplicaSnapshots<TResult>(
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (state is IPreparedCut prepared && (!await prepared.WaitAsync() || replica.IsStopped))
                 return;
-            _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes));
-            var bytes = await persister.SaveSnapshotAsync(
-                snapshot, cut, static async () => await Task.Yield(), isChanges);
+            _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
+            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, isOptional);
             if (replica.IsStopped)
                 return;
             // Nothing is written if the leader has sent this snapshot, or a later one is in force.
@@ -165,6 +195,12 @@ internal sealed class ReplicaSnapshots<TResult>(
                 replica.Enqueue(Input.SnapshotTaken(snapshot, through));
             }
         }
+        catch (NoRoomException)
+        {
+            // The state machine counts its changes from this cut, so the next snapshot must be whole.
+            _lastCut = SnapshotId.None;
+            throw;
+        }
         catch (Exception fault)
         {
             replica.Fail(fault);
@@ -173,6 +209,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         {
             IsSaving = false;
             _whole = null;
+            replica.ScheduleTurn();
         }
     }
 
@@ -202,43 +239,6 @@ internal sealed class ReplicaSnapshots<TResult>(
         catch (Exception fault)
         {
             replica.Fail(fault);
-        }
-    }
-
-    private async Task ReadForFollowerAsync(SnapshotRead read)
-    {
-        try
-        {
-            var chunk = await persister.ReadSnapshotAsync(read.Snapshot, read.Offset, read.To);
-            if (!replica.IsStopped)
-                replica.Enqueue(Input.SnapshotRead(
-                    read, new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data)));
-        }
-        catch (Exception fault)
-        {
-            replica.Fail(fault);
-        }
-    }
-
-    private async Task StoreSnapshotAsync(Message message)
-    {
-        _storing = true;
-        try
-        {
-            var chunk = message.InstallSnapshot;
-            var (nextOffset, complete) = await persister.StoreChunkAsync(
-                chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
-            Moments.Reach(Moment.SnapshotChunkStored);
-            if (!replica.IsStopped && !IsRestoring)
-                replica.Enqueue(Input.SnapshotStored(message, nextOffset, complete));
-        }
-        catch (Exception fault)
-        {
-            replica.Fail(fault);
-        }
-        finally
-        {
-            _storing = false;
         }
     }
 }

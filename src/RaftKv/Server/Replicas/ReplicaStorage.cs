@@ -16,7 +16,8 @@ internal sealed class ReplicaStorage<TResult>(
     private long _appendedToken;
     private long _flushedToken;
     private bool _flushing;
-    private bool _maintaining;
+    private Task _maintenance = Task.CompletedTask;
+    private bool _wantsMaintenance;
 
     /// <summary>When the current flush began; 0: there is none.</summary>
     private long _flushBegan;
@@ -78,6 +79,13 @@ internal sealed class ReplicaStorage<TResult>(
         }
     }
 
+    /// <summary>Deletes the files that are obsolete now, and prepares the next segment.</summary>
+    public Task MaintainAsync()
+    {
+        _wantsMaintenance = true;
+        return _maintenance.IsCompleted ? _maintenance = MaintainWhileWantedAsync() : _maintenance;
+    }
+
     private async Task FlushAsync()
     {
         _flushing = true;
@@ -92,8 +100,7 @@ internal sealed class ReplicaStorage<TResult>(
                     return;
                 FlushSeconds?.Record(TimeSpan.FromTicks(now() - began).TotalSeconds);
                 replica.Enqueue(Input.Persisted(_flushedToken));
-                if (!_maintaining)
-                    _ = MaintainAsync();
+                _ = MaintainAsync();
             }
         }
         catch (Exception fault)
@@ -106,20 +113,19 @@ internal sealed class ReplicaStorage<TResult>(
         }
     }
 
-    private async Task MaintainAsync()
+    private async Task MaintainWhileWantedAsync()
     {
-        _maintaining = true;
         try
         {
-            await persister.MaintainAsync();
+            while (_wantsMaintenance && !replica.IsStopped)
+            {
+                _wantsMaintenance = false;
+                await persister.MaintainAsync();
+            }
         }
         catch (Exception fault)
         {
             replica.Fail(fault);
-        }
-        finally
-        {
-            _maintaining = false;
         }
     }
 }

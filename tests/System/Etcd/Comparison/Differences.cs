@@ -88,7 +88,7 @@ internal static class Differences
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
         new("gRPC health without a leader", "SERVING", "NOT_SERVING, so that balancers choose another member"),
-        new("the database file", "has a storage version, a hash, `defrag` and `Downgrade`",
+        new("the database file", "has a storage version, a hash and `Downgrade`",
             "there is none. A compaction frees the memory, and `HashKV` compares RaftKv's members only with each "
             + "other"),
     ];

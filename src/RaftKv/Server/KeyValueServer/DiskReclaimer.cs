@@ -1,0 +1,156 @@
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Gives the disk of deleted data back: on request, and by itself when the store has shrunk to less than half. A whole
+/// snapshot replaces the older ones and the log, and the scratch file loses its free places.
+/// </summary>
+internal sealed class DiskReclaimer
+{
+    private readonly KvServer _server;
+    private readonly Replica<KeyValue.KvResult> _replica;
+
+    /// <summary>The callers that share the next run, because the present one may have begun too early.</summary>
+    private readonly List<TaskCompletionSource<string?>> _callers = [];
+
+    /// <summary>The largest state that the files may still hold.</summary>
+    private long _peakBytes;
+    private bool _isRunning;
+
+    public DiskReclaimer(KvServer server)
+    {
+        _server = server;
+        _replica = server.Replica;
+        server.StateMachine.Applied += (_, _, _) => Look();
+        server.StateMachine.Restored += OnRestored;
+        OnRestored();
+    }
+
+    /// <summary>Whether the last run has lacked the room for its snapshot.</summary>
+    public bool LackedRoom { get; private set; }
+
+    private long StateBytes => _server.StateMachine.StateBytes;
+
+    private bool WantsSnapshot => _callers.Count > 0 || HasShrunk(_peakBytes, StateBytes);
+
+    private bool IsDue => WantsSnapshot
+        || (_server.StateMachine.State.Scratch is { } scratch && HasShrunk(scratch.PeakBytes, scratch.Bytes));
+
+    /// <summary>Frees what the applied commands have deleted. It also ends when the replica stops.</summary>
+    /// <returns>Why the disk has no room for that; <see langword="null"/> if it has.</returns>
+    public async Task<string?> ReclaimAsync(CancellationToken cancellationToken = default)
+    {
+        var caller = new TaskCompletionSource<string?>();
+        _callers.Add(caller);
+        using var registration = cancellationToken.Register(() =>
+        {
+            _callers.Remove(caller);
+            caller.TrySetCanceled(cancellationToken);
+        });
+        Look();
+        return await caller.Task;
+    }
+
+    /// <summary>Notes that a slice of the compacted history has left the scratch file, outside of any turn.</summary>
+    public void HistoryFreed()
+    {
+        _replica.NextTurn.Release();
+        Look();
+    }
+
+    private void Look()
+    {
+        _peakBytes = Math.Max(_peakBytes, StateBytes);
+        if (!_isRunning && IsDue)
+            _ = RunAsync();
+    }
+
+    /// <summary>So a run writes less than it frees.</summary>
+    private bool HasShrunk(long peakBytes, long bytes) =>
+        peakBytes - bytes > Math.Max(bytes, _server.StateMachine.Sizes.ShrunkBytes);
+
+    /// <summary>The changes in a snapshot may have deleted most of the whole state on which they build.</summary>
+    private void OnRestored()
+    {
+        _peakBytes = _replica.Snapshots.NewestWholeBytes;
+        Look();
+    }
+
+    private async Task RunAsync()
+    {
+        _isRunning = true;
+        // The caller may be in the middle of a command.
+        await Task.Yield();
+        do
+        {
+            var wantsSnapshot = WantsSnapshot;
+            var callers = _callers.ToList();
+            _callers.Clear();
+            var problem = await TryReclaimAsync(wantsSnapshot);
+            callers.ForEach(caller => caller.TrySetResult(problem));
+        }
+        while (_callers.Count > 0 || (!_replica.IsStopped && IsDue));
+        _isRunning = false;
+    }
+
+    private async Task<string?> TryReclaimAsync(bool wantsSnapshot)
+    {
+        try
+        {
+            // This needs no room, and may make some.
+            await DeleteUnusedAsync();
+            if (wantsSnapshot && !_replica.IsStopped)
+            {
+                await ReplaceSnapshotAsync();
+                await DeleteUnusedAsync();
+            }
+        }
+        catch (NoRoomException full)
+        {
+            LackedRoom = true;
+            _replica.Notices.CannotShrink(full.Message);
+            return full.Message;
+        }
+        catch (Exception fault)
+        {
+            _replica.Fail(fault);
+        }
+
+        return null;
+    }
+
+    private async Task ReplaceSnapshotAsync()
+    {
+        var snapshots = _replica.Snapshots;
+        var freeBytes = await _replica.FreeDiskBytes();
+        while (!_replica.IsStopped && (snapshots.IsSaving || !snapshots.IsStateWhole))
+            await _replica.NextTurn.WaitAsync();
+        _peakBytes = StateBytes;
+        var index = _replica.Applied;
+        if (_replica.IsStopped || index == default)
+            return;
+
+        // A full disk would stop the node if the log needed its next segment meanwhile.
+        var neededBytes = StateBytes + Math.Min(StateBytes, _server.Node.Options.Storage.SegmentBytes);
+        if (freeBytes < neededBytes)
+            throw new NoRoomException($"a new snapshot needs {neededBytes} bytes, and the disk has {freeBytes} free");
+        await snapshots.TakeOptionalAsync();
+        LackedRoom = false;
+        // A class may fail to save itself.
+        while (!_replica.IsStopped && snapshots.Newest.Index >= index && snapshots.InForce.Index < index)
+            await _replica.NextTurn.WaitAsync();
+    }
+
+    private async Task DeleteUnusedAsync()
+    {
+        while (!_replica.IsStopped && _server.StateMachine.History.CanDrop)
+            await _replica.NextTurn.WaitAsync();
+        if (_replica.IsStopped)
+            return;
+        _replica.Snapshots.ForgetIdleReaders();
+        await _replica.Storage.MaintainAsync();
+        if (_server.StateMachine.State.Scratch is { } scratch)
+            await scratch.DiscardFreeAsync(static async () => await Task.Yield());
+    }
+}

@@ -1,0 +1,67 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Replicas;
+
+/// <summary>Clients write faster than a whole snapshot makes room in the log. All slow down, and none stalls.</summary>
+public sealed class SnapshotPacingTests
+{
+    private const int Writers = 16;
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void No_write_waits_for_more_than_a_tenth_of_a_long_snapshot(bool isOnLeader) => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 3) { Configure = WithSmallLog };
+        await cluster.StartAsync();
+        await using var clerk = cluster.NewClerk();
+        for (var key = 0; key < 400; key++)
+            await clerk.ExecuteAsync(KvRequest.Put($"large {key}", new byte[10_000]));
+        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        foreach (var server in cluster.Servers)
+            await server.Disk.ReclaimAsync();
+        await clerk.ExecuteAsync(KvRequest.Put("last", ""));
+        await rig.SleepAsync(Rig.Moment);
+        rig.Host.DiskFaults.MeanLatency = Rig.Ms(5);
+        var began = rig.Now;
+        var longest = TimeSpan.Zero;
+
+        var saving = cluster.Servers.Where(server => server == cluster.Leader == isOnLeader)
+            .Select(server => server.Replica.Snapshots.TakeOptionalAsync()).ToList();
+        foreach (var writer in Enumerable.Range(0, Writers).Select(WriteAsync).ToList())
+            await writer;
+
+        Assert.InRange(longest, TimeSpan.Zero, (rig.Now - began) / 10);
+
+        async Task WriteAsync(int key)
+        {
+            await using var own = cluster.NewClerk();
+            while (!saving.Exists(snapshot => snapshot.IsCompleted))
+            {
+                var asked = rig.Now;
+                await own.ExecuteAsync(KvRequest.Put($"{key}", new byte[100]));
+                longest = rig.Now - asked > longest ? rig.Now - asked : longest;
+            }
+        }
+    });
+
+    private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
+    {
+        Replica = options.Replica with
+        {
+            Raft = new() { Id = options.Replica.Raft.Id, ElectionTimeout = TimeSpan.FromSeconds(1) },
+            MaxLogBytes = 300_000,
+            TrailingBytes = 30_000,
+        },
+        Storage = new()
+        {
+            SegmentBytes = 1 << 20,
+            SnapshotChunkBytes = 1024,
+            Sizes = new Sizes { UnflushedBytes = 1024 },
+        },
+    };
+}
