@@ -26,7 +26,7 @@ internal sealed class Census
         "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotStore._files",
 
         // They follow the data.
-        "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention",
+        "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention", "ChangedLeases",
 
         // They have a fixed limit, or their items expire.
         "StateHashes", "TokenUses", "AcceptedConnections._all", "WaitingWatches._deadlines",

@@ -45,6 +45,9 @@ internal sealed class KvLeases(WorkMeter work)
     /// <summary>All leases as they are now, in order of their ids.</summary>
     public IReadOnlyList<Terms> All => _terms.ToImmutable();
 
+    /// <summary>Collects the changes since the last snapshot; <see langword="null"/> before the first one.</summary>
+    public ChangedLeases? Changes { get; set; }
+
     public bool Contains(long id) => _byId.ContainsKey(id);
 
     /// <summary>Adds a lease, or changes its time. It keeps its keys.</summary>
@@ -58,6 +61,7 @@ internal sealed class KvLeases(WorkMeter work)
         _byId.Add(id, lease);
         _terms.Add((id, ttlMs, dueMs));
         CountChange(_terms);
+        Changes?.Added(id, ttlMs, dueMs);
         _due.Add((dueMs, id));
         Digest += DigestOf(id, ttlMs, dueMs);
     }
@@ -79,6 +83,7 @@ internal sealed class KvLeases(WorkMeter work)
             return;
         _terms.Remove((id, lease.TtlMs, lease.DueMs));
         CountChange(_terms);
+        Changes?.Removed(id);
         _due.Remove((lease.DueMs, id));
         Digest -= DigestOf(id, lease.TtlMs, lease.DueMs);
     }

@@ -364,6 +364,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     public void BeginChanges()
     {
         SnapshotRevision = Revision;
+        Leases.Changes = new ChangedLeases();
         MarkChanges(HasHistory ? History.BeginBlock() : long.MaxValue);
     }
 

@@ -24,6 +24,10 @@ namespace RaftKv.KeyValue;
 /// header has the revision of the other snapshot. The new records of the history come next, without the old values that
 /// are in the other snapshot. Then come the changed entries in the order of their last change, each after a 1. A
 /// deleted key has a 2 and no value, and a 0 ends the entries.
+/// <para>
+/// In version 9, the header has only the number of the leases. They follow the header, there and in further blocks,
+/// and the last one ends its block. Changes have only the <see cref="ChangedLeases"/>, and no end for an ended one.
+/// </para>
 /// </remarks>
 internal static class KvSnapshot
 {
@@ -47,8 +51,10 @@ internal static class KvSnapshot
     /// <param name="state">The state.</param>
     /// <param name="entries">The number of entries that follow, or the revision to which the changes belong.</param>
     /// <param name="records">The number of records of the history that follow.</param>
+    /// <param name="leases">The number of leases in the snapshot.</param>
     /// <param name="destination">Where to write.</param>
-    public static void WriteHeader(KvState state, long entries, long records, IBufferWriter<byte> destination)
+    public static void WriteHeader(
+        KvState state, long entries, long records, int leases, IBufferWriter<byte> destination)
     {
         if (SnapshotParts.AreIn(state))
         {
@@ -56,10 +62,10 @@ internal static class KvSnapshot
             SnapshotParts.Write(state, destination);
         }
 
-        var leases = state.HasHistory ? state.Leases.Count : 0;
+        var inHeader = SnapshotParts.AreIn(state) ? [] : state.Leases.All;
         var alarms = state.Alarms.Raised.Count;
         var hasClass = state.Class is { IsUsed: true, HasVersion: false };
-        var header = Begin(destination, 2 + ((7 + (3 * leases) + alarms) * SpanWriter.MaxVarintBytes));
+        var header = Begin(destination, 2 + ((7 + (3 * inHeader.Count) + alarms) * SpanWriter.MaxVarintBytes));
         header.Byte(hasClass ? WithClass : alarms > 0 ? WithAlarms : state.HasHistory ? WithHistory : WithoutHistory);
         header.Varint((ulong)state.Revision);
         header.Varint((ulong)entries);
@@ -69,7 +75,7 @@ internal static class KvSnapshot
             header.Varint((ulong)state.OldestRevision);
             header.Varint((ulong)records);
             header.Varint((ulong)leases);
-            foreach (var (id, ttlMs, dueMs) in state.Leases.All)
+            foreach (var (id, ttlMs, dueMs) in inHeader)
             {
                 header.Varint((ulong)id);
                 header.Varint((ulong)ttlMs);
@@ -84,6 +90,14 @@ internal static class KvSnapshot
         destination.Advance(header.Written);
         if (hasClass)
             state.Class.Write(destination);
+    }
+
+    public static void WriteLease((long Id, long TtlMs, long DueMs) lease, IBufferWriter<byte> destination)
+    {
+        WriteVarint(destination, (ulong)lease.Id);
+        WriteVarint(destination, (ulong)lease.TtlMs);
+        if (lease.TtlMs > 0)
+            WriteVarint(destination, (ulong)lease.DueMs);
     }
 
     public static void WriteEntry(in KvItem item, bool hasHistory, IBufferWriter<byte> destination)
@@ -124,12 +138,10 @@ internal static class KvSnapshot
     /// <param name="reader">The reader.</param>
     /// <param name="block">The block that it reads.</param>
     /// <param name="state">The state, which gets the new revision and leases.</param>
-    /// <param name="ended">
-    /// The leases of the other snapshot if changes follow. Those that still exist are removed.
-    /// </param>
+    /// <param name="leases">Reads the leases, and knows whether changes follow.</param>
     /// <returns>The number of entries that follow, and of records of the history.</returns>
     public static (ulong Entries, ulong Records) ReadHeader(
-        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, SortedSet<long>? ended = null)
+        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, LeasesReader leases)
     {
         var version = reader.Version(_versions);
         if (version == WithParts)
@@ -140,27 +152,15 @@ internal static class KvSnapshot
 
         var former = state.Revision;
         state.Revision = reader.Number("revision", former);
-        var entries = ended is null
+        var entries = !leases.IsChanges
             ? reader.Varint("number of entries")
             : (ulong)reader.Number("changed revision", former, former);
         if (version <= WithoutHistory)
-            return ended is null ? (entries, 0UL) : throw reader.Malformed("version", "has no changes");
+            return !leases.IsChanges ? (entries, 0UL) : throw reader.Malformed("version", "has no changes");
         state.BeganAt = reader.Number("first revision of the history", 1, state.Revision);
         state.Compact(reader.Number("oldest revision", Math.Max(state.BeganAt, state.OldestRevision), state.Revision));
         var records = reader.Varint("number of records");
-        var leases = reader.Count("number of leases", 3);
-        for (long i = 0, last = 0; i < leases; i++)
-        {
-            var id = (long)reader.Varint("lease");
-            if (id == 0 || (i > 0 && id <= last))
-                throw reader.Malformed("lease", $"is {id}");
-            last = id;
-            ended?.Remove(last);
-            state.Leases.Set(
-                last, reader.Number("time to live", 1, (long)KvLimits.LongestLease.TotalMilliseconds),
-                reader.Number("end of a lease", 1, long.MaxValue));
-        }
-
+        leases.ReadHeader(ref reader);
         var hasAlarms = version == WithClass ? reader.Flag("whether there are alarms") : version == WithAlarms;
         state.Alarms.Read(ref reader, hasAlarms);
         if (version == WithClass)

@@ -14,6 +14,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
     private readonly IEntriesCut _entries;
     private readonly ChangedEntries? _changes;
     private readonly ArrayBufferWriter<byte> _block = new();
+    private readonly IEnumerator<(long Id, long TtlMs, long DueMs)>? _leases;
     private readonly IEnumerator<int> _sessions;
     private readonly IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)>? _history;
     private readonly ArrayBufferWriter<byte> _hash = new();
@@ -26,6 +27,8 @@ internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
     public KvSnapshotCut(KvState state, bool isChanges)
     {
         _state = state;
+        var changedLeases = isChanges && SnapshotParts.AreIn(state) ? state.Leases.Changes : null;
+        var leases = changedLeases?.Count ?? state.Leases.Count;
         var (entries, record) = ((long)state.Store.Count, state.History.Start);
         if (isChanges)
         {
@@ -41,7 +44,13 @@ internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
             _parts = new([WriteEntries, WriteSessions, WriteHistory]);
         }
 
-        KvSnapshot.WriteHeader(state, entries, state.History.CountFrom(record), _block);
+        if (leases > 0 && SnapshotParts.AreIn(state))
+        {
+            _leases = (changedLeases?.All ?? state.Leases.All).GetEnumerator();
+            _parts = new([WriteLeases, .. _parts]);
+        }
+
+        KvSnapshot.WriteHeader(state, entries, state.History.CountFrom(record), leases, _block);
         _sessions = new SessionsCut(state.Sessions, haveOwners: state.Format.IsRecorded).Write(_block);
         _history = state.HasHistory ? state.History.Cut(record) : null;
         KvSnapshot.WriteHash(state, _hash);
@@ -73,8 +82,22 @@ internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
     public void Dispose()
     {
         _state.EndCut();
+        _leases?.Dispose();
         _sessions.Dispose();
         _history?.Dispose();
+    }
+
+    private bool WriteLeases()
+    {
+        while (_block.WrittenCount < BlockBytes && !_state.Work.IsSliceOver)
+        {
+            _state.Work.Visit();
+            if (!_leases!.MoveNext())
+                return true;
+            KvSnapshot.WriteLease(_leases.Current, _block);
+        }
+
+        return false;
     }
 
     private bool WriteEntries()

@@ -8,9 +8,7 @@ internal sealed class KvSnapshotReader
 {
     private readonly KvState _state;
     private SessionsReader _sessions;
-
-    // The leases that have ended since the other snapshot; null: no changes are read.
-    private SortedSet<long>? _endedLeases;
+    private LeasesReader _leases;
     private long _firstChange;
     private Expected _expected = Expected.Header;
     private ulong _entriesLeft;
@@ -23,6 +21,7 @@ internal sealed class KvSnapshotReader
     public KvSnapshotReader(KvOptions options)
     {
         _state = new KvState(options);
+        _leases = new LeasesReader(_state, isChanges: false);
         _sessions = new SessionsReader(_state.Sessions, _state.Format);
     }
 
@@ -32,6 +31,7 @@ internal sealed class KvSnapshotReader
     private enum Expected
     {
         Header,
+        Leases,
         Entries,
         Sessions,
         History,
@@ -46,7 +46,7 @@ internal sealed class KvSnapshotReader
         var state = Complete();
         state.Sessions = new ClientSessions();
         _sessions = new SessionsReader(state.Sessions, state.Format);
-        _endedLeases = [.. state.Leases.All.Select(lease => lease.Id)];
+        _leases = new LeasesReader(state, isChanges: true);
         (_expected, _revision, _firstChange) = (Expected.Header, state.Revision + 1, state.History.BeginBlock());
     }
 
@@ -58,11 +58,11 @@ internal sealed class KvSnapshotReader
         {
             case Expected.Header:
                 _isOfFirstRelease = block is [KvSnapshot.FirstRelease, ..];
-                (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, block, _state, _endedLeases);
-                if (_endedLeases is null)
-                    ReadEntries(ref reader, block);
-                else
-                    ReadRecords(ref reader, block);
+                (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, block, _state, _leases);
+                ReadLeases(ref reader, block);
+                break;
+            case Expected.Leases:
+                ReadLeases(ref reader, block);
                 break;
             case Expected.Entries:
                 ReadEntries(ref reader, block);
@@ -100,11 +100,22 @@ internal sealed class KvSnapshotReader
         ? _state
         : throw new InvalidDataException("Malformed key-value snapshot: blocks are missing at its end.");
 
+    private void ReadLeases(ref SpanReader reader, ReadOnlySpan<byte> block)
+    {
+        _leases.Read(ref reader);
+        if (!_leases.IsComplete)
+            _expected = Expected.Leases;
+        else if (_leases.IsChanges)
+            ReadRecords(ref reader, block);
+        else
+            ReadEntries(ref reader, block);
+    }
+
     private void ReadEntries(ref SpanReader reader, ReadOnlySpan<byte> block)
     {
-        if (_endedLeases is not null)
+        if (_leases.IsChanges)
         {
-            ReadChanges(ref reader, block, _endedLeases);
+            ReadChanges(ref reader, block);
             return;
         }
 
@@ -117,10 +128,10 @@ internal sealed class KvSnapshotReader
     {
         for (; reader.Remaining > 0 && _recordsLeft > 0; _recordsLeft--)
             KvSnapshot.ReadRecord(ref reader, block, _state, _firstChange, ref _revision);
-        _expected = _recordsLeft > 0 ? Expected.History : _endedLeases is null ? Expected.Hash : Expected.Entries;
+        _expected = _recordsLeft > 0 ? Expected.History : _leases.IsChanges ? Expected.Entries : Expected.Hash;
     }
 
-    private void ReadChanges(ref SpanReader reader, ReadOnlySpan<byte> block, SortedSet<long> endedLeases)
+    private void ReadChanges(ref SpanReader reader, ReadOnlySpan<byte> block)
     {
         _expected = Expected.Entries;
         while (reader.Remaining > 0 && _expected == Expected.Entries)
@@ -129,13 +140,7 @@ internal sealed class KvSnapshotReader
                 _expected = Expected.Sessions;
         }
 
-        if (_expected != Expected.Sessions)
-            return;
-        foreach (var lease in endedLeases)
-        {
-            if (_state.Leases.FirstKeyOf(lease) is not null)
-                throw reader.Malformed("lease", $"{lease} has ended, but not its keys");
-            _state.Leases.Remove(lease);
-        }
+        if (_expected == Expected.Sessions)
+            _leases.RemoveEnded(ref reader);
     }
 }
