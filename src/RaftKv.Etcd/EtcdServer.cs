@@ -152,7 +152,8 @@ public sealed class EtcdServer : IDisposable
             }
         });
         builder.Services.RemoveAll<IConnectionListenerFactory>();
-        builder.Services.AddSingleton<IConnectionListenerFactory>(new AdmittingTransport(limit.Admit, options.SocketMode));
+        builder.Services.AddSingleton<IConnectionListenerFactory>(
+            new AdmittingTransport(limit.Admit, options.SocketMode));
         return builder.Build();
     }
 

@@ -59,7 +59,7 @@ public sealed record RaftOptions
     /// <summary>The most payload bytes in one AppendEntries. A larger entry is sent alone.</summary>
     public int MaxAppendBytes { get; init; } = 512 * 1024;
 
-    /// <summary>The most unacknowledged AppendEntries with entries, or chunks of a snapshot, for one follower.</summary>
+    /// <summary>The most unacknowledged AppendEntries with entries, or snapshot chunks, for one follower.</summary>
     public int MaxInflightAppends { get; init; } = 64;
 
     /// <summary>

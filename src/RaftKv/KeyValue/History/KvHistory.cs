@@ -258,7 +258,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         while (_firstBlock < _first >> PlaceBits)
             DropBlock();
 
-        return CanDrop ? _first++ : 0;
+        if (!CanDrop)
+            return 0;
+        BlockOf(_first).ColdValue(PlaceOf(_first))?.Drop();
+        return _first++;
     }
 
     /// <summary>

@@ -56,7 +56,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
     /// that shortens it.
     /// </summary>
-    public bool IsLogTooLong => IsSaving && LogBytes >= PacedLimit(options.MaxLogBytes);
+    public bool IsLogTooLong => IsSaving && LogBytes >= PacedLimit(MaxLogBytes, MaxLogBytes / PacedPartOfLog);
 
     /// <summary>Whether commands wait for the next steps of a whole snapshot. Those then start a turn.</summary>
     public bool PacesCommands => _whole is not null && raft.Role == Role.Leader && IsLogTooLong;
@@ -65,7 +65,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// Whether a follower must accept no entries. It allows a quarter more than the leader, so that the leader usually
     /// stops first, which costs less than entries that are sent again.
     /// </summary>
-    public bool RefusesEntries => (IsSaving || IsRestoring) && LogBytes >= PacedLimit(1.25 * options.MaxLogBytes);
+    public bool RefusesEntries =>
+        (IsSaving || IsRestoring) && LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4);
 
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
@@ -152,12 +153,12 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// A whole snapshot may take long, so its progress releases the last room in the log bit by bit. Then all writes
     /// slow down, instead of timing out at its end.
     /// </summary>
-    private double PacedLimit(double limit)
+    private double PacedLimit(double limit, long mostPacedBytes)
     {
         if (_whole is not var (cut, stateBytes, logBytes))
             return limit;
         var unsaved = Math.Max(0, 1 - ((double)cut.WrittenBytes / stateBytes));
-        var pacedBytes = Math.Clamp(limit - logBytes, 0, limit / PacedPartOfLog);
+        var pacedBytes = Math.Clamp(limit - logBytes, 0, mostPacedBytes);
         return limit - (unsaved * pacedBytes);
     }
 
