@@ -22,7 +22,6 @@ internal static class SimCommandLine
         raftkv-sim explore
         raftkv-sim explore --seed 7 --steps 1000000000
         raftkv-sim explore --depth 2 --steps 1000000000
-        raftkv-sim cause 7 --until Leader
         raftkv-sim play --lesson figure-8
         raftkv-sim lessons site
         raftkv-sim debug 7 --at 1.5

@@ -54,8 +54,13 @@ internal sealed record MessageText(string Kind, string Name, string Label, Order
 
         if (frame.Kind == FrameKind.Response && ReplyCodec.TryRead(frame.Body, out var reply, out _))
         {
-            var label = reply.Status == KvStatus.NotLeader ? "not the leader" : "answer";
-            return Reply("client", Name, label, new() { ["status"] = $"{reply.Status}" });
+            var (label, status) = reply.Status switch
+            {
+                KvStatus.NotLeader => ("not the leader", "not the leader"),
+                KvStatus.Unknown => ("outcome unknown", "this server cannot tell whether it will be committed"),
+                _ => ("answer", $"{reply.Status}"),
+            };
+            return Reply("client", Name, label, new() { ["status"] = status });
         }
 
         return null;

@@ -10,6 +10,9 @@ internal sealed class Narrator(SimWorld world, Film film)
     private readonly HashSet<(Term, string)> _said = [];
     private readonly HashSet<(ClientId, RequestId)> _addedRequests = [];
 
+    /// <summary>The highest commit index so far. A server forgets its own, but those entries stay committed.</summary>
+    private LogIndex _committed;
+
     public List<Sentence> Sentences { get; } = [];
 
     /// <summary>Says something once in a term. Servers repeat their messages, and the reason stays the same.</summary>
@@ -22,10 +25,12 @@ internal sealed class Narrator(SimWorld world, Film film)
     /// <summary>Explains the one thing that changes no frame: a commit that a leader must not make.</summary>
     public void Observe(Raft raft)
     {
+        _committed = LogIndex.Max(_committed, raft.CommitIndex);
         if (raft.Role != Role.Leader || raft.CommitIndex == raft.LastIndex)
             return;
         var stored = new LogIndex(raft.Configuration.Reached(voter => raft.MatchIndex(voter).Value));
-        if (stored > raft.CommitIndex && raft.Log.TermAt(stored) != raft.Term)
+        // No leader has written the entry of term 0, so the paper's rule is not about it.
+        if (stored > _committed && raft.Log.TermAt(stored) != raft.Term && raft.Log.TermAt(stored) != Term.Zero)
         {
             SayOnce(raft.Term, Topic.Append, $"{raft.Id} knows that a majority has entry {stored}, but does not "
                 + $"commit it: it is of term {raft.Log.TermAt(stored)}, not of its own term {raft.Term}.");
@@ -135,8 +140,10 @@ internal sealed class Narrator(SimWorld world, Film film)
 
     private void ExplainApplying(Raft raft, ServerFrame before, ServerFrame after)
     {
-        if (NewlyCommitted(before, after) is var (topic, entries))
-            Say(topic, $"{raft.Id} applies {entries}: it has learned of the commit from leaderCommit.");
+        if (NewlyCommitted(before, after) is not var (topic, entries))
+            return;
+        var remark = after.Commit > after.Durable ? " The disks of a majority suffice, so its own may follow." : "";
+        Say(topic, $"{raft.Id} applies {entries}: it has learned of the commit from leaderCommit.{remark}");
     }
 
     private (Topic Topic, string Entries)? NewlyCommitted(ServerFrame before, ServerFrame after)

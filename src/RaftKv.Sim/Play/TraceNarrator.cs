@@ -29,7 +29,8 @@ internal sealed partial class TraceNarrator(Film film)
             TraceKind.Read when line.Second == 1 => (Topic.Client,
                 $"{host} may answer a read without asking the others: it believes that there is no newer leader."),
             TraceKind.Read =>
-                (Topic.Client, $"{host} may answer a read: since it arrived, the leader has heard from a majority."),
+                (Topic.Client,
+                    $"A majority has confirmed the leader since a read reached {host}, so that read is safe."),
             TraceKind.Client => (Topic.Client, OfClient(line)),
             _ => (Topic.Fault, null),
         };

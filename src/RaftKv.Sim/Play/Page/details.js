@@ -24,7 +24,8 @@ const meanings = {
 
 const beyondThePaper = {
   PreVote: 'Not in the paper: a trial election that changes no term (Ongaro\'s dissertation, §9.6).',
-  ReadIndex: 'Not in the paper: it lets a follower answer a read (Ongaro\'s dissertation, §6.4).',
+  ReadIndex: 'Not in the paper: it lets a follower answer a read (Ongaro\'s dissertation, §6.4). After its start, '
+    + 'a server also reads the store\'s settings this way.',
   TimeoutNow: 'Not in the paper: the leader hands over (Ongaro\'s dissertation, §3.10).',
 };
 

@@ -79,6 +79,16 @@ public sealed partial class LessonTests
         Assert.Contains("of {n1, n2, n3} and a majority of {n1, n2, n3, n4}", story, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("figure-8", true)]
+    [InlineData("copies", false)]
+    public void A_leader_is_said_to_withhold_a_commit_only_if_nobody_has_made_it(string name, bool withholds)
+    {
+        var story = FilmRecorder.Record(LessonOf(name).Perform().Schedule).Sentences;
+
+        Assert.Equal(withholds, story.Exists(each => each.Text.Contains("does not commit", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void A_run_that_fails_hides_a_false_text_and_stops_last_at_its_failure()
     {
