@@ -117,7 +117,7 @@ public sealed class ConnectTests : IDisposable
     {
         var log = new FakeLogger();
         using var world = new RpcWorld(logging: log);
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(6, 7) };
+        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(60, 70) };
         using var link = new PeerLink(world.Platform, identity, new NodeId(1), "one", world.Options);
         for (var i = 0; i < 3; i++)
         {
@@ -126,7 +126,8 @@ public sealed class ConnectTests : IDisposable
             world.Time.Advance(RpcWorld.Second);
         }
 
-        const string reason = "there is no common protocol version: n1 supports 1 to 5, the dialler 6 to 7";
+        var reason =
+            $"there is no common protocol version: n1 supports {ProtocolVersions.Supported}, the dialler 60 to 70";
         Assert.Equal([$"Refused dialler: {reason}", $"one refuses the connection: {reason}"], log.Lines);
         Assert.Empty(world.Messages);
     }
@@ -134,7 +135,7 @@ public sealed class ConnectTests : IDisposable
     [Fact]
     public void A_peer_that_also_supports_newer_versions_is_accepted()
     {
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(1, 5) };
+        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(1, 70) };
         using var link = new PeerLink(_world.Platform, identity, new NodeId(1), "one", _world.Options);
         link.Send(RpcWorld.Vote());
         _world.Network.Deliver();
