@@ -17,8 +17,9 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            await using var watches = new WatchSet(store, _events, counts, range => access.MayStillRead(range, call));
-            using var onChangedUsers = access.OnChange(watches.CancelDenied);
+            await using var watches = new WatchSet(store, _events, counts, create => Denial(call, create));
+            using var onChangedUsers =
+                access.OnChange(() => watches.CancelDenied(range => access.MayStillRead(range, call)));
             counts.Streams++;
             try
             {
@@ -40,8 +41,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
                 all.Key = _zero;
             if (request.CreateRequest is { StartRevision: 0 })
                 await store.CatchUpAsync();
-            var denial = request.CreateRequest is { } create ? Denial(call, create) : null;
-            await watches.AskAsync(request, denial, call.Cancellation);
+            await watches.AskAsync(request, call.Cancellation);
         }
     }
 
@@ -75,8 +75,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
             call.Access?.Require(KvRequest.Watch(range, request.StartRevision, TimeSpan.Zero));
             return null;
         }
-        // A cancelled watch is final. Clients try again only if the whole stream fails.
-        catch (EtcdException denied) when (denied.Status != GrpcStatus.Unavailable)
+        catch (EtcdException denied)
         {
             return WatchSet.ReasonOf(denied);
         }

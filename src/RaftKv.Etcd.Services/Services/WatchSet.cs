@@ -11,7 +11,8 @@ namespace RaftKv.Etcd.Services;
 /// of an event nor behind one.
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
-internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts counts, Func<KvScan, bool> mayRead)
+internal sealed class WatchSet(
+    Store store, EventMemory eventMemory, WatchCounts counts, Func<WatchCreateRequest, string?> whyDenied)
     : IAsyncDisposable
 {
     /// <summary>The work of a request or a response, without its events.</summary>
@@ -21,9 +22,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
 
     // The responses to a revision that takes several turns to read.
     private readonly MemoryHold _unsent = new(store.Server.Node.Memory, MemoryUse.Answers);
-    private readonly Handoff<(WatchRequest Request, string? Denial)> _requests =
-        new(store.Limits.WaitingWatchRequests);
-
+    private readonly Handoff<WatchRequest> _requests = new(store.Limits.WaitingWatchRequests);
     private readonly Dictionary<long, Watch> _watches = [];
     private readonly Queue<Watch> _behind = [];
 
@@ -44,10 +43,9 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
 
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="denial">Why the client may not create the watch; <see langword="null"/> if it may.</param>
     /// <param name="cancellationToken">Ends the wait for earlier requests.</param>
-    public ValueTask AskAsync(WatchRequest request, string? denial, CancellationToken cancellationToken) =>
-        _requests.AddAsync((request, denial), cancellationToken);
+    public ValueTask AskAsync(WatchRequest request, CancellationToken cancellationToken) =>
+        _requests.AddAsync(request, cancellationToken);
 
     /// <summary>Waits until <see cref="Take"/> may have responses. Call it once at a time.</summary>
     public async ValueTask WaitAsync(CancellationToken cancellationToken)
@@ -63,7 +61,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         $"rpc error: code = {failure.Status} desc = {failure.Message}";
 
     /// <summary>Cancels the watches whose ranges the caller may not read any more.</summary>
-    public void CancelDenied()
+    public void CancelDenied(Func<KvScan, bool> mayRead)
     {
         var denied = _watches.Values.Where(watch => !watch.HasEnded && !mayRead(watch.Range));
         foreach (var watch in denied.OrderBy(watch => watch.Id).ToArray())
@@ -112,11 +110,11 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         while (_requests.Count > 0 && !Turns.IsSliceOver)
         {
             var asked = _requests.Take();
-            if (asked.Request.CreateRequest is { } create)
-                Create(create, asked.Denial);
-            else if (asked.Request.CancelRequest is { } cancel && _watches.TryGetValue(cancel.WatchId, out var watch))
+            if (asked.CreateRequest is { } create)
+                Create(create);
+            else if (asked.CancelRequest is { } cancel && _watches.TryGetValue(cancel.WatchId, out var watch))
                 Cancel(watch);
-            if (asked.Request.ProgressRequest is null)
+            if (asked.ProgressRequest is null)
                 continue;
             _isProgressAsked = true;
             _leastProgress = store.Answered;
@@ -141,17 +139,13 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         return responses;
     }
 
-    private void Create(WatchCreateRequest request, string? denial)
+    private void Create(WatchCreateRequest request)
     {
-        var problem = denial ?? (RangeConversion.IsBackwards(request.Key, request.RangeEnd)
+        var problem = whyDenied(request) ?? (RangeConversion.IsBackwards(request.Key, request.RangeEnd)
             ? "mvcc: watcher range is empty"
             : request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
             ? "mvcc: duplicate watch ID provided on the WatchStream"
             : null);
-        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
-        // The users may have changed while the request waited for its turn.
-        if (problem is null && !mayRead(range))
-            problem = ReasonOf(Access.Denied());
         if (problem is null && !_memory.TryResize(_memory.Bytes + Watch.MemoryOf(request)))
             problem = "etcdserver: too many requests";
         if (problem is not null)
@@ -161,6 +155,7 @@ internal sealed class WatchSet(Store store, EventMemory eventMemory, WatchCounts
         }
 
         var id = request.WatchId != 0 ? request.WatchId : FreeId();
+        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
         var start = request.StartRevision > 0 ? request.StartRevision : Revision + 1;
         var previous = request.PrevKv ? KvPrevious.BeforeRevision : KvPrevious.None;
         var watch = new Watch(id, request, new KvEventReader(Server.StateMachine, range, start, previous));

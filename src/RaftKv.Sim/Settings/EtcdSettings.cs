@@ -49,6 +49,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether a stream's requests may follow each other at once, and arrive in the same turn.</summary>
     public bool SendsBursts { get; init; }
 
+    /// <summary>Whether some changes of the users aim at an open watch.</summary>
+    public bool RevokesUnderWatch { get; init; }
+
     /// <summary>How long a password takes to hash; zero: a moment.</summary>
     public TimeSpan HashTime { get; init; }
 
@@ -92,6 +95,7 @@ internal sealed record EtcdSettings
                 EventMemoryBytes = Pick(choose, "event memory", 0, 0, 1, 1, 1_000),
                 HasPermissionGaps = Often(choose, "gaps"),
                 SendsBursts = true,
+                RevokesUnderWatch = true,
                 // A quota has room for short keys only.
                 HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
                 HashTime = cluster.ElectionTimeout / Pick(choose, "hash time", 4, 20),

@@ -40,7 +40,13 @@ internal sealed class WatchPermissionFact(Exchange call, WatchCreateRequest watc
     public override EtcdState? Apply(Instant instant)
     {
         if (Response.Canceled)
-            return instant.Since(createdAt).All(IsPermitted) ? null : instant.State;
+        {
+            // A member ignores a token while authentication is off, so such a stream may have no user.
+            var mayLackUser = Call.Login?.Token is not null
+                && instant.Since(createdAt).LastOrDefault() is { Accounts.IsEnabled: false };
+            return mayLackUser || !instant.Since(createdAt).All(IsPermitted) ? instant.State : null;
+        }
+
         // A member that gets a snapshot skips the users in between, so any later permission is enough.
         var last = Math.Max(createdAt, Response.Events[^1].Kv.ModRevision);
         return instant.Since(last).Any(IsPermitted) ? instant.State : null;

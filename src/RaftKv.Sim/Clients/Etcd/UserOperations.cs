@@ -37,6 +37,12 @@ internal sealed class UserOperations(Operation operation)
 
     public async Task RunAsync()
     {
+        if (operation.Notes.Settings.RevokesUnderWatch && operation.OneIn(4))
+        {
+            await RevokeUnderWatchAsync();
+            return;
+        }
+
         var (user, role) = (operation.Pick<string>(Names), operation.Pick("r1", "r1", "r2", Root, Root));
         var permission = Permission();
         var request = operation.Weighted<Func<IMessage>>(
@@ -66,6 +72,20 @@ internal sealed class UserOperations(Operation operation)
                 RangeEnd = permission.RangeEnd,
             }))();
         Note(await (operation.OneIn(4) ? operation.CallAsync(request) : operation.CallAsync(request, Login.Root)));
+    }
+
+    /// <summary>Random calls seldom change a key after its watcher has lost the permission.</summary>
+    private async Task RevokeUnderWatchAsync()
+    {
+        var key = new KeyRequests(operation).AnyKey();
+        await AllAsync(() => new AuthUserGrantRoleRequest { User = "alice", Role = Root });
+        var watch = operation.Open(new WatchRequest { CreateRequest = new() { Key = key } }, new Login("alice"));
+        var end = operation.Client.EndAsync(watch, operation.Client.ElectionTimeout * 6);
+        await AllAsync(() => new AuthUserRevokeRoleRequest { Name = "alice", Role = Root });
+        await AllAsync(() => new PutRequest { Key = key, Value = ByteString.CopyFromUtf8(operation.NewText()) });
+        await operation.PauseAsync(0.5);
+        watch.Cancel();
+        await end;
     }
 
     private AuthUserAddRequest Add(string name) => name == "zoë" && operation.OneIn(3)
