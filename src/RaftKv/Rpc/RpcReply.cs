@@ -58,6 +58,14 @@ internal sealed class RpcReply
         return _connection.Closing;
     }
 
+    /// <summary>Notes that the client reads a snapshot. Returns whether that is new for its connection.</summary>
+    public bool BeginsToReadSnapshot()
+    {
+        var isNew = _connection is { HasReadSnapshot: false };
+        _connection?.HasReadSnapshot = true;
+        return isNew;
+    }
+
     /// <summary>Sends the response. A second call does nothing.</summary>
     public void Send(KvReply reply)
     {

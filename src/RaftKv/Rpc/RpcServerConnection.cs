@@ -92,6 +92,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         ? $"{name} at {_connection.RemoteAddress}"
         : _connection.RemoteAddress;
 
+    /// <summary>Whether the peer has been given a snapshot, or a part of one.</summary>
+    public bool HasReadSnapshot { get; set; }
+
     /// <summary>Whether the connection has closed.</summary>
     public bool IsClosed => _closed;
 

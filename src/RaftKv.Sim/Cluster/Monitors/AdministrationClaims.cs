@@ -56,8 +56,8 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
             IsFirst: true,
         };
         var mayBeSkipped = reply.Status == KvStatus.NotLeader || _audit.Count >= AuditLog.Burst;
-        // The beginning of a snapshot has the same text as its pieces, and its client may have left.
-        var mayBeOthers = request is SnapshotRequest { IsFirst: false, Offset: 0 };
+        // The beginning of a snapshot has the same text as its pieces, and the first piece of a connection is logged.
+        var mayBeOthers = request is SnapshotRequest { IsFirst: false };
         if (isLogged != isStep && !mayBeSkipped && !mayBeOthers)
             monitor.Fail($"{(isLogged ? "audits" : "does not audit")} '{request}' of {client}: {reply.Status}");
     }

@@ -40,8 +40,11 @@ internal sealed class AdministrationService(
             SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
             _ => new KvReply(KvStatus.Rejected, "unknown request"),
         };
+        // A client must not escape the audit log by leaving out the first request of a snapshot.
+        var isNewReader = request is SnapshotRequest && answer.Status == KvStatus.Ok && reply.BeginsToReadSnapshot();
+        var isStep = isNewReader || (isRestricted && request is not SnapshotRequest { IsFirst: false });
         // A server that does not lead refers the client to the leader, who logs the request.
-        if (isRestricted && request is not SnapshotRequest { IsFirst: false } && answer.Status != KvStatus.NotLeader)
+        if (isStep && answer.Status != KvStatus.NotLeader)
             Audit(client, $"{request}", answer, isDenied: refusal is not null);
         reply.Send(answer);
     }

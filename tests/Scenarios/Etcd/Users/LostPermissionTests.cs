@@ -122,6 +122,20 @@ public sealed class LostPermissionTests
         }
     });
 
+    [Fact]
+    public void A_backup_that_skips_its_first_request_is_audited_once() => Run(async lab =>
+    {
+        await lab.RestartFromSnapshotAsync();
+        using var root = await lab.DialAsync("root");
+        var chunk = new RaftKv.Consensus.SnapshotRequest(lab.Server.Replica.Raft.Snapshot, 0);
+        var before = lab.Log.Lines.Count;
+
+        await root.CallAsync(chunk, Rig.Moment, default);
+        await root.CallAsync(chunk, Rig.Moment, default);
+
+        Assert.StartsWith("root at", Assert.Single(lab.Log.Lines[before..]), StringComparison.Ordinal);
+    });
+
     private static WatchRequest Watch(string key) => new() { CreateRequest = new() { Key = Bytes(key) } };
 
     private static IEnumerable<WatchResponse> ResponsesOf(LabCall stream) => stream.Responses.Cast<WatchResponse>();
