@@ -51,6 +51,10 @@ internal sealed class PermissionFact(Exchange call, Timed request, string? refus
             : login.Token is null || accounts.Users.GetValueOrDefault(login.User)?.Password == login.Password
                 ? new Caller(login.User)
                 : new Caller(login.User, Login: 0);
-        return Permissions.Refusal(new EtcdState(keys, accounts), caller, request.Message)?.Text;
+        var error = Permissions.Refusal(new EtcdState(keys, accounts), caller, request.Message);
+        // The model knows only tokens. The certificate of a deleted user stays valid, but has no permission.
+        return error == EtcdError.InvalidToken && Call.Login?.Token is null
+            ? EtcdError.PermissionDenied.Text
+            : error?.Text;
     }
 }
