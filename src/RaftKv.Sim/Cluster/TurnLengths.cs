@@ -14,11 +14,15 @@ internal sealed class TurnLengths(SimWorld world)
     /// <summary>A slice ends after a whole step, which may search the indexes several times.</summary>
     private const int SearchWork = 100;
 
+    /// <summary>The same for a skip list, whose searches are longer, and vary with the heights of its nodes.</summary>
+    private const int SkipListSearchWork = 400;
+
     private readonly Dictionary<int, Machine> _machines = [];
 
     // The budget of the node whose callback runs, and its total before.
     private TurnBudget? _budget;
     private long _totalBefore;
+    private int _searchWork;
 
     public void Add(Machine machine)
     {
@@ -36,6 +40,7 @@ internal sealed class TurnLengths(SimWorld world)
         // Until the store keeps history, a read cannot pause.
         _budget = server is { StateMachine.HasHistory: true } ? server.Turns : null;
         _totalBefore = _budget?.Total ?? 0;
+        _searchWork = server?.StateMachine.State.Store is SkipListStore ? SkipListSearchWork : SearchWork;
     }
 
     private void OnEnd(SimLoop loop)
@@ -43,7 +48,7 @@ internal sealed class TurnLengths(SimWorld world)
         if (_budget is null)
             return;
         var work = _budget.Total - _totalBefore;
-        var most = _budget.TurnWork + SearchWork;
+        var most = _budget.TurnWork + _searchWork;
         if (work > most)
             world.Fail(Property, $"{loop} has done {work} units of work at once, but may do {most}");
     }

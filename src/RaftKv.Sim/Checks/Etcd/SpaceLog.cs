@@ -64,10 +64,19 @@ internal sealed class SpaceLog
 
     private static Event[] Read(KvStateMachine machine) =>
     [
-        .. from change in machine.ReadEvents(new KvScan(), machine.Revision).Events!.Changes
+        .. from change in LastChangesOf(machine)
            where !change.Key.IsInternal
            select Event.Parser.ParseFrom(new Event { Kv = RangeConversion.ToKeyValue(change.Item) }.ToByteArray()),
     ];
+
+    /// <summary>This runs within a turn of the server, which must not pay for it.</summary>
+    private static IReadOnlyList<KvEvent> LastChangesOf(KvStateMachine machine)
+    {
+        var before = machine.Turns.Total;
+        var changes = machine.ReadEvents(new KvScan(), machine.Revision).Events!.Changes;
+        machine.Turns.Add(before - machine.Turns.Total);
+        return changes;
+    }
 
     private void Applied(KvStateMachine machine, LogIndex index, KvCommand command, KvResult result)
     {
