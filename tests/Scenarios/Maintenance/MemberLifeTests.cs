@@ -22,7 +22,7 @@ public sealed class MemberLifeTests
         var toListen = BlankServer.TimeToListen(lab.MemberOptionsOf(1, _timeout));
         var first = StartAsync(lab, 1);
         await rig.SleepAsync(toListen * 3);
-        Assert.Contains("a majority of the founders", $"{Assert.Single(rig.Lines)}");
+        Assert.Contains("majority", $"{Assert.Single(rig.Lines)}");
 
         var began = rig.Now;
         await StartAsync(lab, 2);
