@@ -9,7 +9,7 @@ namespace RaftKv.Bench;
 
 /// <summary>
 /// Compares the commands of a replicated class with the puts of a Clerk, in turns on the same three servers in this
-/// process. Then it measures for how long the default snapshot holds a server's commands.
+/// process. Then it measures for how long the default snapshot holds a server's loop.
 /// </summary>
 internal static class ClassBench
 {
@@ -95,7 +95,6 @@ internal static class ClassBench
         Console.WriteLine($"snapshot of {SnapshotEntries} entries: {bytes} bytes, {each.TotalMilliseconds:F0} CPU ms");
     }
 
-    [ClassVersion(1)]
     private sealed class Registers
     {
         private readonly Dictionary<string, string> _values = [];

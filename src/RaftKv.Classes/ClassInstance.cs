@@ -1,14 +1,19 @@
 using System.IO.Hashing;
+using System.Text;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Classes;
 
 /// <summary>An object of the user's class, under the rules of one version.</summary>
-internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules, object value) : IHostedInstance
+internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules, object value, ClassTimers timers)
+    : IHostedInstance
 {
     /// <summary>The assumed memory for each byte of a serializer that we cannot look into.</summary>
     private const int HeapBytesPerByte = 3;
+
+    /// <summary>The most timers that one entry runs. All servers must agree on it.</summary>
+    private const int TimersPerEntry = 100;
 
     public object Value => value;
 
@@ -18,25 +23,27 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public int OldestReader => rules.HasAllFields ? rules.Number : replicated.Newest.Number;
 
-    public CallOutcome Run(KvRequest request)
+    public ClassTimers Timers => timers;
+
+    public PendingTimer? NextTimer => timers.Next;
+
+    public CallOutcome Run(KvRequest request, CallInput input = default)
     {
-        using var context = new CallContext(rules.Number);
-        return replicated.MethodOf(request).Run(value, request, rules);
+        using var context = new CallContext(rules.Number) { Instance = this, Request = request, Input = input };
+        return request.Key == LeaderCalls.Timers.Key
+            ? RunTimers(input.TimeMs)
+            : replicated.MethodOf(request).Run(value, request, rules);
     }
 
-    public byte[] Save() => Storing(() => rules.State.Serialize(value, replicated.Type));
+    public byte[] Save() => rules.Number > 0 ? timers.PutBefore(Serialize()) : Serialize();
 
     public StateSurvey Survey()
     {
-        if (!replicated.HasOwnSerializer)
-        {
-            var survey = Storing(() => GraphWriter.Survey(value, replicated.Type, rules.State.Format!));
-            return rules.HasAllFields ? survey : survey with { Fields = [] };
-        }
-
-        var bytes = Save();
-        FieldHash[] whole = rules.Version == replicated.Newest ? [new("the state", XxHash3.HashToUInt64(bytes))] : [];
-        return new StateSurvey(bytes.Length, HeapBytesPerByte * bytes.LongLength, whole);
+        var (bytes, heapBytes, fields) = SurveyValue();
+        var ofTimers = timers.PutBefore([]);
+        return new StateSurvey(
+            bytes + ofTimers.Length, heapBytes + ofTimers.Length + ((long)ClassTimers.HeapBytesOfOne * timers.Count),
+            [new FieldHash("the timers", XxHash3.HashToUInt64(ofTimers)), .. fields]);
     }
 
     /// <summary>
@@ -52,13 +59,47 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         catch (Exception unstorable) when (unstorable is NotSupportedException or InvalidDataException)
         {
             // The next snapshot reports it. The new version may have the command that repairs the state.
-            return new ClassInstance(replicated, replicated.RulesOf(version), value);
+            return new ClassInstance(replicated, replicated.RulesOf(version), value, timers);
         }
     }
 
-    CallOutcome IHostedInstance.Run(KvRequest request, long commands) => Run(request);
-
     IHostedInstance IHostedInstance.Upgrade(HostedVersion version) => Upgrade(version);
+
+    /// <summary>Runs due timers until one throws. The result is a hash of their numbers and results.</summary>
+    private CallOutcome RunTimers(long timeMs)
+    {
+        var all = default(CallOutcome);
+        var hash = 0UL;
+        for (var count = 0; count < TimersPerEntry && all.Failure is null && timers.Next?.DueMs <= timeMs; count++)
+        {
+            var (number, _, call) = timers.Next;
+            timers.Remove(number);
+            // A version that removes a method also ends its timers.
+            if (replicated.Find(call.Key) is not { } method || !rules.Has(method))
+                continue;
+            var outcome = method.Run(value, call, rules);
+            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)number, KvResultCodec.Digest(outcome.Result)));
+            all = outcome with { GrowthBytes = all.GrowthBytes + outcome.GrowthBytes };
+        }
+
+        return all with { Result = new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded =
+            true } };
+    }
+
+    private byte[] Serialize() => Storing(() => rules.State.Serialize(value, replicated.Type));
+
+    private StateSurvey SurveyValue()
+    {
+        if (!replicated.HasOwnSerializer)
+        {
+            var survey = Storing(() => GraphWriter.Survey(value, replicated.Type, rules.State.Format!));
+            return rules.HasAllFields ? survey : survey with { Fields = [] };
+        }
+
+        var bytes = Serialize();
+        FieldHash[] whole = rules.Version == replicated.Newest ? [new("the state", XxHash3.HashToUInt64(bytes))] : [];
+        return new StateSurvey(bytes.Length, HeapBytesPerByte * bytes.LongLength, whole);
+    }
 
     /// <summary>A user's serializer may throw anything.</summary>
     private TResult Storing<TResult>(Func<TResult> store)

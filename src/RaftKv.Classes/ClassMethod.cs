@@ -33,6 +33,7 @@ internal sealed class ClassMethod
         Name = StoredNames.Of(method);
         NameInSchema = $"{Name}()";
         Key = Name;
+        IsTimer = method.IsDefined(typeof(TimerAttribute));
         FreesMemory = method.IsDefined(typeof(FreesMemoryAttribute));
         _parameters = method.GetParameters();
         _operation = method.IsDefined(typeof(QueryAttribute)) ? KvOperation.Query : KvOperation.Call;
@@ -58,6 +59,8 @@ internal sealed class ClassMethod
     public bool IsQuery => _operation == KvOperation.Query;
 
     public bool FreesMemory { get; }
+
+    public bool IsTimer { get; }
 
     private bool IsVoid => Info.ReturnType == typeof(void);
 

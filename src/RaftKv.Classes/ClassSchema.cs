@@ -93,8 +93,8 @@ internal sealed class ClassSchema
     {
         var place = $"{Shape.NameOf(type)}.{member}";
         var name = member.Split('(')[0];
-        if (name != member && _commands.ContainsKey(name))
-            throw new InvalidDataException($"{_commands[name]} has lost an argument. Keep it, or add another method");
+        if (name != member && _commands.TryGetValue(name, out var command))
+            throw new InvalidDataException($"{command} has lost an argument. Keep it, or add another method");
         if (!IsRemoved(type, member))
             throw new InvalidDataException($"{place} is gone. If it was renamed, give it [StoredAs(\"{name}\")]. "
                 + $"Otherwise give {Shape.NameOf(type)} [Removed(\"{name}\")]");

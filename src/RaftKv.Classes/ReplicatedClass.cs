@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
 
@@ -20,7 +22,11 @@ internal sealed class ReplicatedClass : IHostedClass
     {
         Type = type;
         _serializer = type.GetCustomAttribute<SerializerAttribute>()?.Type;
-        foreach (var info in type.GetMethods(BindingFlags.Instance | BindingFlags.Public).Where(IsCallable))
+        var timers = ObjectShape.AncestryOf(type).SelectMany(one => one.GetMethods(ObjectShape.Own))
+            .Where(one => !one.IsPublic && one.IsDefined(typeof(TimerAttribute)))
+            .DistinctBy(one => one.GetBaseDefinition().MethodHandle);
+        var callable = type.GetMethods(BindingFlags.Instance | BindingFlags.Public).Where(IsCallable);
+        foreach (var info in callable.Concat(timers))
         {
             var method = new ClassMethod(info);
             if (!_methods.TryAdd(method.Key, method) || !_byNameInCode.TryAdd(info.Name, method))
@@ -59,6 +65,9 @@ internal sealed class ReplicatedClass : IHostedClass
 
     public bool StopsOnException { get; }
 
+    /// <summary>The logger and the meter of the host, if there is one.</summary>
+    public (ILogger Logger, Meter Meter)? Telemetry { get; set; }
+
     public bool HasOwnSerializer => _serializer is not null;
 
     public IEnumerable<ClassMethod> Methods => _methods.Values;
@@ -91,10 +100,14 @@ internal sealed class ReplicatedClass : IHostedClass
     public (ClassMethod Method, IReadOnlyList<Expression> Arguments) Parse(LambdaExpression call)
     {
         if (call.Body is MethodCallExpression body && body.Object == call.Parameters[0]
-            && _byNameInCode.TryGetValue(body.Method.Name, out var method))
+            && Find(body.Method) is { IsTimer: false } method)
             return (method, body.Arguments);
         throw new ArgumentException($"'{call}' must be one call of a public method of {Name}.", nameof(call));
     }
+
+    public ClassMethod? Find(MethodInfo called) => _byNameInCode.GetValueOrDefault(called.Name);
+
+    public ClassMethod? Find(KvKey name) => _methods.GetValueOrDefault(name);
 
     public ClassRules RulesOf(HostedVersion version) =>
         _rules.GetOrAdd(version, static (key, replicated) => new ClassRules(replicated, key), this);
@@ -106,11 +119,11 @@ internal sealed class ReplicatedClass : IHostedClass
         return serializer;
     }
 
-    public bool FreesMemory(KvRequest call) => MethodOf(call).FreesMemory;
+    public bool FreesMemory(KvRequest call) => Find(call.Key)?.FreesMemory ?? true;
 
     public string? WhyUnknown(KvRequest request, HostedVersion version)
     {
-        if (!_methods.TryGetValue(request.Key, out var method))
+        if (!_methods.TryGetValue(request.Key, out var method) || method.IsTimer)
             return $"{Name} has no method {request.Key.Quoted()}";
         var rules = RulesOf(version);
         if (!rules.Has(method))
@@ -131,7 +144,7 @@ internal sealed class ReplicatedClass : IHostedClass
     {
         var rules = RulesOf(version ?? Newest).RequireFit();
         using var context = new CallContext(rules.Number);
-        return new ClassInstance(this, rules, Activator.CreateInstance(Type)!);
+        return new ClassInstance(this, rules, Activator.CreateInstance(Type)!, new ClassTimers());
     }
 
     /// <inheritdoc cref="IHostedClass.Load"/>
@@ -139,8 +152,9 @@ internal sealed class ReplicatedClass : IHostedClass
     {
         var rules = RulesOf(version ?? Newest).RequireFit();
         using var context = new CallContext(rules.Number);
+        var timers = rules.Number > 0 ? ClassTimers.Take(ref state) : new ClassTimers();
         var value = ClassMethod.Decode(rules.State, state, Type);
-        return new ClassInstance(this, rules, value ?? throw new InvalidDataException("the state is null"));
+        return new ClassInstance(this, rules, value ?? throw new InvalidDataException("the state is null"), timers);
     }
 
     IHostedInstance IHostedClass.Create(HostedVersion version) => Create(version);

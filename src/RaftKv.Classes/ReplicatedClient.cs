@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
-using System.Reflection;
+using System.Runtime.CompilerServices;
 using RaftKv.Client;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Classes;
 
@@ -17,8 +18,12 @@ namespace RaftKv.Classes;
 public sealed class ReplicatedClient<T>
     where T : class
 {
+    /// <summary>A waiting client asks again after this time, and so notices a server that hangs.</summary>
+    private static readonly TimeSpan _longestWait = TimeSpan.FromSeconds(5);
+
     private static ReplicatedClass? _known;
 
+    private readonly Clerk _clerk;
     private readonly CallSender _calls;
     private readonly ReplicatedClass _class;
 
@@ -28,9 +33,13 @@ public sealed class ReplicatedClient<T>
     public ReplicatedClient(Clerk clerk)
     {
         ArgumentNullException.ThrowIfNull(clerk);
+        _clerk = clerk;
         _class = _known ??= new ReplicatedClass(typeof(T));
         _calls = new CallSender(_class, clerk.ExecuteAsync);
     }
+
+    /// <summary>The address of the server in this program; <see langword="null"/> if it has none.</summary>
+    internal IReadOnlyList<string>? LocalServer { get; init; }
 
     /// <summary>Runs a command or a query on the servers, and returns its result.</summary>
     /// <param name="call">
@@ -52,32 +61,71 @@ public sealed class ReplicatedClient<T>
     public Task CallAsync(Expression<Action<T>> call, CancellationToken cancellationToken = default) =>
         SendAsync(call, cancellationToken);
 
-    /// <summary>Reads constants and captured variables directly, because the interpreter is slow.</summary>
-    private static object? Evaluate(Expression argument) => argument switch
+    /// <summary>
+    /// Runs a query on one server, without asking the others. The answer may be old by any time. The client that a host
+    /// provides asks its own server.
+    /// </summary>
+    /// <inheritdoc cref="CallAsync{TResult}"/>
+    public async Task<TResult> QueryStaleAsync<TResult>(
+        Expression<Func<T, TResult>> call, CancellationToken cancellationToken = default)
     {
-        ConstantExpression constant => constant.Value,
-        MemberExpression { Member: FieldInfo field, Expression: { } owner } => field.GetValue(Evaluate(owner)),
-        _ => Interpret(argument)(),
-    };
+        var (method, arguments) = ParseQuery(call);
+        var reads = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = LocalServer };
+        var sender = new CallSender(_class, (request, token) => _clerk.ReadAsync(request, reads, token));
+        return (TResult)method.ValueOf(await sender.SendAsync(method, arguments, cancellationToken), _class.Rules)!;
+    }
 
-    private static Func<object?> Interpret(Expression argument)
+    /// <summary>Waits until a query is true. It may be false again when the caller goes on.</summary>
+    /// <inheritdoc cref="WatchAsync{TResult}"/>
+    public async Task WaitUntilAsync(Expression<Func<T, bool>> query, CancellationToken cancellationToken = default)
     {
-        try
+        await foreach (var isTrue in WatchAsync(query, cancellationToken))
         {
-            var boxed = Expression.Convert(argument, typeof(object));
-            return Expression.Lambda<Func<object?>>(boxed).Compile(preferInterpretation: true);
+            if (isTrue)
+                return;
         }
-        catch (InvalidOperationException unbound)
+    }
+
+    /// <summary>
+    /// Gives the result of a query, and again when it has changed. It may skip results that do not last. Waiting writes
+    /// nothing to the log, and goes on after a failover.
+    /// </summary>
+    /// <param name="query">One call of a query of a class with a version. Its arguments are evaluated once.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="ClerkUnavailableException">No server has answered within the Clerk's time-out.</exception>
+    public async IAsyncEnumerable<TResult> WatchAsync<TResult>(
+        Expression<Func<T, TResult>> query, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var (method, arguments) = ParseQuery(query);
+        if (_class.Schema is null)
+            throw new NotSupportedException($"{_class.Name} needs a [ClassVersion] before callers can wait for it.");
+        KvResult? known = null;
+        var sender = new CallSender(
+            _class, (request, token) => _clerk.ExecuteAsync(WaitingQuery.Of(request, known, _longestWait), token));
+        while (true)
         {
-            throw new ArgumentException($"The argument '{argument}' uses the state, which only servers have.", unbound);
+            var result = await sender.SendAsync(method, arguments, cancellationToken);
+            if (known is { } former && WaitingQuery.HashOf(former) == WaitingQuery.HashOf(result))
+                continue;
+            known = result;
+            yield return (TResult)method.ValueOf(result, _class.Rules)!;
         }
+    }
+
+    private (ClassMethod Method, object?[] Arguments) ParseQuery(LambdaExpression call)
+    {
+        ArgumentNullException.ThrowIfNull(call);
+        var (method, arguments) = _class.Parse(call);
+        return method.IsQuery
+            ? (method, [.. arguments.Select(CallExpressions.Evaluate)])
+            : throw new ArgumentException($"{method} is a command, not a [Query].", nameof(call));
     }
 
     private async Task<object?> SendAsync(LambdaExpression call, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(call);
         var (method, arguments) = _class.Parse(call);
-        var result = await _calls.SendAsync(method, [.. arguments.Select(Evaluate)], cancellationToken);
+        var result = await _calls.SendAsync(method, [.. arguments.Select(CallExpressions.Evaluate)], cancellationToken);
         return method.ValueOf(result, _class.Rules);
     }
 }

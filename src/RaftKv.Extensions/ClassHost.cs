@@ -1,6 +1,8 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Nodes;
@@ -24,6 +26,7 @@ internal sealed partial class ClassHost(
     private ClassThreads? _threads;
     private HealthProbe? _health;
     private KvServerMeter? _meter;
+    private Meter? _ownMeter;
     private StoreNode? _node;
 
     /// <summary>The program's own client of the cluster.</summary>
@@ -73,6 +76,7 @@ internal sealed partial class ClassHost(
         Clerk.Dispose();
         Interlocked.Exchange(ref _host, null)?.Dispose();
         _threads?.Dispose();
+        _ownMeter?.Dispose();
         _meter?.Dispose();
     }
 
@@ -99,6 +103,9 @@ internal sealed partial class ClassHost(
             await FoundAsync(platform.Disk);
         if (server.KeyValue.Class!.Newest.Number == 0)
             LogUnversioned(_log, _name);
+        var replicated = (ReplicatedClass)server.KeyValue.Class;
+        _ownMeter = new Meter(new MeterOptions(replicated.Type.FullName!) { Scope = this });
+        replicated.Telemetry = (logging.CreateLogger(replicated.Type), _ownMeter);
         _threads = new ClassThreads(_name);
         var serving = new ClassServing
         {

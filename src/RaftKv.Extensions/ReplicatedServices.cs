@@ -33,7 +33,10 @@ public static class ReplicatedServices
             options, server, provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<IHostApplicationLifetime>()));
         services.AddSingleton<IHostedService>(HostOf);
-        services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk));
+        services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk)
+        {
+            LocalServer = [server.Address],
+        });
         services.AddHealthChecks().Add(new(typeof(T).Name, HostOf, failureStatus: null, tags: null));
         return services;
 

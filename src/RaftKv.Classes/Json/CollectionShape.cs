@@ -1,11 +1,12 @@
 using System.Collections;
+using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace RaftKv.Classes.Json;
 
 /// <summary>An array or a collection of .NET, which is stored by its items and the name of its comparer.</summary>
-internal sealed class CollectionShape : Shape
+internal class CollectionShape : Shape
 {
     public const string SortsByCulture =
         "strings are sorted by culture, which differs between machines; pass StringComparer.Ordinal";
@@ -16,7 +17,7 @@ internal sealed class CollectionShape : Shape
     /// <summary>The memory of an item's place in a hash table, a tree or a linked list.</summary>
     private const int NodeBytes = 32;
 
-    private static readonly Dictionary<string, object> _comparers = new()
+    protected static readonly Dictionary<string, object> Comparers = new()
     {
         [nameof(StringComparer.Ordinal)] = StringComparer.Ordinal,
         [nameof(StringComparer.OrdinalIgnoreCase)] = StringComparer.OrdinalIgnoreCase,
@@ -24,6 +25,21 @@ internal sealed class CollectionShape : Shape
 
     private static readonly Type[] _listInterfaces =
         [typeof(IEnumerable<>), typeof(IReadOnlyCollection<>), typeof(IReadOnlyList<>), typeof(IList<>)];
+
+    /// <summary>The interfaces that need a version, each with the type that needs no name behind it.</summary>
+    private static readonly Dictionary<Type, Type> _otherInterfaces = new()
+    {
+        [typeof(ICollection<>)] = typeof(List<>),
+        [typeof(ISet<>)] = typeof(HashSet<>),
+        [typeof(IReadOnlySet<>)] = typeof(HashSet<>),
+        [typeof(IDictionary<,>)] = typeof(Dictionary<,>),
+        [typeof(IReadOnlyDictionary<,>)] = typeof(Dictionary<,>),
+        [typeof(IImmutableList<>)] = typeof(ImmutableList<>),
+        [typeof(IImmutableQueue<>)] = typeof(ImmutableQueue<>),
+        [typeof(IImmutableStack<>)] = typeof(ImmutableStack<>),
+        [typeof(IImmutableSet<>)] = typeof(ImmutableHashSet<>),
+        [typeof(IImmutableDictionary<,>)] = typeof(ImmutableDictionary<,>),
+    };
 
     private static readonly Dictionary<Type, string> _addMethods = new()
     {
@@ -37,6 +53,7 @@ internal sealed class CollectionShape : Shape
         [typeof(LinkedList<>)] = "AddLast",
         [typeof(Queue<>)] = "Enqueue",
         [typeof(Stack<>)] = "Push",
+        [typeof(PriorityQueue<,>)] = "Enqueue",
     };
 
     private readonly MethodInfo? _add;
@@ -44,24 +61,35 @@ internal sealed class CollectionShape : Shape
     private readonly object? _defaultComparer;
     private readonly Type _declared;
 
-    private CollectionShape(Type type, Type? declared = null)
+    protected CollectionShape(Type type, Type declared)
         : base(type)
     {
-        _declared = declared ?? type;
+        _declared = declared;
         ItemTypes = type.IsArray ? [type.GetElementType()!] : type.GetGenericArguments();
         IsUnordered = IsHashTable(type);
-        _add = type.IsArray ? null : type.GetMethod(_addMethods[type.GetGenericTypeDefinition()], ItemTypes);
-        _comparer = type.GetProperty("Comparer");
-        _defaultComparer = _comparer?.GetValue(Activator.CreateInstance(type));
+        var isImmutable = this is ImmutableShape;
+        if (!type.IsArray && !isImmutable)
+            _add = type.GetMethod(_addMethods[type.GetGenericTypeDefinition()], ItemTypes);
+        _comparer = type.GetProperty(isImmutable ? "KeyComparer" : "Comparer");
+        _defaultComparer =
+            _comparer?.GetValue(isImmutable ? ImmutableShape.EmptyOf(type) : Activator.CreateInstance(type));
         Kind = type.IsArray ? nameof(Array) : type.Name.Split('`')[0];
-        SortsText = _defaultComparer is IComparer && HasText(ItemTypes[0]);
+        SortsText = _defaultComparer is IComparer && HasText(KeyType);
         ItemBytes = ItemTypes.Sum(item => RuntimeHelpers.SizeOf(item.TypeHandle));
         if (!type.IsArray)
-            ItemBytes += _comparer is not null || Kind == nameof(LinkedList<>) ? NodeBytes : ItemBytes / 2;
+            ItemBytes += _comparer is not null || isImmutable
+                || Kind == nameof(LinkedList<>) ? NodeBytes : ItemBytes / 2;
     }
 
     /// <summary>The name of the type without its arguments.</summary>
     public string Kind { get; }
+
+    /// <summary>The type that the comparer gets.</summary>
+    public Type KeyType => ItemTypes[Kind == nameof(PriorityQueue<,>) ? 1 : 0];
+
+    /// <summary>Whether only a class with a version can store the declared type.</summary>
+    public bool NeedsVersion => this is ImmutableShape || Kind == nameof(PriorityQueue<,>)
+        || (_declared.IsInterface && _otherInterfaces.ContainsKey(_declared.GetGenericTypeDefinition()));
 
     /// <summary>Whether the default comparer sorts the items by the machine's culture.</summary>
     public bool SortsText { get; }
@@ -76,7 +104,7 @@ internal sealed class CollectionShape : Shape
     public bool IsUnordered { get; }
 
     /// <summary>Whether <see cref="Add"/> calls methods of the keys, which may read any of their fields.</summary>
-    public bool ComparesObjects => _comparer is not null && Of(ItemTypes[0]) is not LeafShape;
+    public bool ComparesObjects => _comparer is not null && Of(KeyType) is not LeafShape;
 
     protected override IEnumerable<(string Field, Type Type)> Parts => ItemTypes.Select(type => ("", type));
 
@@ -84,44 +112,58 @@ internal sealed class CollectionShape : Shape
     public static CollectionShape? TryCreate(Type type)
     {
         if (!type.IsGenericType)
-            return type.IsSZArray ? new CollectionShape(type) : null;
+            return type.IsSZArray ? new CollectionShape(type, type) : null;
         var definition = type.GetGenericTypeDefinition();
-        if (_listInterfaces.Contains(definition))
-            return new CollectionShape(typeof(List<>).MakeGenericType(type.GetGenericArguments()), type);
-        return _addMethods.ContainsKey(definition) ? new CollectionShape(type) : null;
+        definition = _listInterfaces.Contains(definition)
+            ? typeof(List<>)
+            : _otherInterfaces.GetValueOrDefault(definition, definition);
+        var restored = definition.MakeGenericType(type.GetGenericArguments());
+        if (ImmutableShape.Definitions.Contains(definition))
+            return new ImmutableShape(restored, type);
+        return _addMethods.ContainsKey(definition) ? new CollectionShape(restored, type) : null;
     }
 
     public static bool IsHashTable(Type type) => type.IsGenericType
         && type.GetGenericTypeDefinition() is var generic
-        && (generic == typeof(Dictionary<,>) || generic == typeof(HashSet<>));
+        && (generic == typeof(Dictionary<,>) || generic == typeof(HashSet<>)
+            || generic == typeof(ImmutableDictionary<,>) || generic == typeof(ImmutableHashSet<>));
 
     /// <summary>The items in the order for <see cref="Add"/>. Only those of a dictionary have values.</summary>
     public IEnumerable<DictionaryEntry> ItemsOf(object collection)
     {
+        if (Kind == nameof(PriorityQueue<,>))
+        {
+            // In the order of the heap, no item moves when it is added. So equal priorities keep their turn.
+            foreach (ITuple item in (IEnumerable)Type.GetProperty("UnorderedItems")!.GetValue(collection)!)
+                yield return new DictionaryEntry(item[0]!, item[1]);
+            yield break;
+        }
+
         if (ItemTypes.Length == 2)
         {
-            foreach (DictionaryEntry entry in (IDictionary)collection)
+            foreach (DictionaryEntry entry in collection as IDictionary ?? throw NoCopy(collection.GetType()))
                 yield return entry;
             yield break;
         }
 
         var items = ((IEnumerable)collection).Cast<object>();
-        foreach (var item in _add?.Name == "Push" ? items.Reverse() : items)
+        foreach (var item in Kind is nameof(Stack<>) or nameof(ImmutableStack) ? items.Reverse() : items)
             yield return new DictionaryEntry(item, null);
     }
 
     /// <summary>The shape of a collection in a field of this type.</summary>
+    /// <param name="collection">The collection.</param>
+    /// <param name="mayCopy">Whether a view may become a copy of its items.</param>
     /// <exception cref="NotSupportedException">It would come back as something else.</exception>
-    public CollectionShape ShapeOf(object collection)
+    public CollectionShape ShapeOf(object collection, bool mayCopy = false)
     {
         var type = collection.GetType();
         // The compiler makes an immutable list of a collection expression.
-        if (type == Type || type.Name.StartsWith("<>z__ReadOnly", StringComparison.Ordinal))
+        if (type == Type || (mayCopy && !NeedsVersion) || type.Name.StartsWith("<>z__Read", StringComparison.Ordinal))
             return this;
-        return TryOf(type) is CollectionShape actual && actual.ItemTypes.SequenceEqual(ItemTypes)
-            ? actual
-            : throw new NotSupportedException(
-                $"a {NameOf(type)} is a view, or would come back as another type; store a copy of its items");
+        if (TryOf(type) is CollectionShape actual && actual.ItemTypes.SequenceEqual(ItemTypes))
+            return actual;
+        return mayCopy ? this : throw NoCopy(type);
     }
 
     /// <summary>The shape with a <see cref="Kind"/>, if a field of this type can have it.</summary>
@@ -129,33 +171,37 @@ internal sealed class CollectionShape : Shape
     {
         var type = kind == nameof(Array)
             ? ItemTypes[0].MakeArrayType()
-            : _addMethods.Keys.Single(one => one.Name == $"{kind}`{ItemTypes.Length}").MakeGenericType(ItemTypes);
+            : _addMethods.Keys.Concat(ImmutableShape.Definitions)
+                .Single(one => one.Name == $"{kind}`{ItemTypes.Length}").MakeGenericType(ItemTypes);
         return type.IsAssignableTo(_declared) ? (CollectionShape)Of(type) : this;
     }
 
     /// <summary>The name of a collection's comparer; <see langword="null"/> for the default one.</summary>
     /// <exception cref="NotSupportedException">The comparer cannot be stored.</exception>
-    public string? ComparerOf(object collection)
+    public virtual string? ComparerOf(object collection)
     {
-        var comparer = _comparer?.GetValue(collection);
+        var comparer = Type.IsInstanceOfType(collection) ? _comparer?.GetValue(collection) : _defaultComparer;
         if (Equals(comparer, _defaultComparer))
             return null;
-        return _comparers.FirstOrDefault(known => known.Value.Equals(comparer)).Key ?? throw new NotSupportedException(
+        return Comparers.FirstOrDefault(known => known.Value.Equals(comparer)).Key ?? throw new NotSupportedException(
             "the default serializer can store no comparer but StringComparer.Ordinal and OrdinalIgnoreCase");
     }
+
+    /// <summary>A class that gets its first version keeps its sorted strings, in an order of all machines.</summary>
+    public string? ExactComparer(string? stored) =>
+        stored ?? (SortsText && KeyType == typeof(string) ? nameof(StringComparer.Ordinal) : null);
 
     public object Create(int count, string? comparer)
     {
         if (Type.IsArray)
             return Array.CreateInstanceFromArrayType(Type, count);
-        return Activator.CreateInstance(Type, comparer is null ? [] : [_comparers[comparer]])!;
+        return Activator.CreateInstance(Type, comparer is null ? [] : [Comparers[comparer]])!;
     }
 
     /// <summary>Creates a collection of some items, each as for <see cref="Add"/>.</summary>
-    public object With(IReadOnlyList<object?[]> items)
+    public virtual object With(IReadOnlyList<object?[]> items, string? comparer = null)
     {
-        var isOrdinal = SortsText && ItemTypes[0] == typeof(string);
-        var collection = Create(items.Count, isOrdinal ? nameof(StringComparer.Ordinal) : null);
+        var collection = Create(items.Count, ExactComparer(comparer));
         foreach (var (position, item) in items.Index())
             Add(collection, position, item);
         return collection;
@@ -170,6 +216,9 @@ internal sealed class CollectionShape : Shape
         ((Array)collection).SetValue(item[0], position);
         return true;
     }
+
+    private static NotSupportedException NoCopy(Type type) =>
+        new($"a {NameOf(type)} is a view, or would come back as another type; store a copy of its items");
 
     private static bool HasText(Type key) =>
         key == typeof(string) || (IsOfFramework(key) && key.GetGenericArguments().Any(HasText));

@@ -13,7 +13,7 @@ internal static class ExactTypes
     {
         if (use == StoredUse.State && DefinitionOf(type) == typeof(IEnumerable<>))
             throw new NotSupportedException("an IEnumerable may be a view or a query; store a list");
-        if (Shape.Of(type) is CollectionShape { SortsText: true } sorted && sorted.ItemTypes[0] != typeof(string))
+        if (Shape.Of(type) is CollectionShape { SortsText: true } sorted && sorted.KeyType != typeof(string))
             throw new NotSupportedException("tuples sort their strings by culture; use a key that compares ordinally");
         if (Shape.Of(type) is not ObjectShape shape)
             return;

@@ -15,6 +15,7 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
 
     // The items of sets and dictionaries wait here, because a key in a cycle gets its fields later.
     private readonly List<(CollectionShape Shape, object Collection, object?[] Parts)> _keyed = [];
+    private readonly List<(ImmutableShape Shape, object Collection, int Count)> _immutable = [];
     private readonly Dictionary<StoredField, string> _initialTexts = [];
 
     // The offset at which the present JSON reader has begun.
@@ -73,6 +74,8 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
                 throw new InvalidDataException($"a {Shape.NameOf(shape.Type)} has two equal items");
         }
 
+        if (_immutable.Find(one => !one.Shape.FindsAll(one.Collection, one.Count)).Shape is { } broken)
+            throw new InvalidDataException($"a {Shape.NameOf(broken.Type)} has equal keys, or keys in a cycle");
         return root;
     }
 
@@ -214,23 +217,42 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
         if (isWrapped)
             TryEnter(ref json, GraphWriter.Items);
         Expect(json, JsonTokenType.StartArray);
-        // A class that declares its first version keeps its sorted strings, in an order that all machines share.
-        if (format.IsExact && shape.SortsText && shape.ItemTypes[0] == typeof(string))
-            comparer ??= nameof(StringComparer.Ordinal);
-        var collection = shape.Create(shape.Type.IsArray ? CountItems(json) : 0, comparer);
-        _shared.Add(collection, offset, hasIdentity: true);
-        ReadItems(ref json, shape, collection);
+        if (format.IsExact)
+            comparer = shape.ExactComparer(comparer);
+        var collection = shape is ImmutableShape immutable
+            ? ReadImmutable(ref json, immutable, comparer, offset)
+            : ReadMutable(ref json, shape, comparer, offset);
         if (isWrapped && json.Read())
             Expect(json, JsonTokenType.EndObject);
         return collection;
     }
 
+    private object ReadMutable(ref Utf8JsonReader json, CollectionShape shape, string? comparer, int offset)
+    {
+        var collection = shape.Create(shape.Type.IsArray ? CountItems(json) : 0, comparer);
+        _shared.Add(collection, offset, hasIdentity: true);
+        ReadItems(ref json, shape, collection);
+        return collection;
+    }
+
+    private object ReadImmutable(ref Utf8JsonReader json, ImmutableShape shape, string? comparer, int offset)
+    {
+        List<object?[]> items = [];
+        // Nothing refers to it, but it takes a number.
+        _shared.Add(items, offset, hasIdentity: false);
+        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+            items.Add(ReadItem(ref json, shape.ItemTypes));
+        var collection = shape.With(items, comparer);
+        if (shape.ComparesObjects)
+            _immutable.Add((shape, collection, items.Count));
+        return collection;
+    }
+
     private void ReadItems(ref Utf8JsonReader json, CollectionShape shape, object collection)
     {
-        var types = shape.ItemTypes;
         for (var position = 0; json.Read() && json.TokenType != JsonTokenType.EndArray; position++)
         {
-            var parts = types.Length == 1 ? [Read(ref json, types[0])] : ReadPair(ref json, types);
+            var parts = ReadItem(ref json, shape.ItemTypes);
             if (shape.ComparesObjects)
                 _keyed.Add((shape, collection, parts));
             else
@@ -238,8 +260,10 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
         }
     }
 
-    private object?[] ReadPair(ref Utf8JsonReader json, Type[] types)
+    private object?[] ReadItem(ref Utf8JsonReader json, Type[] types)
     {
+        if (types is [var only])
+            return [Read(ref json, only)];
         Expect(json, JsonTokenType.StartArray);
         json.Read();
         var key = Read(ref json, types[0]);

@@ -126,6 +126,9 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
                 _heapBytes += value is string text ? Shape.HeaderBytes + (sizeof(char) * text.Length) : 0;
                 leaf.Write(_json, value, format);
                 break;
+            case ImmutableShape immutable when immutable.IsDefault(value):
+                _json.WriteNullValue();
+                break;
             case CollectionShape collection:
                 WriteCollection(value, collection);
                 break;
@@ -191,9 +194,10 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     private void WriteCollection(object value, CollectionShape declared)
     {
         var isExactState = format is { IsExact: true, Use: StoredUse.State };
-        var shape = isExactState ? declared.ShapeOf(value) : declared;
-        // Elsewhere, a collection behind an interface is only its items. The runtime shares empty arrays.
-        var hasIdentity = (isExactState || value.GetType() == shape.Type) && value is not Array { Length: 0 };
+        var shape = declared.ShapeOf(value, mayCopy: !isExactState);
+        // Elsewhere, a list behind an interface is only its items. The runtime shares empty arrays.
+        var hasIdentity = (isExactState || value.GetType() == shape.Type) && value is not Array { Length: 0 }
+            && shape is not ImmutableShape;
         if (hasIdentity && TryWriteReference(value))
             return;
         var comparer = shape.ComparerOf(value);

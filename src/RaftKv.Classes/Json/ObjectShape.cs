@@ -13,7 +13,8 @@ internal sealed class ObjectShape : Shape
     public ObjectShape(Type type)
         : base(type)
     {
-        var isTuple = type.IsValueType && type.IsAssignableTo(typeof(ITuple));
+        var isTuple = type.IsValueType
+            && (type.IsAssignableTo(typeof(ITuple)) || type.Name == typeof(KeyValuePair<,>).Name);
         if (type.HasElementType || type.IsFunctionPointer || (!isTuple && AncestryOf(type).Any(IsOfFramework))
             || type == typeof(object))
             throw new NotSupportedException($"the default serializer cannot store the type {NameOf(type)}");

@@ -60,6 +60,8 @@ internal abstract class Shape(Type type)
         try
         {
             parts = [.. Of(type).Parts];
+            if (visit is null && Of(type) is CollectionShape { NeedsVersion: true })
+                throw new NotSupportedException($"only a class with a version can store the type {NameOf(type)}");
             visit?.Invoke(type);
             if (visit is not null && Of(type) is ObjectShape shape)
                 parts = [.. parts, .. shape.Subtypes.Select(subtype => ("", subtype))];

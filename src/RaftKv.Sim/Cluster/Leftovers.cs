@@ -75,6 +75,7 @@ internal static class Leftovers
             (store.PausedEventReaders.Count, "readers of its history"),
             (store.Awaited.Count, "views that wait for a write"),
             (watches, "watches"),
+            (server.Class?.Waiters.Count ?? 0, "queries that wait"),
             (server.Replica.Proposals.Count, "proposals that wait"),
             (server.Replica.Raft.LastIndex - server.Replica.Raft.DurableIndex, "entries that wait for its disk"),
             (server.Replica.WaitingReads, "reads that wait"),
@@ -102,7 +103,8 @@ internal static class Leftovers
         var account = servers[0].Node.Memory;
         var states = servers.Select(server => server.StateMachine.State);
         var keys = states.Sum(state =>
-            state.Memory.EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes + state.Class.MemoryBytes);
+            state.Memory.EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes
+            + state.Class.MemoryBytes);
         var logs = servers.Sum(server => server.Replica.Snapshots.LogBytes);
         return FirstOf(
             (account.BytesOf(MemoryUse.Keys) - keys, "bytes more in its account than its keys take"),

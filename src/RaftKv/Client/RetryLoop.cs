@@ -44,8 +44,10 @@ internal sealed class RetryLoop : IDisposable
     /// <summary>Begins the budget of an operation.</summary>
     public OperationBudget NewBudget(ClerkOperation operation, CancellationToken stop)
     {
-        // A server may keep a watch waiting, which says nothing about the server.
-        var wait = operation.Kind == KvOperation.Watch ? Deadline.Bounded(operation.Request.Time) : TimeSpan.Zero;
+        // A server may keep a watch or a query waiting, which says nothing about the server.
+        var wait = operation.Kind is KvOperation.Watch or KvOperation.Query
+            ? Deadline.Bounded(operation.Request.Time)
+            : TimeSpan.Zero;
         var timeout = operation.Timeout ?? _options.OperationTimeout;
         if (timeout != Timeout.InfiniteTimeSpan)
             timeout += wait;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using RaftKv.Classes;
 using Xunit;
@@ -111,7 +112,35 @@ public sealed class StateShapeTests
         Assert.Contains("nested more than", code.WhyUnknown(ofOldClient, code.Newest), StringComparison.Ordinal);
     }
 
-    internal static T Copy<T>(T value) => Upgrade<T, T>(value);
+    [Fact]
+    public void Immutable_collections_and_interfaces_behave_as_before()
+    {
+        var anyCase = StringComparer.OrdinalIgnoreCase;
+        Assert.Equal([2, 1], Copy(ImmutableArray.Create(2, 1)).ToArray());
+        Assert.True(Copy(default(ImmutableArray<int>)).IsDefault);
+        Assert.IsType<ImmutableList<int>>(Copy<IReadOnlyList<int>>(ImmutableList.Create(2, 1)));
+        Assert.Equal([1, 2], Copy<IImmutableQueue<int>>(ImmutableQueue.Create(1, 2)));
+        Assert.Equal([2, 1], Copy(ImmutableStack.Create(1, 2)).ToArray());
+        Assert.Equal(["a", "B"], Copy(ImmutableSortedSet.Create<string>(anyCase, "B", "a")).ToArray());
+        Assert.Equal(new Item("a"), Assert.Single(Copy(ImmutableHashSet.Create(new Item("a")))));
+        Assert.Equal(1, Copy(ImmutableDictionary.Create<string, int>(anyCase).Add("a", 1))["A"]);
+        Assert.Equal(2, Copy(ImmutableSortedDictionary<int, int>.Empty.Add(1, 2))[1]);
+        Assert.Equal(1, Copy<IDictionary<string, int>>(new SortedList<string, int>(anyCase) { ["a"] = 1 })["A"]);
+        Assert.IsType<SortedSet<int>>(Copy<IReadOnlySet<int>>(new SortedSet<int> { 1 }));
+        Assert.Equal(KeyValuePair.Create("a", 1), Copy(KeyValuePair.Create("a", 1)));
+    }
+
+    [Fact]
+    public void Equal_priorities_keep_their_turn()
+    {
+        var queue = new PriorityQueue<int, int>(Enumerable.Range(0, 100).Select(item => (item, item * 7 % 3)));
+        queue.Dequeue();
+        var copy = Copy(queue);
+        while (queue.Count > 0)
+            Assert.Equal(queue.Dequeue(), copy.Dequeue());
+    }
+
+    private static T Copy<T>(T value) => Upgrade<T, T>(value);
 
     private static TNew Upgrade<TOld, TNew>(TOld value)
     {

@@ -30,37 +30,43 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
             Fail(_mistakes.OfUnrepeatable(tested.Constructor), $"two new instances differ in {difference}");
     }
 
-    public ObservedCall Run(ClassInstance instance, InstanceState before, KvRequest call, long commands)
+    public ObservedCall Run(ClassInstance instance, InstanceState before, KvRequest call, CallInput input)
     {
         var start = new Start(
-            commands, before.Version.Number, XxHash3.HashToUInt64(before.Snapshot), call.Key,
+            input, before.Version.Number, XxHash3.HashToUInt64(before.Snapshot), call.Key,
             XxHash3.HashToUInt64(call.Value.Span));
         var isFirst = !_first.TryGetValue(start, out var other);
         var culture = Server[^1];
         return Storing(Step, () =>
         {
-            var own = ObservedCall.Run(instance, call, culture);
+            var own = ObservedCall.Run(instance, call, input, culture);
             if (isFirst)
-                other = (Copy, ObservedCall.Run(before.Load(), call, culture + 1));
+                other = (Copy, ObservedCall.Run(before.Load(), call, input, culture + 1));
             if (call.IsReadOnly && before.DifferenceFrom(own.State) is { } change)
                 Fail(ClassMistakes.WritingQuery, $"{Step()} changes {change}. Remove [Query], or the change.");
             if (own.DifferenceFrom(other.Call, call) is { } difference)
             {
                 Fail(
-                    _mistakes.Explain(before, call),
+                    _mistakes.Explain(before, call, input),
                     $"after {Step()}, {Server} and {other.Server} differ in {difference}");
             }
 
             if (!isFirst)
                 return own;
             _first.Add(start, (Server, own));
-            tested.Called?.Invoke(tested.Class.MethodOf(call), own.Outcome.Result.Succeeded);
             Judge(own, before, call, Step);
-            TryAwkward(before, call);
+            if (tested.Class.Find(call.Key) is { } method)
+            {
+                tested.Called?.Invoke(method, own.Outcome.Result.Succeeded);
+                _latestCalls[method.Name] = call;
+                TryAwkward(before, call, input);
+            }
+
             return own;
         }) ?? new ObservedCall(new CallOutcome(KvResult.Rejected(ClassMistakes.Unstorable)), before);
 
-        string Step() => $"{(call.IsReadOnly ? "the query" : $"command {commands + 1},")} {tested.Describe(call)}";
+        string Step() =>
+            $"{(call.IsReadOnly ? "the query" : $"command {input.Commands + 1},")} {tested.Describe(call)}";
     }
 
     private void Judge(ObservedCall observed, InstanceState before, KvRequest call, Func<string> step)
@@ -68,10 +74,10 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
         var (result, _, failure) = observed.Outcome;
         if (failure is not null && (result.Status != KvStatus.Ok || !tested.Expects(failure)))
         {
+            var method = tested.Class.Find(call.Key)?.ToString() ?? "a timer";
             Fail(
                 ClassMistakes.Throws,
-                $"in {step()}, {tested.Class.MethodOf(call)} has thrown {failure.GetType().Name}: {failure.Message}\n"
-                + failure.StackTrace);
+                $"in {step()}, {method} has thrown {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}");
         }
 
         if (failure is null && !result.Succeeded && before.DifferenceFrom(observed.State) is { } change)
@@ -99,23 +105,22 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
         }
     }
 
-    /// <summary>A stored value may hurt only later, so a call of each method follows.</summary>
-    private void TryAwkward(InstanceState state, KvRequest call)
+    /// <summary>A stored value may hurt only later, so a call of each method and the next timer follow.</summary>
+    private void TryAwkward(InstanceState state, KvRequest call, CallInput input)
     {
-        var method = tested.Class.MethodOf(call);
-        _latestCalls[method.Name] = call;
         if (!tested.DrawsAwkward || state.Version.Number == 0 || _choose.Choose("awkward", CallsPerAwkwardOne) > 0
             || new AwkwardArguments(_choose).Vary(tested.Class, call) is not { } awkward)
             return;
         var copy = state.Load();
         var story = $"the awkward call {tested.Describe(awkward)}";
-        foreach (var next in _latestCalls.Values.Prepend(awkward))
+        foreach (var next in _latestCalls.Values.Prepend(awkward).Append(LeaderCalls.Timers))
         {
+            input = Following(input, LeaderCalls.Include(next) ? copy.NextTimer : null);
             if (!ReferenceEquals(next, awkward))
                 story += $", then {tested.Describe(next)}";
             var observed = Storing(() => story, () =>
             {
-                var after = ObservedCall.Run(copy, next);
+                var after = ObservedCall.Run(copy, next, input);
                 Judge(after, state, next, () => story);
                 return after;
             });
@@ -124,6 +129,13 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
             state = observed.State;
         }
     }
+
+    /// <summary>The input of a further command, at the time of a timer if that is not too far.</summary>
+    private static CallInput Following(CallInput input, PendingTimer? timer) => input with
+    {
+        Seed = input.Seed + 1,
+        TimeMs = Math.Clamp(timer?.DueMs ?? 0, input.TimeMs, input.TimeMs + (365 * TimeSpan.MillisecondsPerDay)),
+    };
 
     private ObservedCall? Storing(Func<string> step, Func<ObservedCall> observe)
     {
@@ -144,5 +156,5 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private void Fail(string property, string detail) => tested.Blame(run, property, detail);
 
     /// <summary>All that decides the outcome of a call. After a restore, the numbers of commands repeat.</summary>
-    private sealed record Start(long Commands, int Version, ulong State, KvKey Method, ulong Arguments);
+    private sealed record Start(CallInput Input, int Version, ulong State, KvKey Method, ulong Arguments);
 }

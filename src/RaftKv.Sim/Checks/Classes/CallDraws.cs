@@ -34,8 +34,8 @@ internal sealed class CallDraws(ClassUnderTest tested) : IDecisions
 
     public void Returned(KvRequest call, in KvResult result)
     {
-        var method = tested.Class.MethodOf(call);
-        if (result is { Succeeded: true, Value: not null } && method.ValueOf(result, tested.Class.Rules) is { } value)
+        var method = tested.Class.Find(call.Key);
+        if (result is { Succeeded: true, Value: not null } && method?.ValueOf(result, tested.Class.Rules) is { } value)
             _results.Add((method.Info.Name, value));
     }
 

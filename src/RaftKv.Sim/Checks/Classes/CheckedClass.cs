@@ -39,10 +39,12 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
         public int OldestReader => instance.OldestReader;
 
-        public CallOutcome Run(KvRequest request, long commands)
+        public PendingTimer? NextTimer => instance.NextTimer;
+
+        public CallOutcome Run(KvRequest request, CallInput input)
         {
             var before = State;
-            (var outcome, State) = checks.Run(instance, before, request, commands);
+            (var outcome, State) = checks.Run(instance, before, request, input with { IsReplay = false });
             var addedBytes = Math.Max(0, State.Snapshot.Length - before.Snapshot.Length);
             return outcome with { GrowthBytes = addedBytes * (heapBytesPerByte + 1) };
         }

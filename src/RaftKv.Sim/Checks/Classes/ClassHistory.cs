@@ -27,8 +27,12 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     private ClassInstance _model = tested.ReleaseOf(HostedVersion.None).Create(HostedVersion.None);
     private bool _isNew = true;
     private LogIndex _applied;
+    private long _timeMs;
 
     public int Initial => 0;
+
+    /// <summary>Whether a version has begun.</summary>
+    public bool HasVersion => _timeMs > 0;
 
     public CallDraws Draws { get; } = new(tested);
 
@@ -41,6 +45,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     /// <summary>Lets the model begin with the state of a backup.</summary>
     public void BeginWith(ClassState inherited, ReplicatedClass code)
     {
+        _timeMs = inherited.TimeMs;
         _isNew = inherited.Commands == 0;
         _model = inherited.IsUsed
             ? code.Load(inherited.Object.Instance.Save(), inherited.Version)
@@ -68,10 +73,11 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     /// <summary>Notes the place of a command in the log. Call it for each entry that a server applies.</summary>
     public void Applied(LogIndex index, KvCommand command, in KvResult result)
     {
-        if (command.Operation != KvOperation.Call || result.Status != KvStatus.Ok || index <= _applied)
+        if (command.Operation != KvOperation.Call || index <= _applied)
             return;
         _applied = index;
-        if (LeaderCalls.Include(command.Request) && command.Key != LeaderCalls.Upgrade.Key)
+        _timeMs = Math.Max(_timeMs, command.Parts.Class?.TimeMs ?? 0);
+        if (result.Status != KvStatus.Ok || !LeaderCalls.MayChangeState(command.Request))
             return;
         // No client waits for the leader's own call, so it may take effect at any time in its place in the log.
         var call = LeaderCalls.Include(command.Request)
@@ -79,6 +85,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             : _sent[(command.ClientId, command.RequestId)];
         if (call.Position is not null)
             return;
+        call.Input = new CallInput(_logged.Count, _timeMs, command.Parts.Class?.Seed ?? 0);
         call.Position = _logged.Count;
         _logged.Add(call);
     }
@@ -132,7 +139,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         }
 
         _isNew = false;
-        var (outcome, state) = ObservedCall.Run(_model, call.Request);
+        var (outcome, state) = ObservedCall.Run(_model, call.Request, call.Input);
         _states.Add(state);
         return outcome.Result;
     }
@@ -149,6 +156,9 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         public KvRequest Request => request;
 
         public long CalledAt => calledAt;
+
+        /// <summary>The time and the seed that the log has given a command.</summary>
+        public CallInput Input { get; set; }
 
         public long ReturnedAt { get; set; }
 

@@ -37,9 +37,11 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     public static (string Property, string Advice)? OfMachine(CodeScan scan)
     {
         if (scan.Chance is { } chance)
-            return (Chance, $"{scan.Name} uses {chance}, which gives each server another value. {PassIt}");
+            return (Chance, $"{scan.Name} uses {chance}, which gives each server another value. "
+                + $"{PassIt} With a version, there are Replicated.Random and Replicated.NewGuid.");
         if (scan.Clock is { } clock)
-            return (Clock, $"{scan.Name} uses {clock}, which gives each server another time. {PassIt}");
+            return (Clock, $"{scan.Name} uses {clock}, which gives each server another time. "
+                + $"{PassIt} With a version, there is Replicated.Time.");
         if (scan.Surroundings is { } source)
             return (Surroundings, $"{scan.Name} uses {source}, which may differ between servers. {PassIt}");
         return null;
@@ -51,10 +53,11 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
         : null;
 
     /// <summary>Runs a call again on copies of the state, to learn what its outcome depends on.</summary>
-    public (string Property, string Advice) Explain(InstanceState before, KvRequest call)
+    public (string Property, string Advice) Explain(InstanceState before, KvRequest call, CallInput input)
     {
-        var scan = tested.Scans[tested.Class.MethodOf(call)];
-        var first = ObservedCall.Run(before.Load(), call);
+        var method = tested.Class.Find(call.Key) ?? tested.Class.Find(before.Load().NextTimer?.Call.Key ?? call.Key);
+        var scan = method is null ? tested.Constructor : tested.Scans[method];
+        var first = ObservedCall.Run(before.Load(), call, input);
         if (Enumerable.Range(0, Repetitions).Any(_ => DiffersIn(culture: 0)))
             return OfUnrepeatable(scan);
         if (DiffersIn(culture: 1))
@@ -66,7 +69,7 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
         return OfChangedStatic(scan) ?? OfSnapshot(scan, before) ?? Unknown(scan);
 
         bool DiffersIn(int culture) =>
-            ObservedCall.Run(before.Load(), call, culture).DifferenceFrom(first, call) is not null;
+            ObservedCall.Run(before.Load(), call, input, culture).DifferenceFrom(first, call) is not null;
     }
 
     /// <summary>Explains code that has given different outcomes on equal copies.</summary>

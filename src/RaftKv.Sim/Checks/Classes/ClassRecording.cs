@@ -17,6 +17,9 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     private const int StageCount = 4;
     private const int DrawsPerStage = 40;
 
+    /// <summary>The first day of 2025.</summary>
+    private const long FirstTimeMs = 1_735_689_600_000;
+
     private static readonly JsonSerializerOptions _json = new()
     {
         WriteIndented = true,
@@ -31,16 +34,23 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
         var instance = tested.Class.Create();
         var draws = new CallDraws(tested);
         List<Stage> stages = [new([], TextOf(instance.Save()))];
+        var timeMs = FirstTimeMs;
         while (stages.Count <= StageCount)
         {
             List<Command> commands = [];
-            foreach (var call in Enumerable.Range(0, DrawsPerStage).Select(_ => draws.Draw(choose)).OfType<KvRequest>())
+            for (var draw = 0; draw < DrawsPerStage; draw++)
             {
-                var result = ObservedCall.Run(instance, call).Outcome.Result;
+                timeMs += choose.Choose("pause", 1000);
+                if (instance.NextTimer is { } timer && choose.Choose("next timer", 4) == 0)
+                    timeMs = Math.Clamp(timer.DueMs, timeMs, timeMs + (365 * TimeSpan.MillisecondsPerDay));
+                if ((instance.NextTimer?.DueMs <= timeMs ? LeaderCalls.Timers : draws.Draw(choose)) is not { } call)
+                    continue;
+                var seed = choose.Choose("seed", int.MaxValue);
+                var result = ObservedCall.Run(instance, call, new CallInput(0, timeMs, (ulong)seed)).Outcome.Result;
                 draws.Returned(call, result);
+                var method = Encoding.UTF8.GetString(call.Key.Span);
                 if (!call.IsReadOnly)
-                    commands.Add(
-                        new Command(tested.Class.MethodOf(call).Name, TextOf(call.Value.Span), TextOf(result)));
+                    commands.Add(new Command(method, TextOf(call.Value.Span), timeMs, seed, TextOf(result)));
             }
 
             stages.Add(new Stage([.. commands], TextOf(instance.Save())));
@@ -99,9 +109,10 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
         foreach (var command in stage.Commands)
         {
             var call = new KvRequest(KvOperation.Call, command.Method, Encoding.Latin1.GetBytes(command.Arguments));
-            if (tested.Class.WhyUnknown(call, Version) is { } unknown)
+            if (call.Key != LeaderCalls.Timers.Key && tested.Class.WhyUnknown(call, Version) is { } unknown)
                 return unknown;
-            var result = TextOf(ObservedCall.Run(instance, call).Outcome.Result);
+            var input = new CallInput(0, command.TimeMs, (ulong)command.Seed);
+            var result = TextOf(ObservedCall.Run(instance, call, input).Outcome.Result);
             if (result != command.Result)
                 return $"{tested.Describe(call)} has another result: {InstanceState.Contrast(result, command.Result)}";
         }
@@ -116,5 +127,5 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     /// <summary>Some commands, and the state after them.</summary>
     internal sealed record Stage(Command[] Commands, string Snapshot);
 
-    internal sealed record Command(string Method, string Arguments, string Result);
+    internal sealed record Command(string Method, string Arguments, long TimeMs, int Seed, string Result);
 }

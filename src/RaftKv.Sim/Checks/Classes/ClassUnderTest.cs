@@ -81,7 +81,7 @@ internal sealed record ClassUnderTest
 
     public string Describe(KvRequest call)
     {
-        var text = Class.MethodOf(call).Describe(call, Class.Rules);
+        var text = Class.Find(call.Key)?.Describe(call, Class.Rules) ?? "the due timers";
         return text.Length <= Shown ? text : $"{text[..(Shown / 2)]}…{text[^(Shown / 2)..]}";
     }
 

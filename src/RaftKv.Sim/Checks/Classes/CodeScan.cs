@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using RaftKv.Classes;
 using RaftKv.Classes.Json;
 
 namespace RaftKv.Sim.Checks;
@@ -70,7 +71,8 @@ internal sealed class CodeScan
     private static bool IsGenerated(Type type) => type.Name.StartsWith('<');
 
     private static bool IsSeededRandom(MethodBase method) =>
-        method is { IsConstructor: true, DeclaringType.FullName: "System.Random" } && method.GetParameters().Length > 0;
+        method is { IsConstructor: true, DeclaringType.FullName: "System.Random" } && method.GetParameters().Length > 0
+        || (method.DeclaringType == typeof(Replicated) && method.Name == $"get_{nameof(Replicated.Random)}");
 
     private static IEnumerable<MemberInfo> MembersIn(MethodBase method)
     {

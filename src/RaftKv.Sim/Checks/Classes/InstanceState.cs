@@ -13,10 +13,12 @@ internal sealed class InstanceState
 
     private readonly (FieldInfo Field, string Text)[] _fields;
     private readonly (FieldInfo Field, object[] Keys)[] _tables;
+    private readonly string _timers;
 
     public InstanceState(ClassInstance instance)
     {
         Snapshot = instance.Save();
+        _timers = $"[{instance.Timers}]";
         Class = instance.Class;
         Version = instance.Rules.Version;
         var format = instance.Rules.State.Format!;
@@ -69,6 +71,8 @@ internal sealed class InstanceState
                 return $"the field {ObjectShape.NameOf(own.Field)}: {Contrast(own.Text, theirs.Text)}";
         }
 
+        if (_timers != other._timers)
+            return $"the timers: {Contrast(_timers, other._timers)}";
         return Snapshot.AsSpan().SequenceEqual(other.Snapshot)
             ? null
             : "the bytes of the snapshot, which must be equal for equal states";

@@ -12,7 +12,7 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
 
     /// <summary>Runs a call. A class without a version keeps the culture of the test.</summary>
     /// <exception cref="NotSupportedException">The new state cannot be stored.</exception>
-    public static ObservedCall Run(ClassInstance instance, KvRequest call, int culture = 0)
+    public static ObservedCall Run(ClassInstance instance, KvRequest call, CallInput input, int culture = 0)
     {
         var own = CultureInfo.CurrentCulture;
         if (instance.Class.Schema is not null)
@@ -20,7 +20,7 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
         CallOutcome outcome;
         try
         {
-            outcome = instance.Run(call);
+            outcome = instance.Run(call, input);
         }
         catch (InvalidOperationException stop)
         {
@@ -44,7 +44,8 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
             : $"the result: {InstanceState.Contrast(ResultText(call), other.ResultText(call))}";
     }
 
-    public string ResultText(KvRequest call) => State.Class.MethodOf(call).Describe(Outcome.Result, State.Class.Rules);
+    public string ResultText(KvRequest call) =>
+        State.Class.Find(call.Key)?.Describe(Outcome.Result, State.Class.Rules) ?? $"{Outcome.Result.GetString()}";
 
     /// <summary>A process without the data of cultures gets at least the formats.</summary>
     private static CultureInfo Turkish()

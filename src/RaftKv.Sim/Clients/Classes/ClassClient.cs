@@ -74,6 +74,8 @@ internal sealed class ClassClient : RepeatingFaults
         {
             foreach (var request in _tested.Calls.Select((_, position) => Draw(position)).OfType<KvRequest>())
                 await CallAsync(request, ReadOptions.Default, incident: null);
+            if (_history.HasVersion)
+                await RequireWakeUpAsync();
             Close();
         });
     }
@@ -83,8 +85,27 @@ internal sealed class ClassClient : RepeatingFaults
         var incident = World.Trace.Incident;
         var request = Draw();
         var reads = DrawReads();
+        if (request is { IsReadOnly: true } && _history.HasVersion && Choose.Choose("waits", 4) == 0)
+            request = WaitingQuery.Of(request, LatestResultOf(request), _settings.AttemptTimeout);
         if (request is not null && _open.Count < _settings.CallersPerClerk && !_cluster.DoClientsPause)
             _host.Post(async () => await CallAsync(request, reads, incident));
+    }
+
+    private KvResult? LatestResultOf(KvRequest query) =>
+        _history.Calls.LastOrDefault(call => call.Result is not null && call.Request.Key == query.Key)?.Result;
+
+    /// <summary>Waits for a query, and makes some calls. This ends only if a changed result wakes the waiter.</summary>
+    private async Task RequireWakeUpAsync()
+    {
+        KvRequest[] calls = [.. _tested.Calls.Select((_, position) => Draw(position)).OfType<KvRequest>()];
+        if (Array.FindLast(calls, call => call.IsReadOnly) is not { } query)
+            return;
+        var waiting = WaitingQuery.Of(query, await _clerk!.ExecuteAsync(query), TimeSpan.FromDays(1));
+        var woken = _clerk.ExecuteAsync(waiting).AsTask();
+        foreach (var command in calls.Where(call => !call.IsReadOnly))
+            await CallAsync(command, ReadOptions.Default, incident: null);
+        while (!woken.IsCompleted && WaitingQuery.HashOf(await _clerk.ExecuteAsync(query)) != waiting.Revision)
+            await Task.Delay(_settings.AttemptTimeout / 4, _host.Platform!.Time);
     }
 
     private KvRequest? Draw(int? position = null)

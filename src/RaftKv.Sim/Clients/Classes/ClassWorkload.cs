@@ -13,6 +13,7 @@ internal sealed class ClassWorkload : IWorkload
     private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
     private readonly ClassUnderTest _tested;
+    private readonly ClassClocks _clocks;
     private int _lastClient;
 
     // The position of a visitor's first call, if the state was far beyond its room then.
@@ -25,6 +26,8 @@ internal sealed class ClassWorkload : IWorkload
         _configuration = configuration;
         _tested = tested;
         Servers = new ClassServers(run, cluster, configuration, tested);
+        var hasTime = configuration.Class is not null || Servers.Code.Newest.Number > 0;
+        _clocks = new ClassClocks(run.World, cluster, configuration, hasTime);
         BeginHistory();
     }
 
@@ -46,12 +49,14 @@ internal sealed class ClassWorkload : IWorkload
     public void Start()
     {
         Servers.Start();
+        _clocks.Start();
         _clients.ForEach(client => client.Start());
     }
 
     public void Stop()
     {
         Servers.Stop();
+        _clocks.Stop();
         _clients.ForEach(client => client.Close());
     }
 
@@ -71,7 +76,8 @@ internal sealed class ClassWorkload : IWorkload
             _callWithoutRoom = _histories[^1].Calls.Count;
         var visitor = AddClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero });
         visitor.Visit();
-        return () => visitor.IsClosed;
+        Func<bool>? haveTimersRun = null;
+        return () => visitor.IsClosed && (haveTimersRun ??= _clocks.MakeTimersDue())();
     }
 
     public void Judge()
@@ -98,6 +104,7 @@ internal sealed class ClassWorkload : IWorkload
         group.Inherited += origin =>
             history.BeginWith(LogStep.Replay(origin, _configuration.Sizes).State.Class, Servers.Code);
         group.CommandApplied += (index, command, result) => history.Applied(index, command, result);
+        group.CommandApplied += (_, command, _) => _clocks.Applied(command);
         while (_clients.Count < _configuration.Workload.Clerks)
             AddClient(_configuration.Workload);
     }

@@ -18,6 +18,7 @@ internal class Ledger
     private readonly SortedDictionary<string, Account> _byNote = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<(int Account, bool IsDebit)> _kinds = [];
     private readonly Stack<Booking> _undoable = [];
+    private readonly SortedDictionary<Guid, long> _orders = [];
     private Carry? _carried;
     private long _bookings;
 
@@ -27,6 +28,7 @@ internal class Ledger
         .WithCall<Ledger>((ledger, draw) => ledger.Close(draw.Choose("account", 9), draw.Choose("carry", 20) == 1))
         .WithCall<Ledger>((ledger, draw) => ledger.Undo())
         .WithCall<Ledger>((ledger, draw) => ledger.Split(draw.Choose("account", 3), draw.Choose("parts", 3)))
+        .WithCall<Ledger>((ledger, draw) => ledger.Order(draw.Choose("delay", 400)))
         .WithCall<Second>((ledger, draw) => ledger.Waive())
         .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)))
         .WithCall<Ledger>((ledger, draw) => ledger.Report());
@@ -58,6 +60,27 @@ internal class Ledger
     /// <summary>With a version, it may throw after its change.</summary>
     public long Split(int account, int parts) =>
         Book(account, 1) / (Replicated.Version > 0 ? parts : Math.Max(parts, 1));
+
+    /// <summary>Books something later. Of too many orders, it cancels the oldest.</summary>
+    public Guid Order(int delayMs)
+    {
+        if (Replicated.Version == 0)
+            return default;
+        if (_orders.Count > 1 && _orders.Remove(_orders.Keys.First(), out var oldest) && !Replicated.Cancel(oldest))
+            throw new InvalidOperationException($"timer {oldest} is lost");
+        var id = Replicated.NewGuid();
+        var due = Replicated.Time.GetUtcNow().AddMilliseconds(delayMs);
+        _orders.Add(id, Replicated.CallAt(due, () => Execute(id, due)));
+        return id;
+    }
+
+    [Timer]
+    public void Execute(Guid order, DateTimeOffset due)
+    {
+        if (!_orders.Remove(order) || Replicated.Time.GetUtcNow() < due)
+            throw new InvalidOperationException($"the timer of {order} runs early, twice, or although it was canceled");
+        Split(account: 0, parts: Replicated.Random.Next(3));
+    }
 
     [FreesMemory]
     public long? Undo()

@@ -30,11 +30,15 @@ internal sealed class ClassObject(IHostedClass hosted)
     /// <summary>Why no snapshot can replace the log; <see langword="null"/> if the last one could.</summary>
     public string? SnapshotProblem { get; private set; }
 
+    /// <summary>The earliest timer. The loop may read it while the worker is busy.</summary>
+    public PendingTimer? NextTimer { get; private set; }
+
     public bool WantsSnapshot { get; set; }
 
-    public CallOutcome RunCommand(KvRequest request, long commands)
+    public CallOutcome RunCommand(KvRequest request, CallInput input)
     {
-        var outcome = Instance.Run(request, commands);
+        var outcome = Instance.Run(request, input);
+        NextTimer = Instance.NextTimer;
         GrowthBytes += outcome.GrowthBytes;
         HasChanged = true;
         return outcome;
@@ -76,6 +80,7 @@ internal sealed class ClassObject(IHostedClass hosted)
             {
                 SnapshotProblem = survey.Problem ?? SnapshotProblem;
                 Size = survey.Value ?? new StateSurvey(Size.Bytes, Size.HeapBytes + GrowthBytes, []);
+                NextTimer = Instance.NextTimer;
                 GrowthBytes = 0;
                 HasChanged = false;
                 hashed(Size.Fields);

@@ -9,6 +9,9 @@ internal sealed record ClassServing
     /// <summary>The least time between two comparisons of the whole states.</summary>
     public TimeSpan CompareEvery { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The least time between two runs of a waiting query, and between two entries for timers.</summary>
+    public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(10);
+
     /// <summary>Whether the operator accepts that the stored entries give other results than they did.</summary>
     public bool AcceptsReplay { get; init; }
 }

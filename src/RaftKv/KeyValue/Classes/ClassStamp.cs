@@ -9,6 +9,15 @@ namespace RaftKv.KeyValue;
 /// <param name="Results">Hashes of the results that the leader has got since its last entry.</param>
 internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IReadOnlyList<ulong> Results)
 {
+    /// <summary>The last time that a <see cref="DateTimeOffset"/> can have.</summary>
+    public const long LatestTimeMs = 253_402_300_799_999;
+
+    /// <summary>The time of a majority of the voters, in Unix milliseconds.</summary>
+    public long TimeMs { get; init; }
+
+    /// <summary>Random bits of the leader. They are not derived from the state, so a restore repeats none.</summary>
+    public ulong Seed { get; init; }
+
     /// <summary>The entry after which the leader has hashed the <see cref="Fields"/>; 0: none.</summary>
     public long SurveyIndex { get; init; }
 
@@ -21,6 +30,8 @@ internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IR
     {
         SurveyIndex = reader.Number("index of the survey"),
         Fields = ReadHashes(ref reader),
+        TimeMs = reader.Number("time of the class", 0, LatestTimeMs),
+        Seed = reader.Fixed64("seed"),
     };
 
     public void Write(ref SpanWriter writer)
@@ -31,6 +42,8 @@ internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IR
         WriteHashes(ref writer, Results);
         writer.Varint((ulong)SurveyIndex);
         WriteHashes(ref writer, Fields);
+        writer.Varint((ulong)TimeMs);
+        writer.Fixed64(Seed);
     }
 
     private static ulong[] ReadHashes(ref SpanReader reader)
@@ -60,6 +73,12 @@ internal static class LeaderCalls
 
     /// <summary>Only carries a stamp, when no call of a client comes.</summary>
     public static KvRequest Confirm { get; } = new(KvOperation.Call, "$confirm");
+
+    /// <summary>Runs the timers that are due. It counts as one command.</summary>
+    public static KvRequest Timers { get; } = new(KvOperation.Call, "$timers");
+
+    public static bool MayChangeState(KvRequest request) =>
+        request.Operation == KvOperation.Call && request.Key != Survey.Key && request.Key != Confirm.Key;
 
     public static bool Include(KvRequest request) =>
         request.Operation == KvOperation.Call && request.Key.Span.StartsWith((byte)'$');

@@ -24,6 +24,10 @@ internal sealed class ClassState(KvOptions options)
     // A hash of all commands and their results. A hash of the state would cost a snapshot after each command.
     private ulong _digest;
 
+    // Of the entry that is being applied.
+    private ulong _seed;
+    private bool _isReplay;
+
     /// <summary>The name of the class.</summary>
     public string Name => options.Class?.Name ?? _writer;
 
@@ -32,6 +36,12 @@ internal sealed class ClassState(KvOptions options)
 
     /// <summary>The number of commands that the class has run or refused.</summary>
     public long Commands { get; private set; }
+
+    /// <summary>The latest time in a stamp.</summary>
+    public long TimeMs { get; private set; }
+
+    /// <summary>The end of the log when the server started. Without a server, everything is a replay.</summary>
+    public LogIndex ReplayEnd { get; set; } = new(long.MaxValue);
 
     /// <summary>The length of the encoded state, when it was last measured.</summary>
     public long Bytes => HasVersion && _object is not null ? _object.Size.Bytes : _storedBytes;
@@ -70,11 +80,17 @@ internal sealed class ClassState(KvOptions options)
 
     /// <summary>Applies the stamp of an entry, and the entry itself if it is one of the leader's calls.</summary>
     /// <exception cref="IOException">This program is too old for the entry.</exception>
-    public void Apply(LogIndex index, ClassStamp stamp, KvRequest request)
+    public void Apply(LogIndex index, ClassStamp? stamp, KvRequest request)
     {
+        _isReplay = index <= ReplayEnd;
+        _seed = _digest;
+        if (stamp is null)
+            return;
         if (stamp.Version > options.Class?.Newest.Number)
             throw TooOld(stamp.Version, $"Entry {index}");
         Comparison.Confirm(stamp);
+        TimeMs = Math.Max(TimeMs, stamp.TimeMs);
+        _seed = stamp.Seed;
         if (LeaderCalls.Include(request))
             ApplyLeaderCall(index, stamp, request);
     }
@@ -84,8 +100,8 @@ internal sealed class ClassState(KvOptions options)
     public KvResult Run(KvRequest request)
     {
         if (request.IsReadOnly)
-            return Object.Instance.Run(request, Commands).Result;
-        var (result, _, failure) = Object.RunCommand(request, Commands);
+            return Object.Instance.Run(request, new CallInput(Commands)).Result;
+        var (result, _, failure) = Object.RunCommand(request, new CallInput(Commands, TimeMs, _seed, _isReplay));
         Commands++;
         var hash = KvResultCodec.Digest(result);
         _digest = HashMixer.Mix(_digest, XxHash3.HashToUInt64(request.Value.Span, (long)hash));
@@ -100,7 +116,7 @@ internal sealed class ClassState(KvOptions options)
     public ulong AddTo(ulong hash)
     {
         if (HasVersion)
-            hash = HashMixer.Mix(hash, (ulong)Version.Number);
+            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)Version.Number, (ulong)TimeMs));
         return IsUsed ? HashMixer.Mix(hash, HashMixer.Mix(_digest, (ulong)Commands)) : hash;
     }
 
@@ -131,6 +147,7 @@ internal sealed class ClassState(KvOptions options)
     public void WriteHead(ref SpanWriter writer)
     {
         Version.Write(ref writer);
+        writer.Varint((ulong)TimeMs);
         WriteCommands(ref writer);
     }
 
@@ -138,6 +155,7 @@ internal sealed class ClassState(KvOptions options)
     public void ReadHead(ref SpanReader reader)
     {
         Version = HostedVersion.Read(ref reader);
+        TimeMs = reader.Number("time of the class", 0, ClassStamp.LatestTimeMs);
         ReadCommands(ref reader, least: 0);
         _stored = new ClassImage();
     }
@@ -153,6 +171,7 @@ internal sealed class ClassState(KvOptions options)
     public void Replace(ClassState former)
     {
         Threw = former.Threw;
+        ReplayEnd = former.ReplayEnd;
         _object?.Worker = former.Object.Worker;
         _storedBytes = _stored?.Length ?? _storedBytes;
         if (_object is null || _stored is not { } image)
@@ -168,6 +187,10 @@ internal sealed class ClassState(KvOptions options)
         if (request.Key == LeaderCalls.Survey.Key && HasVersion)
         {
             Object.BeginSurvey(Hashed);
+        }
+        else if (request.Key == LeaderCalls.Timers.Key && HasVersion)
+        {
+            Run(request);
         }
         else if (request.Key == LeaderCalls.Upgrade.Key && stamp.Version > Version.Number)
         {

@@ -33,10 +33,11 @@ internal interface IHostedInstance
     /// <summary>The oldest code that finds all its fields in what <see cref="Save"/> writes.</summary>
     int OldestReader { get; }
 
+    /// <summary>The earliest timer; <see langword="null"/> if none is pending.</summary>
+    PendingTimer? NextTimer { get; }
+
     /// <summary>Runs a call or a query that the class knows. An exception stops the replica.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="commands">The number of calls before it, since the cluster was founded.</param>
-    CallOutcome Run(KvRequest request, long commands);
+    CallOutcome Run(KvRequest request, CallInput input);
 
     /// <summary>Encodes the whole state.</summary>
     /// <exception cref="NotSupportedException">A part cannot be stored.</exception>
@@ -49,6 +50,16 @@ internal interface IHostedInstance
     /// <summary>The state with which a newer version begins. It replaces this instance.</summary>
     IHostedInstance Upgrade(HostedVersion version);
 }
+
+/// <summary>What a method gets beside its arguments.</summary>
+/// <param name="Commands">The number of commands before it, since the cluster was founded.</param>
+/// <param name="TimeMs">The time of a command, in Unix milliseconds.</param>
+/// <param name="Seed">The seed of its random numbers.</param>
+/// <param name="IsReplay">Whether the entry was in the log when this server started.</param>
+internal readonly record struct CallInput(long Commands, long TimeMs = 0, ulong Seed = 0, bool IsReplay = false);
+
+/// <summary>A call that a class has asked for, with its time in Unix milliseconds.</summary>
+internal sealed record PendingTimer(long Number, long DueMs, KvRequest Call);
 
 /// <summary>What a method has done on one server.</summary>
 /// <param name="Result">Its result.</param>

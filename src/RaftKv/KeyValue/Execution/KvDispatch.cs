@@ -23,8 +23,8 @@ internal sealed class KvDispatch(KvStateMachine machine)
         _session = null;
         _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
         _state.Format.Record(command.Parts.Protocol);
-        if (command.Parts.Class is { } stamp)
-            _state.Class.Apply(index, stamp, command.Request);
+        if (command.Operation == KvOperation.Call)
+            _state.Class.Apply(index, command.Parts.Class, command.Request);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)

@@ -17,6 +17,9 @@ internal sealed class ClassLeader : IDisposable
     private readonly HeldRequests _held = new();
     private readonly ITimer _timer;
     private readonly TimeSpan _interval;
+    private readonly TimeSpan _pause;
+    private long? _timersRanAt;
+    private PendingTimer? _awaited;
     private KvRequest? _proposed;
     private Term _term;
     private long _stampedAt;
@@ -28,12 +31,13 @@ internal sealed class ClassLeader : IDisposable
         _members = members;
         _surveys = new SurveyPlan(server, options.ClassServing.CompareEvery);
         _interval = Raft.Options.ElectionTimeout / 3;
+        _pause = options.ClassServing.Pause;
         _timer = server.Node.Time.CreateIdleTimer(OnTimer);
         members.Answered += LookNow;
         server.Replica.Notices.Changed += LookNow;
         server.StateMachine.Applied += (_, command, _) =>
         {
-            if (command.Operation == KvOperation.BeginHistory)
+            if (command.Operation == KvOperation.BeginHistory || (Leads && State.Object.NextTimer != _awaited))
                 LookNow();
         };
         LookNow();
@@ -48,22 +52,27 @@ internal sealed class ClassLeader : IDisposable
     /// <summary>Whether all entries of earlier leaders are applied. One of them may begin a version.</summary>
     private bool IsCurrent => Raft.Log.Contains(_server.Replica.Applied, Raft.Term) && _server.StateMachine.HasHistory;
 
-    /// <summary>Whether a call may enter the log now. The leader must know its version, and the room for it.</summary>
+    private long TimeMs => Math.Clamp(_members.TimeMs() ?? 0, State.TimeMs, ClassStamp.LatestTimeMs);
+
+    /// <summary>Whether a call may enter the log now. The leader must know its version, time and room.</summary>
     public bool Admits()
     {
         if (!IsCurrent || _proposed?.Key == LeaderCalls.Upgrade.Key || _surveys.IsUrgent)
             return false;
+        if (State.HasVersion)
+            return _members.TimeMs() is not null;
         return State.IsUsed || _members.NextVersion(isNew: true) == HostedVersion.None;
     }
 
-    /// <returns>Whether it admits calls. If not, the client should try another server.</returns>
-    public async Task<bool> WaitUntilItAdmitsAsync()
+    /// <summary>Waits until this server admits calls, or no longer leads.</summary>
+    /// <returns>Whether that has happened in time.</returns>
+    public async Task<bool> TryWaitAsync()
     {
         var began = _server.Node.Time.GetTimestamp();
         LookWhenCurrent();
         while (Leads && !Admits() && _server.Node.Time.GetElapsedTime(began) < Raft.Options.MemberCallTimeout)
             await _held.WaitAsync();
-        return Leads && Admits();
+        return !Leads || Admits();
     }
 
     /// <summary>Completes a call that is about to enter the log.</summary>
@@ -81,8 +90,12 @@ internal sealed class ClassLeader : IDisposable
         _stampedAt = _server.Node.Time.GetTimestamp();
         var parts = command.Parts with
         {
-            Class = State.Comparison.Stamp(version.Number, Raft.Id),
-            HasNoRoom = !isOwn && _surveys.IsFull && !_class.FreesMemory(command.Request),
+            Class = State.Comparison.Stamp(version.Number, Raft.Id) with
+            {
+                TimeMs = TimeMs,
+                Seed = _server.Node.Platform.Entropy.NextUInt64(),
+            },
+            HasNoRoom = !isOwn && !HasRoomFor(command.Request),
         };
         return command with { Parts = parts };
     }
@@ -108,7 +121,9 @@ internal sealed class ClassLeader : IDisposable
     {
         if (Leads)
         {
-            _timer.FireIn(_interval);
+            _awaited = State.Object.NextTimer;
+            var wait = UntilTimers();
+            _timer.FireIn(wait > TimeSpan.Zero ? wait : _interval);
             _members.Ask();
             _server.Chores.BeginHistory();
             if (_proposed is null && IsCurrent && NextCall() is { } call)
@@ -122,12 +137,31 @@ internal sealed class ClassLeader : IDisposable
         _held.Release();
     }
 
+    /// <summary>The time until the next entry for timers, but at most one interval.</summary>
+    private TimeSpan UntilTimers()
+    {
+        if (State.Object.NextTimer is not { } next || _members.TimeMs() is null || !HasRoomFor(next.Call))
+            return _interval;
+        var untilDue = TimeSpan.FromMilliseconds(Math.Min(next.DueMs - TimeMs, _interval.TotalMilliseconds));
+        var pause = _timersRanAt is { } last ? _pause - _server.Node.Time.GetElapsedTime(last) : TimeSpan.Zero;
+        return untilDue > pause ? untilDue : pause;
+    }
+
+    private bool HasRoomFor(KvRequest call) =>
+        (!_surveys.IsFull || _class.FreesMemory(call)) && _server.Class!.Health.WhyLogIsFull(call) is null;
+
     private KvRequest? NextCall()
     {
         if (_class.Newest.Number > State.Version.Number && _members.NextVersion(!State.IsUsed) is { Number: > 0 } next)
             return LeaderCalls.Upgrade with { Value = next.Encode() };
         if (_surveys.IsDue)
             return LeaderCalls.Survey;
+        if (UntilTimers() <= TimeSpan.Zero)
+        {
+            _timersRanAt = _server.Node.Time.GetTimestamp();
+            return LeaderCalls.Timers;
+        }
+
         var isQuiet = _server.Node.Time.GetElapsedTime(_stampedAt) >= _interval && !_server.Replica.HasWaiting;
         return isQuiet && State.Comparison.HasUnconfirmed ? LeaderCalls.Confirm : null;
     }

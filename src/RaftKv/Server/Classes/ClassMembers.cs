@@ -13,6 +13,9 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
     /// <summary>The time between two questions to a member that answers, in election time-outs.</summary>
     private const int TimeoutsBetweenQuestions = 3;
 
+    /// <summary>For how many election time-outs the clock of a silent member still counts.</summary>
+    private const int TimeoutsOfClock = 30;
+
     private static readonly KvCommand _question =
         new(ClassReport.Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
 
@@ -62,8 +65,38 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
         return allAgree ? next : HostedVersion.None;
     }
 
+    /// <inheritdoc cref="MajorityClock.TimeMs"/>
+    public long? TimeMs()
+    {
+        var members = Raft.Configuration.Members;
+        Span<long> clocks = stackalloc long[members.Count];
+        var (voters, known, expectsMore) = (0, 0, false);
+        foreach (var member in members.Where(member => member.Role == MemberRole.Voter))
+        {
+            voters++;
+            var peer = _peers.Find(one => one.Id == member.Id);
+            if (member.Id == Raft.Id)
+                clocks[known++] = server.Node.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            else if (ClockOf(peer) is { } clock)
+                clocks[known++] = clock;
+            else
+                expectsMore |= peer is not { WasAsked: true };
+        }
+
+        return MajorityClock.TimeMs(clocks[..known], voters, expectsMore);
+    }
+
     /// <summary>Closes the connections, because this server does not lead.</summary>
     public void ForgetAll() => Forget(_ => true);
+
+    /// <summary>What a member's clock has reached at least: its last reading, and the time since that came.</summary>
+    private long? ClockOf(Peer? peer)
+    {
+        if (peer?.ClockMs is not { } read)
+            return null;
+        var age = server.Node.Time.GetElapsedTime(peer.AnsweredAt);
+        return age < Raft.Options.ElectionTimeout * TimeoutsOfClock ? read + (long)age.TotalMilliseconds : null;
+    }
 
     private void Forget(Predicate<Peer> isGone)
     {
@@ -96,15 +129,19 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
         var answer = await peer.Channel.CallAsync(_question, Raft.Options.MemberCallTimeout, CancellationToken.None);
         peer.IsAsked = false;
         peer.WasAsked = true;
-        peer.AnsweredAt = server.Node.Time.GetTimestamp();
         peer.Report = ClassReport.In(answer.Reply);
-        if (peer.Report is not null)
-            Answered?.Invoke();
+        if (peer.Report is null)
+            return;
+        peer.AnsweredAt = server.Node.Time.GetTimestamp();
+        peer.ClockMs = peer.Report.ClockMs;
+        Answered?.Invoke();
     }
 
     private sealed record Peer(NodeId Id, string Address, RpcChannel Channel)
     {
         public ClassReport? Report { get; set; }
+
+        public long? ClockMs { get; set; }
 
         public long AnsweredAt { get; set; }
 
@@ -118,7 +155,8 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
 /// <param name="InForce">The version that it runs.</param>
 /// <param name="Newer">The version of its code, if that is newer; otherwise none.</param>
 /// <param name="Difference">How it differs from a leader; empty if it does not.</param>
-internal sealed record ClassReport(int InForce, HostedVersion Newer, string Difference)
+/// <param name="ClockMs">Its wall clock in Unix milliseconds; 0 if its class has no version.</param>
+internal sealed record ClassReport(int InForce, HostedVersion Newer, string Difference, long ClockMs = 0)
 {
     /// <summary>A server whose class has no version rejects it, also one of release 0.3.0.</summary>
     public static KvRequest Question { get; } = new(KvOperation.Query, "$report");
@@ -133,7 +171,8 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
             var reader = new SpanReader(value.Span, "report of a class");
             return new ClassReport(
                 (int)reader.Number("version", 0, int.MaxValue), HostedVersion.Read(ref reader),
-                Encoding.UTF8.GetString(reader.Key("difference").Span));
+                Encoding.UTF8.GetString(reader.Key("difference").Span),
+                reader.Number("clock", 0, ClassStamp.LatestTimeMs));
         }
         catch (InvalidDataException)
         {
@@ -146,5 +185,6 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
         writer.Varint((ulong)InForce);
         Newer.Write(ref writer);
         writer.Bytes(Encoding.UTF8.GetBytes(Difference));
+        writer.Varint((ulong)ClockMs);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftKv.Server;
 /// Answers the queries of a class outside the loop. A slow query would outlast its client's attempt, and the client
 /// would try it at the next server. So the client is told to ask again, and its retry gets the result of the first run.
 /// </summary>
-internal sealed class ClassQueries(KvServer server, Referral referral) : IDisposable
+internal sealed class ClassQueries(KvServer server, Referral referral, TimeSpan pause) : IDisposable
 {
     /// <summary>The most results that wait for a retry. Beyond it, an attempt waits for its result.</summary>
     private const int MaxKept = 32;
@@ -28,9 +28,11 @@ internal sealed class ClassQueries(KvServer server, Referral referral) : IDispos
     private readonly Dictionary<ClientId, Run> _kept = [];
     private readonly List<Run> _queued = [];
 
+    public ClassWaiters Waiters => field ??= new ClassWaiters(server, referral, pause, RunSharedAsync);
+
     private ClassState State => server.StateMachine.State.Class;
 
-    public async ValueTask<KvReply> AnswerAsync(KvCommand command, RpcReply? client)
+    public async Task<KvReply> AnswerAsync(KvCommand command, RpcReply? client)
     {
         if (_kept.TryGetValue(command.ClientId, out var begun))
             return await WaitAsync(begun);
@@ -42,17 +44,28 @@ internal sealed class ClassQueries(KvServer server, Referral referral) : IDispos
             return new KvReply(KvStatus.Rejected, problem);
         if (_queued.Count >= MaxQueued || client is { IsUnwanted: true })
             return _tooMany;
-        var run = new Run(command);
-        _queued.Add(run);
-        if (_queued.Count == 1)
-            RunBatchSoon();
-        return await WaitAsync(run);
+        return command.Request.Time > TimeSpan.Zero
+            ? await Waiters.WaitAsync(command.Request, client)
+            : await WaitAsync(Enqueue(command));
     }
 
     public void Dispose()
     {
+        Waiters.Dispose();
         foreach (var run in _queued.ToArray())
             End(run, referral.To(NodeId.None));
+    }
+
+    private Task<KvReply> RunSharedAsync(KvRequest query) =>
+        WaitAsync(Enqueue(new KvCommand(query, default, new RequestId(1), new RequestId(1))));
+
+    private Run Enqueue(KvCommand command)
+    {
+        var run = new Run(command);
+        _queued.Add(run);
+        if (_queued.Count == 1)
+            RunBatchSoon();
+        return run;
     }
 
     /// <returns>Why this server cannot answer; <see langword="null"/> if its state is recent enough.</returns>
@@ -104,9 +117,11 @@ internal sealed class ClassQueries(KvServer server, Referral referral) : IDispos
         if (server.Replica.IsStopped)
             return;
         var batch = _queued.Take(MaxBatch).ToArray();
-        var (state, commands, revision) = (State, State.Commands, server.StateMachine.Revision);
+        var state = State;
+        var input = new CallInput(state.Commands);
+        var revision = server.StateMachine.Revision;
         state.Object.Worker.Add(
-            () => Array.ConvertAll(batch, run => state.Object.Instance.Run(run.Command.Request, commands)),
+            () => Array.ConvertAll(batch, run => state.Object.Instance.Run(run.Command.Request, input)),
             outcomes =>
             {
                 _queued.RemoveRange(0, batch.Length);

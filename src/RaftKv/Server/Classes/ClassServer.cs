@@ -9,18 +9,17 @@ internal sealed class ClassServer : IWorksAside, IDisposable
 {
     private readonly KvServer _server;
     private readonly IHostedClass _class;
-    private readonly Referral _referral;
     private readonly ClassQueries _queries;
 
     public ClassServer(KvServer server, KvOptions options, Referral referral)
     {
         _server = server;
         _class = options.Class!;
-        _referral = referral;
-        _queries = new ClassQueries(server, referral);
+        _queries = new ClassQueries(server, referral, options.ClassServing.Pause);
         var members = new ClassMembers(server, Report);
         Leader = new ClassLeader(server, options, members);
         Health = new ClassHealth(server, options, members);
+        State.ReplayEnd = server.Replica.Raft.LastIndex;
         var worker = State.Object.Worker;
         worker.RunAside = options.ClassServing.RunAside;
         worker.Failed += server.Replica.Fail;
@@ -32,6 +31,8 @@ internal sealed class ClassServer : IWorksAside, IDisposable
 
     public ClassHealth Health { get; }
 
+    public ClassWaiters Waiters => _queries.Waiters;
+
     public bool IsBusy => State.Object.Worker.IsBusy;
 
     public bool WantsSnapshot => State.Object.WantsSnapshot;
@@ -42,12 +43,12 @@ internal sealed class ClassServer : IWorksAside, IDisposable
     private ClassState State => _server.StateMachine.State.Class;
 
     /// <summary>Answers a request of the class; <see langword="null"/> if it takes the way of all commands.</summary>
-    public ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
+    public Task<KvReply>? Route(KvCommand command, RpcReply? client)
     {
         if (command.Operation == KvOperation.Query)
         {
             return command.Key == ClassReport.Question.Key
-                ? ValueTask.FromResult(new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write))))
+                ? Task.FromResult(new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write))))
                 : _queries.AnswerAsync(command, client);
         }
 
@@ -58,7 +59,7 @@ internal sealed class ClassServer : IWorksAside, IDisposable
         if (leads && !Leader.Admits())
             return ExecuteLaterAsync(command, client);
         return (State.WhyUnknown(command.Request) ?? Health.WhyLogIsFull(command.Request)) is { } problem
-            ? ValueTask.FromResult(new KvReply(KvStatus.Rejected, problem))
+            ? Task.FromResult(new KvReply(KvStatus.Rejected, problem))
             : null;
     }
 
@@ -70,12 +71,13 @@ internal sealed class ClassServer : IWorksAside, IDisposable
 
     private ClassReport Report() => new(
         State.Version.Number, _class.Newest.Number > State.Version.Number ? _class.Newest : HostedVersion.None,
-        Health.OwnDifference ?? "");
+        Health.OwnDifference ?? "", Math.Max(0, _server.Node.Time.GetUtcNow().ToUnixTimeMilliseconds()));
 
-    private async ValueTask<KvReply> ExecuteLaterAsync(KvCommand command, RpcReply? client) =>
-        await Leader.WaitUntilItAdmitsAsync()
+    private async Task<KvReply> ExecuteLaterAsync(KvCommand command, RpcReply? client) =>
+        await Leader.TryWaitAsync()
             ? await _server.ExecuteAsync(command, client)
-            : _referral.To(NodeId.None);
+            : new KvReply(
+                KvStatus.Busy, "the leader waits for the version, the size or the members' clocks of the class");
 
     private void OnIdle()
     {

@@ -284,7 +284,7 @@ public sealed class KvServer : IDisposable
     private ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
     {
         if (command.Request.IsOfClass && Class?.Route(command, client) is { } answer)
-            return answer;
+            return new ValueTask<KvReply>(answer);
         if (Class is null && StateMachine.State.Class.WhyUnknown(command.Request) is { } unknown)
             return ValueTask.FromResult(new KvReply(KvStatus.Rejected, unknown));
         if (command.Operation == KvOperation.Watch)

@@ -1,0 +1,143 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Holds queries until their result differs from the one that the client has, or until their time is over. Equal
+/// queries share one run after each change of the state.
+/// </summary>
+internal sealed class ClassWaiters : IDisposable
+{
+    /// <summary>The most different queries. Commands wait while they run.</summary>
+    private const int MaxTopics = 1000;
+
+    private readonly KvServer _server;
+    private readonly Referral _referral;
+    private readonly TimeSpan _interval;
+    private readonly Func<KvRequest, Task<KvReply>> _run;
+    private readonly OrderedDictionary<(KvKey Method, KvKey Arguments), Topic> _topics = [];
+
+    // Counts the changes of the state.
+    private long _changes;
+    private bool _wakesSoon;
+
+    /// <param name="server">The store.</param>
+    /// <param name="referral">Sends a client to another server.</param>
+    /// <param name="interval">The least time between two runs of a query.</param>
+    /// <param name="run">Runs a query.</param>
+    public ClassWaiters(KvServer server, Referral referral, TimeSpan interval, Func<KvRequest, Task<KvReply>> run)
+    {
+        _server = server;
+        _referral = referral;
+        _interval = interval;
+        _run = run;
+        server.StateMachine.Restored += OnChange;
+        server.StateMachine.Applied += (_, command, _) =>
+        {
+            if (LeaderCalls.MayChangeState(command.Request))
+                OnChange();
+        };
+        // Without a leader, nothing changes here. Another server may know more.
+        server.Replica.Notices.Changed += () =>
+        {
+            if (server.Replica.Raft.Leader == NodeId.None)
+                ReferAll();
+        };
+    }
+
+    /// <summary>The number of different queries that wait.</summary>
+    public int Count => _topics.Count;
+
+    /// <summary>Waits for a query that has passed its read barrier. No answer is older than this call.</summary>
+    public async Task<KvReply> WaitAsync(KvRequest request, RpcReply? client)
+    {
+        var key = (request.Key, new KvKey(request.Value.Span));
+        if (!_topics.TryGetValue(key, out var topic))
+        {
+            if (Count >= MaxTopics)
+                return new KvReply(KvStatus.Busy, $"{MaxTopics} different queries are waiting at this server");
+            _topics.Add(key, topic = new Topic(key, request));
+        }
+
+        var waiter = new Waiter(_changes) { Known = request.Revision };
+        var place = topic.Waiters.AddLast(waiter);
+        using var gone = client?.BeginLongPoll().Register(() => Refer(waiter));
+        using var deadline = _server.Node.Time.CreateIdleTimer(() =>
+        {
+            waiter.Known = 0;
+            Offer(topic, waiter);
+        });
+        deadline.FireIn(Deadline.Bounded(request.Time));
+        Offer(topic, waiter);
+        Refresh(topic);
+        var reply = await waiter.Answer.Task;
+        topic.Waiters.Remove(place);
+        Refresh(topic);
+        return reply;
+    }
+
+    public void Dispose() => ReferAll();
+
+    private static void Offer(Topic topic, Waiter waiter)
+    {
+        if (topic.Latest is var (changes, reply, hash) && changes >= waiter.Changes && hash != waiter.Known)
+            waiter.Answer.TrySetResult(reply);
+    }
+
+    private void Refer(Waiter waiter) => waiter.Answer.TrySetResult(_referral.To(NodeId.None));
+
+    private void ReferAll() => _topics.Values.SelectMany(topic => topic.Waiters).ToList().ForEach(Refer);
+
+    private async void OnChange()
+    {
+        _changes++;
+        if (_wakesSoon || Count == 0)
+            return;
+        // Once for all commands of a turn.
+        _wakesSoon = true;
+        await Task.Yield();
+        _wakesSoon = false;
+        _topics.Values.ToList().ForEach(Refresh);
+    }
+
+    /// <summary>Runs a query until its result is current, and forgets it when nobody waits.</summary>
+    private async void Refresh(Topic topic)
+    {
+        if (topic.IsRefreshed)
+            return;
+        topic.IsRefreshed = true;
+        while (topic.Waiters.Count > 0 && topic.Latest?.Changes != _changes && !_server.Replica.IsStopped)
+        {
+            var changes = _changes;
+            var reply = await _run(topic.Request);
+            topic.Latest = (changes, reply, WaitingQuery.HashOf(reply.Result));
+            foreach (var waiter in topic.Waiters.ToArray())
+                Offer(topic, waiter);
+            if (!_server.Replica.IsStopped)
+                await Task.Delay(_interval, _server.Node.Time);
+        }
+
+        topic.IsRefreshed = false;
+        if (topic.Waiters.Count == 0)
+            _topics.Remove(topic.Key);
+    }
+
+    private sealed record Topic((KvKey, KvKey) Key, KvRequest Request)
+    {
+        public LinkedList<Waiter> Waiters { get; } = [];
+
+        public (long Changes, KvReply Reply, long Hash)? Latest { get; set; }
+
+        public bool IsRefreshed { get; set; }
+    }
+
+    private sealed record Waiter(long Changes)
+    {
+        /// <summary>The hash of the result that the client has; 0: it takes any.</summary>
+        public long Known { get; set; }
+
+        public TaskCompletionSource<KvReply> Answer { get; } = new();
+    }
+}
