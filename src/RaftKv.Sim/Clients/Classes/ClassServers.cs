@@ -52,11 +52,15 @@ internal sealed class ClassServers : RepeatingFaults
     }
 
     /// <summary>The checks have found the states equal and storable, so no server may say otherwise.</summary>
-    public void Watch(KvServer server) => server.StateMachine.Applied += (_, _, _) =>
+    public void RequireNoAlarm()
     {
-        if ((server.Class?.Health.OwnDifference ?? server.StateMachine.State.Class.Object.SnapshotProblem) is { } alarm)
-            World.Fail("servers with equal states raise no alarm", alarm);
-    };
+        foreach (var server in _cluster.Machines.Select(machine => machine.Server).OfType<KvServer>())
+        {
+            var problem = server.StateMachine.State.Class.Object.SnapshotProblem;
+            if ((server.Class?.Health.OwnDifference ?? problem) is { } alarm)
+                World.Fail("servers with equal states raise no alarm", alarm);
+        }
+    }
 
     protected override void Strike()
     {

@@ -100,7 +100,7 @@ internal sealed class ClassWorkload : IWorkload
         _histories.Add(history);
         var group = _cluster.Current.Groups[0];
         group.Class = () => Servers.Code;
-        group.ServerStarted += Servers.Watch;
+        group.CommandApplied += (_, _, _) => Servers.RequireNoAlarm();
         group.Inherited += origin =>
             history.BeginWith(LogStep.Replay(origin, _configuration.Sizes).State.Class, Servers.Code);
         group.CommandApplied += (index, command, result) => history.Applied(index, command, result);

@@ -8,6 +8,9 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class ClassImage
 {
+    /// <summary>Shorter blocks would consist mostly of their lengths.</summary>
+    private const int LeastBlockBytes = 128;
+
     private readonly List<ReadOnlyMemory<byte>> _chunks = [];
 
     public ClassImage()
@@ -49,7 +52,7 @@ internal sealed class ClassImage
     public bool WriteBlock(IBufferWriter<byte> block, ref int offset, int blockBytes)
     {
         var rest = Join().Span[offset..];
-        var length = Math.Min(rest.Length, blockBytes);
+        var length = Math.Min(rest.Length, Math.Max(blockBytes, LeastBlockBytes));
         var isLast = length == rest.Length;
         KvSnapshot.WriteVarint(block, isLast ? (ulong)OldestReader : 0);
         KvSnapshot.WriteVarint(block, (ulong)length);

@@ -18,7 +18,7 @@ internal sealed class ClassObject(IHostedClass hosted)
 
     public IHostedInstance Instance => _instance ??= hosted.Create(HostedVersion.None);
 
-    /// <summary>The last survey.</summary>
+    /// <summary>The last survey, with the length of a later snapshot.</summary>
     public StateSurvey Size { get; private set; } = new(0, 0, []);
 
     /// <summary>The most by which the state has grown since the last survey.</summary>
@@ -57,8 +57,11 @@ internal sealed class ClassObject(IHostedClass hosted)
         }
     }
 
-    public void BeginLoad(ClassImage image, HostedVersion version, string writer) =>
+    public void BeginLoad(ClassImage image, HostedVersion version, string writer)
+    {
+        Size = Size with { Bytes = image.Length };
         BeginSurvey(_ => { }, before: () => Load(image.Join(), version, writer));
+    }
 
     /// <summary>Begins a version. A snapshot follows, so that no restart needs the older rules.</summary>
     public void BeginUpgrade(HostedVersion version, bool isNew, Action<IReadOnlyList<FieldHash>> hashed)
@@ -94,7 +97,13 @@ internal sealed class ClassObject(IHostedClass hosted)
         WantsSnapshot = false;
         _surveys = 0;
         var saved = new TaskCompletionSource<(ClassImage? Value, string? Problem)>();
-        Worker.Add(() => Try(() => new ClassImage(Instance.Save(), Instance.OldestReader)), saved.SetResult);
+        Worker.Add(
+            () => Try(() => new ClassImage(Instance.Save(), Instance.OldestReader)),
+            outcome =>
+            {
+                Size = Size with { Bytes = outcome.Value?.Length ?? Size.Bytes };
+                saved.SetResult(outcome);
+            });
         var (image, problem) = await saved.Task;
         if (image is not null)
             await Worker.RunBesideAsync(() => problem = Try(() => hosted.Load(image.Join(), version)).Problem);

@@ -46,6 +46,8 @@ internal sealed class ClassState(KvOptions options)
     /// <summary>The length of the encoded state, when it was last measured.</summary>
     public long Bytes => HasVersion && _object is not null ? _object.Size.Bytes : _storedBytes;
 
+    public long SnapshotBytes => Bytes + Version.Schema.Length;
+
     /// <inheritdoc cref="StateSurvey.MemoryBytes"/>
     public long MemoryBytes => _object?.Size.MemoryBytes ?? 0;
 

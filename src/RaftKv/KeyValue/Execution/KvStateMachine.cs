@@ -69,7 +69,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public long MemoryBytes => _state.MemoryBytes;
 
     /// <inheritdoc/>
-    public long StateBytes => _state.MemoryBytes + HistoryBytes + _state.Class.Bytes;
+    public long StateBytes => _state.MemoryBytes + HistoryBytes + _state.Class.SnapshotBytes;
 
     /// <summary>See <see cref="KvResult.Revision"/>.</summary>
     public long Revision => _state.Revision;

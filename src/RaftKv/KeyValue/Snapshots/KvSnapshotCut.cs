@@ -8,7 +8,7 @@ namespace RaftKv.KeyValue;
 /// Writes a state as it was when this object was created, or what had changed since the last one, block by block (see
 /// <see cref="KvSnapshot"/>). Entries are copied on write. The small parts of sessions are copied at once.
 /// </summary>
-internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
+internal sealed class KvSnapshotCut : ISnapshotCut
 {
     private readonly KvState _state;
     private readonly IEntriesCut _entries;
@@ -62,6 +62,8 @@ internal sealed class KvSnapshotCut : ISnapshotCut, IPreparedCut
 
     private int BlockBytes => _state.Sizes.SnapshotBlockBytes;
 
+    /// <summary>Waits until another thread has saved the class.</summary>
+    /// <returns>Whether the cut can be written. If not, the log must stay.</returns>
     public async Task<bool> WaitAsync() => _class is null || await _class is not null;
 
     public bool WriteNext(IBufferWriter<byte> writer)

@@ -31,7 +31,6 @@ internal sealed partial class ClassHealth
         _log = server.Node.Platform.Logging.CreateLogger("RaftKv.Class");
         _acceptedThrough = options.ClassServing.AcceptsReplay ? server.Replica.Raft.LastIndex : null;
         State.Threw = Threw;
-        server.StateMachine.Applied += (index, _, _) => OnApplied(index);
         server.Node.Health.Add(Check, () => OwnDifference ?? DifferenceOfAllOthers() ?? SnapshotFault);
     }
 
@@ -94,7 +93,7 @@ internal sealed partial class ClassHealth
         LogException(_log, request.Key.Quoted(), State.Name, Exceptions, failure);
     }
 
-    private void OnApplied(LogIndex index)
+    public void OnApplied(LogIndex index)
     {
         if (index <= _acceptedThrough)
             State.Comparison.Difference = null;

@@ -35,11 +35,6 @@ internal sealed class ClassLeader : IDisposable
         _timer = server.Node.Time.CreateIdleTimer(OnTimer);
         members.Answered += LookNow;
         server.Replica.Notices.Changed += LookNow;
-        server.StateMachine.Applied += (_, command, _) =>
-        {
-            if (command.Operation == KvOperation.BeginHistory || (Leads && State.Object.NextTimer != _awaited))
-                LookNow();
-        };
         LookNow();
     }
 
@@ -98,6 +93,12 @@ internal sealed class ClassLeader : IDisposable
             HasNoRoom = !isOwn && !HasRoomFor(command.Request),
         };
         return command with { Parts = parts };
+    }
+
+    public void OnApplied(KvCommand command)
+    {
+        if (command.Operation == KvOperation.BeginHistory || (Leads && State.Object.NextTimer != _awaited))
+            LookNow();
     }
 
     public void Dispose()

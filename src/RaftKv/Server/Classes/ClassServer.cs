@@ -24,6 +24,7 @@ internal sealed class ClassServer : IWorksAside, IDisposable
         worker.RunAside = options.ClassServing.RunAside;
         worker.Failed += server.Replica.Fail;
         worker.Idle += OnIdle;
+        server.StateMachine.Applied += OnApplied;
         server.Replica.Snapshots.Aside = this;
     }
 
@@ -78,6 +79,14 @@ internal sealed class ClassServer : IWorksAside, IDisposable
             ? await _server.ExecuteAsync(command, client)
             : new KvReply(
                 KvStatus.Busy, "the leader waits for the version, the size or the members' clocks of the class");
+
+    private void OnApplied(LogIndex index, KvCommand command, KvResult result)
+    {
+        Leader.OnApplied(command);
+        Health.OnApplied(index);
+        if (LeaderCalls.MayChangeState(command.Request))
+            Waiters.OnChange();
+    }
 
     private void OnIdle()
     {

@@ -34,11 +34,6 @@ internal sealed class ClassWaiters : IDisposable
         _interval = interval;
         _run = run;
         server.StateMachine.Restored += OnChange;
-        server.StateMachine.Applied += (_, command, _) =>
-        {
-            if (LeaderCalls.MayChangeState(command.Request))
-                OnChange();
-        };
         // Without a leader, nothing changes here. Another server may know more.
         server.Replica.Notices.Changed += () =>
         {
@@ -90,7 +85,7 @@ internal sealed class ClassWaiters : IDisposable
 
     private void ReferAll() => _topics.Values.SelectMany(topic => topic.Waiters).ToList().ForEach(Refer);
 
-    private async void OnChange()
+    public async void OnChange()
     {
         _changes++;
         if (_wakesSoon || Count == 0)

@@ -32,7 +32,8 @@ internal sealed class DiskReclaimer
 
     private long StateBytes => _server.StateMachine.StateBytes;
 
-    private bool WantsSnapshot => _callers.Count > 0 || HasShrunk(_peakBytes, StateBytes);
+    private bool WantsSnapshot =>
+        _callers.Count > 0 || (HasShrunk(_peakBytes, StateBytes) && _server.Class is not { KeepsLog: true });
 
     private bool IsDue => WantsSnapshot
         || (_server.StateMachine.State.Scratch is { } scratch && HasShrunk(scratch.PeakBytes, scratch.Bytes));

@@ -1,4 +1,4 @@
-namespace RaftKv.Consensus;
+namespace RaftKv.Server;
 
 /// <summary>The owner of a state that other threads work on, while heartbeats, votes and appends go on.</summary>
 internal interface IWorksAside
@@ -11,11 +11,4 @@ internal interface IWorksAside
 
     /// <summary>Whether the state is suspect, so that only a lack of memory justifies a snapshot.</summary>
     bool KeepsLog { get; }
-}
-
-/// <summary>A cut that another thread prepares.</summary>
-internal interface IPreparedCut
-{
-    /// <returns>Whether the cut can be written. If not, the log must stay.</returns>
-    Task<bool> WaitAsync();
 }

@@ -180,7 +180,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             _lastCut = snapshot;
             var state = isChanges ? machine.CutChanges() : machine.Cut();
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
-            if (state is IPreparedCut prepared && (!await prepared.WaitAsync() || replica.IsStopped))
+            if (state is KeyValue.KvSnapshotCut ofStore && (!await ofStore.WaitAsync() || replica.IsStopped))
                 return;
             _whole = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
             var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, isOptional);
