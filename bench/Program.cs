@@ -18,7 +18,8 @@ const string Usage = """
                                      and parts (leader, single, follower, failover, kubernetes)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
                                      CASE: renewals, watchers, ranges or delete
-           etcd gets OLD NEW         the CPU time for a get through the etcd API of two builds
+           etcd gets OLD NEW         the CPU time and bytes for gets and puts through the etcd API of two builds
+           etcd pauses KEYS PROGRAM...  the longest pause of a small get beside each heavy request
     """;
 
 if (args is ["start", _, ..])
@@ -30,6 +31,13 @@ if (args is ["start", _, ..])
 if (args is ["etcd", "gets", var oldProgram, var newProgram])
 {
     await EtcdGetBench.RunAsync(oldProgram, newProgram);
+    return 0;
+}
+
+if (args is ["etcd", "pauses", var count, _, ..] && int.TryParse(count, CultureInfo.InvariantCulture, out var keys)
+    && keys >= PauseBench.FewestKeys)
+{
+    await PauseBench.RunAsync(keys, args[3..]);
     return 0;
 }
 

@@ -16,6 +16,8 @@ internal sealed class ServerGroup : IDisposable
     /// <summary>The CPU time that the servers have used.</summary>
     public TimeSpan Cpu => TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
 
+    public IEnumerable<int> ProcessIds => _processes.Select(process => process.Id);
+
     /// <summary>The memory of all servers in megabytes.</summary>
     public double Megabytes => Running().Sum(process => process.WorkingSet64) / 1e6;
 

@@ -64,9 +64,19 @@ internal sealed record Method(
     /// </summary>
     public static Method Chunked<TRequest>(
         string path, string jsonPaths, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)
-        where TRequest : class, IMessage<TRequest> =>
-        new(path, Split(jsonPaths), parser, IsStream: false, async call =>
-            await answer(await call.ReadAsync(parser) ?? throw NoRequest(), call));
+        where TRequest : class, IMessage<TRequest>
+    {
+        return new(path, Split(jsonPaths), parser, IsStream: false, call =>
+        {
+            // A real call has its request already. Then it needs no further state while it waits for the answer.
+            var reading = call.ReadAsync(parser);
+            return reading.IsCompletedSuccessfully ? AnswerAsync(reading.Result, call) : ReadFirstAsync(reading, call);
+        });
+
+        Task AnswerAsync(TRequest? request, Call call) => answer(request ?? throw NoRequest(), call);
+
+        async Task ReadFirstAsync(ValueTask<TRequest?> reading, Call call) => await AnswerAsync(await reading, call);
+    }
 
     /// <summary>Creates a method with many requests or responses. It checks the permissions itself.</summary>
     public static Method Stream(string path, string jsonPaths, MessageParser parser, Func<Call, Task> run) =>

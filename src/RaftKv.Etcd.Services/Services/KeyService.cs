@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
@@ -12,7 +13,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
 {
     public IEnumerable<Method> Methods =>
     [
-        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, RangeAsync) with
+        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, ReadAsync) with
         {
             ServesOnLearner = true,
         },
@@ -27,6 +28,36 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
     /// <summary>A transaction without any key needs no login.</summary>
     private static bool HasKeys(TxnRequest request) => request.Compare.Count > 0 || request.Success
         .Concat(request.Failure).Any(operation => operation.RequestTxn is not { } nested || HasKeys(nested));
+
+    private Task ReadAsync(RangeRequest request, Call call) =>
+        RangeSelection.IsPlainGet(request) && !Tracing.IsWanted ? GetAsync(request, call) : RangeAsync(request, call);
+
+    /// <summary>
+    /// Reads one key, which needs no views and no selection. It waits for the barrier here, because each further method
+    /// that waits would allocate its state.
+    /// </summary>
+    private async Task GetAsync(RangeRequest request, Call call)
+    {
+        rules.RequireVoter();
+        RangeConversion.Check(request);
+        var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
+        var get = await access.PermitAsync(new(KvOperation.Scan, KvKey.Empty) { Range = range, IsOfEtcd = true }, call);
+        await store.Reads.PassBarrierAsync(call.Cancellation);
+        var result = await store.Reads.ReadAsync(get, ReadConsistency.Stale, call.Cancellation);
+        var items = result.Page!.Items;
+        if (items is [{ Value.Length: > MemoryAccount.SmallBytes }])
+        {
+            using var reader = new RangeReader(store, call);
+            await reader.SendAsync(request, result);
+            return;
+        }
+
+        var response = new RangeResponse { Header = store.Header(result.Revision), Count = items.Count };
+        response.Kvs.Capacity = items.Count;
+        if (items is [var item])
+            response.Kvs.Add(RangeConversion.ToKeyValue(item));
+        call.Write(response);
+    }
 
     private async Task RangeAsync(RangeRequest request, Call call)
     {

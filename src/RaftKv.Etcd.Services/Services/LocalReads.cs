@@ -26,7 +26,7 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     private bool _isDisposed;
 
     // The barrier that begins in the next turn. One that has begun may miss a write that a later caller has seen.
-    private Task<KvReply?>? _nextBarrier;
+    private Task? _nextBarrier;
 
     /// <summary>Whether a request is such a read. Only a command of the log knows how long a lease lives.</summary>
     public static bool Includes(KvRequest request) =>
@@ -38,8 +38,8 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         KvRequest request, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         using var span = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
-        if (consistency != ReadConsistency.Stale && await JoinBarrierAsync(cancellationToken) is null)
-            throw Unanswered();
+        if (consistency != ReadConsistency.Stale)
+            await PassBarrierAsync(cancellationToken);
         var command = new KvCommand(request, default, _one, _one) { Consistency = ReadConsistency.Stale };
         var reply = await RetryAsync(command, cancellationToken) ?? throw Unanswered();
         return reply.Status == KvStatus.Ok
@@ -49,13 +49,11 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
 
     /// <summary>
     /// Passes a read barrier: waits until this member has applied every entry that was committed before the call.
+    /// All callers of a turn share one, and each can give up alone.
     /// </summary>
     /// <exception cref="EtcdException">There was no leader in time.</exception>
-    public async ValueTask PassBarrierAsync(CancellationToken cancellationToken)
-    {
-        if (await JoinBarrierAsync(cancellationToken) is null)
-            throw Unanswered();
-    }
+    public Task PassBarrierAsync(CancellationToken cancellationToken) =>
+        (_nextBarrier ??= RunNextBarrierAsync()).WaitAsync(cancellationToken);
 
     /// <summary>Ends the reads that wait.</summary>
     public void Dispose()
@@ -68,15 +66,12 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         : member.HasLeader ? Failures.TimedOut()
         : EtcdException.NoLeader();
 
-    /// <summary>Waits for the one barrier of all callers of this turn. Each caller can give up alone.</summary>
-    private Task<KvReply?> JoinBarrierAsync(CancellationToken cancellationToken) =>
-        (_nextBarrier ??= RunNextBarrierAsync()).WaitAsync(cancellationToken);
-
-    private async Task<KvReply?> RunNextBarrierAsync()
+    private async Task RunNextBarrierAsync()
     {
         await Task.Yield();
         _nextBarrier = null;
-        return await RetryAsync(command: null, CancellationToken.None);
+        if (await RetryAsync(command: null, CancellationToken.None) is null)
+            throw Unanswered();
     }
 
     private async ValueTask<KvReply> TryBarrierAsync()

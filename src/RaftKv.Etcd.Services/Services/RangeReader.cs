@@ -18,14 +18,26 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     private bool _hasWritten;
 
     /// <inheritdoc cref="Store.ExecuteAsync"/>
-    public async ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
+    public ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
     {
-        if (isSerializable)
-            await store.CatchUpAsync();
+        request = request with { Views = _views, IsOfEtcd = true };
+        return !request.IsReadOnly ? WriteAsync(request)
+            : isSerializable ? ReadSerializableAsync(request)
+            : store.ExecuteAsync(request, call.Cancellation);
+    }
+
+    private async ValueTask<KvResult> ReadSerializableAsync(KvRequest request)
+    {
+        await store.CatchUpAsync();
+        return await store.ExecuteAsync(request, call.Cancellation, isSerializable: true);
+    }
+
+    private async ValueTask<KvResult> WriteAsync(KvRequest request)
+    {
         KvResult result;
         try
         {
-            result = await store.ExecuteAsync(request with { Views = _views }, call.Cancellation, isSerializable);
+            result = await store.ExecuteAsync(request, call.Cancellation);
         }
         catch (EtcdException) when (_views.Result is not null || store.Server.StateMachine.IsApplying(_views))
         {
@@ -36,8 +48,8 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
             result = applied;
         }
 
-        _hasWritten = !request.IsReadOnly;
-        if (!_hasWritten || !IsPartial(result))
+        _hasWritten = true;
+        if (!IsPartial(result))
             return result;
         try
         {

@@ -14,8 +14,12 @@ internal sealed class RangeSelection(RangeRequest request)
     /// <summary>The approximate memory of an item without its key and value.</summary>
     private const int ItemBytes = 160;
 
+    /// <summary>One list for a million items would hold up the loop each time that it doubles.</summary>
+    private const int ChunkItems = 1_024;
+
     private readonly int _limit = LimitOf(request);
-    private readonly List<KvItem> _items = [];
+    private readonly List<List<KvItem>> _chunks = [];
+    private int _count;
 
     // The keys that are not sorted yet, the last one of the response first. Null if the store's order is the right one.
     private readonly PriorityQueue<bool, KvItem>? _unsorted =
@@ -28,7 +32,7 @@ internal sealed class RangeSelection(RangeRequest request)
     public int Unsorted => _unsorted?.Count ?? 0;
 
     /// <summary>Whether later keys cannot change the response.</summary>
-    public bool IsComplete => _items.Count > _limit && _unsorted is null;
+    public bool IsComplete => _count > _limit && _unsorted is null;
 
     /// <summary>
     /// How many keys are needed to answer; 0: all of the range. One more than the limit tells whether there are more.
@@ -39,6 +43,10 @@ internal sealed class RangeSelection(RangeRequest request)
         || (request.SortOrder != SortOrder.None && Order(request) != SortOrder.None)
             ? 0
             : LimitOf(request) + 1;
+
+    /// <summary>Whether a request is a linearizable read of one key with its present value.</summary>
+    public static bool IsPlainGet(RangeRequest request) => !HasFilter(request)
+        && request is { RangeEnd.IsEmpty: true, Revision: 0, Serializable: false, KeysOnly: false, CountOnly: false };
 
     public static bool NeedsValues(RangeRequest request) => !request.KeysOnly || request.SortTarget == SortTarget.Value;
 
@@ -54,7 +62,7 @@ internal sealed class RangeSelection(RangeRequest request)
             var kept = needsValues ? item : item with { Value = default };
             Bytes += BytesOf(kept);
             if (_unsorted is null)
-                _items.Add(kept);
+                Keep(kept);
             else
                 _unsorted.Enqueue(true, kept);
             // One key more than the limit tells that there are more.
@@ -67,7 +75,7 @@ internal sealed class RangeSelection(RangeRequest request)
     public void SortNext()
     {
         _unsorted!.TryDequeue(out _, out var item);
-        _items.Add(item);
+        Keep(item);
     }
 
     /// <summary>Ends the selection.</summary>
@@ -76,10 +84,19 @@ internal sealed class RangeSelection(RangeRequest request)
     {
         while (Unsorted > 0)
             SortNext();
-        var keys = Enumerable.Range(0, Math.Min(_items.Count, _limit))
-            .Select(i => _items[_unsorted is null ? i : _items.Count - 1 - i])
+        var keys = Enumerable.Range(0, Math.Min(_count, _limit))
+            .Select(i => _unsorted is null ? i : _count - 1 - i)
+            .Select(i => _chunks[i / ChunkItems][i % ChunkItems])
             .Select(item => RangeConversion.ToKeyValue(request.KeysOnly ? item with { Value = default } : item));
-        return (keys, _items.Count > _limit);
+        return (keys, _count > _limit);
+    }
+
+    private void Keep(in KvItem item)
+    {
+        if (_count % ChunkItems == 0)
+            _chunks.Add(new List<KvItem>(_count == 0 ? 0 : ChunkItems));
+        _chunks[^1].Add(item);
+        _count++;
     }
 
     private static int LimitOf(RangeRequest request) =>

@@ -214,7 +214,8 @@ internal sealed class Store
     public ValueTask<KvResult> ExecuteAsync(
         KvRequest request, CancellationToken cancellationToken, bool isSerializable = false)
     {
-        request = request with { IsOfEtcd = true };
+        if (!request.IsOfEtcd)
+            request = request with { IsOfEtcd = true };
         if (!LocalReads.Includes(request))
             return AskAsync(Clerk.ExecuteAsync(request, cancellationToken), cancellationToken);
         var consistency = isSerializable ? ReadConsistency.Stale : ReadConsistency.ReadIndex;

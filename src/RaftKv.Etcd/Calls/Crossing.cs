@@ -11,6 +11,7 @@ internal sealed class Crossing(Action<Action> schedule) : ICriticalNotifyComplet
 {
     private readonly Lock _gate = new();
     private List<Action> _waiting = [];
+    private List<Action>? _spare;
 
     public bool IsCompleted => false;
 
@@ -41,7 +42,10 @@ internal sealed class Crossing(Action<Action> schedule) : ICriticalNotifyComplet
     {
         List<Action> actions;
         lock (_gate)
-            (actions, _waiting) = (_waiting, []);
+            (actions, _waiting, _spare) = (_waiting, _spare ?? [], null);
         actions.ForEach(action => action());
+        actions.Clear();
+        lock (_gate)
+            _spare = actions;
     }
 }

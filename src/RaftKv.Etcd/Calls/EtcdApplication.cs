@@ -65,16 +65,12 @@ internal sealed class EtcdApplication(
     public void DisposeContext(IFeatureCollection context, Exception? exception) =>
         Connections.Use(context, isBusy: false);
 
-    public async Task ProcessRequestAsync(IFeatureCollection context)
+    public Task ProcessRequestAsync(IFeatureCollection context)
     {
         var request = context.GetRequiredFeature<IHttpRequestFeature>();
         var isGrpc = GrpcCall.Is(request);
         if ((!isGrpc && request.Method != "POST") || MetricsListener.HasReceived(context))
-        {
-            await ShowAsync(request, context);
-            return;
-        }
-
+            return ShowAsync(request, context);
         var aborted = context.GetRequiredFeature<IHttpRequestLifetimeFeature>().RequestAborted;
         var method = isGrpc
             ? _grpc.GetValueOrDefault(request.Path)
@@ -82,20 +78,26 @@ internal sealed class EtcdApplication(
                 ? $"/v3/{request.Path[OldJsonRoot.Length..]}"
                 : request.Path);
         var isStream = method is { IsStream: true };
-        using HttpCall call = isGrpc
+        HttpCall call = isGrpc
             ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
         call.Traffic = Metrics?.Traffic;
         if (!ReferenceEquals(method, health))
             call.Memory = new MemoryHold(services.Memory, isStream ? MemoryUse.Watches : MemoryUse.Requests);
-        if (method is not null && Connections.Refusal(context, method) is { } refusal)
+        return method is not null && Connections.Refusal(context, method) is { } refusal
+            ? RefuseAsync(call, refusal)
+            : RunAsync(method, call, request.Path);
+    }
+
+    private static async Task RefuseAsync(HttpCall call, EtcdException refusal)
+    {
+        using (call)
             await call.EndAsync(refusal);
-        else
-            await RunAsync(method, call, request.Path);
     }
 
     private async Task RunAsync(Method? method, HttpCall call, string path)
     {
+        using var owned = call;
         EtcdException? failure;
         var running = method is null ? null : Metrics?.Begin(method);
         try

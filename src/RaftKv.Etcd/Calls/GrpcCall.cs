@@ -21,6 +21,12 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
     /// <summary>etcd has another error for a request that exceeds its limit by more than this.</summary>
     private const int OverheadBytes = 512 * 1024;
 
+    /// <summary>A longer message is encoded part by part, so the connection's buffer never holds all of it.</summary>
+    private const int WholeBytes = 1024 * 1024;
+
+    /// <summary>A shorter request has too few messages to be worth counting.</summary>
+    private const int CountedBytes = 4 * 1024;
+
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
     private readonly IHttpResponseFeature _response;
@@ -47,10 +53,11 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
     public static bool Is(IHttpRequestFeature request) =>
         ((string?)request.Headers.ContentType)?.StartsWith("application/grpc", StringComparison.Ordinal) == true;
 
-    public override void Write(IMessage response)
+    public override ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken)
     {
-        WritePrefix(response.CalculateSize());
-        response.WriteTo(this);
+        var bytes = response.CalculateSize();
+        WritePrefix(bytes);
+        return WriteFieldsAsync(response, bytes, cancellationToken);
     }
 
     public override async Task WriteListAsync(
@@ -65,12 +72,7 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         WritePrefix((int)bytes);
         response.WriteTo(this);
         foreach (var item in items)
-        {
-            WriteVarint(WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited));
-            WriteVarint((uint)item.CalculateSize());
-            item.WriteTo(this);
-            await FlushChunkAsync(cancellationToken);
-        }
+            await WritePartAsync(field, item, cancellationToken);
     }
 
     public override ValueTask EndAsync(EtcdException? failure)
@@ -142,8 +144,10 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
             : null;
     }
 
-    private static IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> body)
+    private IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> body)
     {
+        if (body.Length > CountedBytes)
+            ReserveDecoding(MessageParts.Count(body, parser.ParseFrom(ByteString.Empty).Descriptor));
         try
         {
             return parser.ParseFrom(body);
@@ -170,6 +174,28 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
                 $"grpc: received message larger than max ({announced} vs. {MaxRequestBytes + OverheadBytes})");
         length = announced <= MaxRequestBytes ? (int)announced : throw EtcdException.TooLarge();
         return true;
+    }
+
+    private async ValueTask WriteFieldsAsync(IMessage message, int bytes, CancellationToken cancellationToken)
+    {
+        if (bytes <= WholeBytes)
+        {
+            message.WriteTo(this);
+            return;
+        }
+
+        MessageParts.Without(message).WriteTo(this);
+        foreach (var (field, part) in MessageParts.Of(message))
+            await WritePartAsync(field, part, cancellationToken);
+    }
+
+    private async ValueTask WritePartAsync(int field, IMessage part, CancellationToken cancellationToken)
+    {
+        var bytes = part.CalculateSize();
+        WriteVarint(WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited));
+        WriteVarint((uint)bytes);
+        await WriteFieldsAsync(part, bytes, cancellationToken);
+        await FlushChunkAsync(cancellationToken);
     }
 
     private void WriteVarint(uint number)

@@ -11,8 +11,8 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="pool">Leads to the thread pool.</param>
 internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : Call
 {
-    private readonly Queue<IMessage> _requests = [];
-    private readonly List<IMessage> _responses = [];
+    private readonly Queue<IMessage> _requests = new(1);
+    private readonly List<IMessage> _responses = new(1);
     private bool _isRead;
 
     public override string? Token { get; } = http.Token;
@@ -54,7 +54,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             }
         }
 
-        _responses.ForEach(http.Write);
+        for (var i = 0; i < _responses.Count; i++)
+            await http.WriteAsync(_responses[i], http.Cancellation);
         return failure;
     }
 
@@ -68,7 +69,7 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         {
             foreach (var response in responses)
             {
-                http.Write(response);
+                await http.WriteAsync(response, Cancellation);
                 await http.EndResponseAsync(Cancellation);
             }
 

@@ -21,6 +21,12 @@ internal abstract class HttpCall : IDisposable
     /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
     private const int CopiesOfRequest = 3;
 
+    /// <summary>The memory of a message inside a request, decoded and converted. It may arrive as two bytes.</summary>
+    private const int MessageBytes = 192;
+
+    /// <summary>No valid request has more messages: each operation of a transaction is two.</summary>
+    private const int MostMessages = 1 + (2 * KvLimits.HighestEtcdOperations);
+
     private readonly IFeatureCollection _features;
     private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
@@ -100,8 +106,8 @@ internal abstract class HttpCall : IDisposable
         }
     }
 
-    /// <summary>Adds a response. The end of the call sends it.</summary>
-    public abstract void Write(IMessage response);
+    /// <summary>Adds a response. A large one is sent in chunks. The end of the call sends the rest.</summary>
+    public abstract ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken);
 
     /// <summary>Adds a response with a long list, and sends it in chunks, so it is never encoded as a whole.</summary>
     /// <param name="response">The response without the list. It must have another field.</param>
@@ -151,6 +157,18 @@ internal abstract class HttpCall : IDisposable
     /// <returns><see langword="null"/> if the buffer has no whole request.</returns>
     protected abstract IMessage? TryParse(
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length);
+
+    /// <summary>Asks for the memory of a request's objects, before it is decoded.</summary>
+    /// <param name="messages">The number of its messages.</param>
+    /// <param name="textBytes">The memory of the text that the parser makes of it.</param>
+    protected void ReserveDecoding(int messages, long textBytes = 0)
+    {
+        if (messages > MostMessages)
+            throw EtcdException.Of(GrpcStatus.InvalidArgument, "too many operations in txn request");
+        var bytes = (MessageBytes * messages) + textBytes;
+        if (bytes > CallBytes && Memory?.TryResize(Memory.Bytes + bytes) == false)
+            throw EtcdException.TooManyRequests();
+    }
 
     private void Reserve(long requestBytes)
     {

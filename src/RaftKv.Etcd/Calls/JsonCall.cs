@@ -16,8 +16,8 @@ namespace RaftKv.Etcd.Calls;
 internal sealed class JsonCall(IFeatureCollection features, bool isStream, CancellationToken aborted)
     : HttpCall(features, timeout: null, aborted)
 {
-    private static readonly JsonFormatter _formatter =
-        new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
+    /// <summary>The parser holds a request as UTF-16: whole, and each string in a builder and as a token.</summary>
+    private const int TextBytesPerByte = 6;
 
     private static readonly JsonParser _parser = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
@@ -30,28 +30,24 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
 
     public override bool RequiresLeader => _headers["Grpc-Metadata-hasleader"] == "true";
 
-    public override void Write(IMessage response)
+    public override async ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken)
     {
         if (!_response.HasStarted)
             _response.Headers.ContentType = "application/json";
-        var text = Format(response);
-        Write(isStream ? $"{{\"result\":{text}}}\n" : text);
+        if (isStream)
+            Write("{\"result\":");
+        await WritePiecesAsync(response, cancellationToken);
+        if (isStream)
+            Write("}\n");
     }
 
     public override async Task WriteListAsync(
         IMessage response, int field, IEnumerable<IMessage> items, CancellationToken cancellationToken)
     {
         _response.Headers.ContentType = "application/json";
-        Write($"{Format(response)[..^1]},\"{response.Descriptor.Fields[field].Name}\":[");
-        var separator = "";
-        foreach (var item in items)
-        {
-            Write(separator + Format(item));
-            separator = ",";
-            await FlushChunkAsync(cancellationToken);
-        }
-
-        Write("]}");
+        Write($"{JsonText.Format(response)[..^1]},\"{response.Descriptor.Fields[field].Name}\":");
+        await WritePiecesAsync(items, cancellationToken);
+        Write("}");
     }
 
     /// <summary>Clients such as etcd3gw read each chunk of HTTP as one object.</summary>
@@ -103,27 +99,9 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         if (length == 0)
             // An empty body is an empty request, but it does not continue a stream.
             return isComplete && !isStream ? parser.ParseFrom(ByteString.Empty) : null;
+        ReserveDecoding(CountObjects(buffer.Slice(0, length)), TextBytesPerByte * length);
         var request = Parse(parser, buffer.Slice(0, length));
         return request.CalculateSize() <= MaxRequestBytes ? request : throw EtcdException.TooLarge();
-    }
-
-    /// <summary>Scripts search etcd's JSON as text. The formatter has no setting that leaves out its spaces.</summary>
-    private static string Format(IMessage message)
-    {
-        var text = _formatter.Format(message).AsSpan();
-        var compact = new StringBuilder(text.Length);
-        var isInString = false;
-        while (true)
-        {
-            var at = isInString ? text.IndexOfAny('"', '\\') : text.IndexOfAny('"', ' ');
-            if (at < 0)
-                return compact.Append(text).ToString();
-            var found = text[at];
-            var end = found == '\\' ? at + 2 : at + 1;
-            compact.Append(found == ' ' ? text[..at] : text[..end]);
-            isInString ^= found == '"';
-            text = text[end..];
-        }
     }
 
     /// <summary>The length of the first JSON object; 0 if it is not complete.</summary>
@@ -139,6 +117,19 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         {
             throw Malformed(malformed.Message);
         }
+    }
+
+    private static int CountObjects(in ReadOnlySequence<byte> json)
+    {
+        var reader = new Utf8JsonReader(json);
+        var count = 0;
+        while (reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.StartObject)
+                count++;
+        }
+
+        return count;
     }
 
     private static IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> json)
@@ -193,6 +184,17 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
 
     private static EtcdException Malformed(string detail) =>
         new(GrpcStatus.InvalidArgument, $"the request is malformed: {detail}");
+
+    private async ValueTask WritePiecesAsync(object value, CancellationToken cancellationToken)
+    {
+        foreach (var piece in JsonText.PiecesOf(value))
+        {
+            Write(piece);
+            // An object of a stream must stay in one chunk.
+            if (!isStream)
+                await FlushChunkAsync(cancellationToken);
+        }
+    }
 
     private void Write(string text)
     {
