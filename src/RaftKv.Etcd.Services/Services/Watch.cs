@@ -53,7 +53,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
 
     /// <summary>The approximate memory of a watch without events.</summary>
     public static long MemoryOf(WatchCreateRequest request) =>
-        ObjectsBytes + (2L * (request.Key.Length + request.RangeEnd.Length));
+        ObjectsBytes + request.Key.Length + (request.RangeEnd.IsEmpty ? request.Key : request.RangeEnd).Length;
 
     /// <summary>Adds changes to the next response, in fragments if it is large and the client wants that.</summary>
     /// <param name="changes">The changes, before the filters.</param>

@@ -102,9 +102,7 @@ internal static class Leftovers
     {
         var account = servers[0].Node.Memory;
         var states = servers.Select(server => server.StateMachine.State);
-        var keys = states.Sum(state =>
-            state.Memory.EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes
-            + state.Class.MemoryBytes);
+        var keys = states.Sum(state => state.Memory.KeysBytes);
         var logs = servers.Sum(server => server.Replica.Snapshots.LogBytes);
         return FirstOf(
             (account.BytesOf(MemoryUse.Keys) - keys, "bytes more in its account than its keys take"),

@@ -132,6 +132,8 @@ internal sealed class SoakRun(string directory, MemoryLimit limit, TimeSpan time
             log.Say(member.Name, $"at the end:      {late}");
             foreach (var growth in late.GrowthSince(early, noiseBytes))
                 log.Fail(member.Name, growth);
+            if (!late.IsAccountTrue)
+                log.Fail(member.Name, "its account of memory differs from its live heap");
             if (limit.Cgroup is null && late.PeakResidentBytes > limit.Bytes)
                 log.Fail(member.Name, $"had {late.PeakResidentBytes >> 20} MiB resident, more than its limit");
         }

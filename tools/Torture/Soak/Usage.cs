@@ -10,6 +10,12 @@ namespace RaftKv.Torture.Soak;
 internal sealed record Usage(
     long HeapBytes, long AccountedBytes, long PeakResidentBytes, long DiskBytes, long Handles, long StoreBytes)
 {
+    private const long RuntimeBytes = 32 << 20;
+
+    /// <summary>Whether the account is within 15 % of the live heap, apart from the objects of the runtime.</summary>
+    public bool IsAccountTrue =>
+        AccountedBytes <= HeapBytes * 1.15 && AccountedBytes >= (HeapBytes * 0.85) - RuntimeBytes;
+
     /// <summary>The mean of samples. It evens out the rhythm of compactions and snapshots.</summary>
     public static Usage MeanOf(IReadOnlyList<Usage> samples) => new(
         (long)samples.Average(sample => sample.HeapBytes),

@@ -15,6 +15,10 @@ internal sealed class KvLeases(WorkMeter work)
     private const int OverheadBytes = 200;
     private const int KeyBytes = 64;
 
+    private const long SlotBytes = 28;
+    private const long LeaseObjectsBytes = 208;
+    private const long KeyNodeBytes = 48;
+
     /// <summary>The work of a change in a sorted set.</summary>
     private const int TreeWork = 4;
 
@@ -32,6 +36,9 @@ internal sealed class KvLeases(WorkMeter work)
     public int Count => _byId.Count;
 
     public long MemoryBytes => ((long)OverheadBytes * Count) + (KeyBytes * _keys);
+
+    /// <summary>The real memory. <see cref="MemoryBytes"/> is that of the quota, on which all releases agree.</summary>
+    public long ResidentBytes => (SlotBytes * _byId.Capacity) + (LeaseObjectsBytes * Count) + (KeyNodeBytes * _keys);
 
     /// <summary>The leases' part of the state hash. Each entry's hash covers the entry's lease.</summary>
     public ulong Digest { get; private set; }

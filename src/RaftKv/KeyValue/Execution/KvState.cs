@@ -182,7 +182,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             entry.Put(value);
         if (HasHistory)
         {
-            Leases.Move(key, entry.Lease, lease);
+            Leases.Move(entry.Key, entry.Lease, lease);
             (entry.CreateRevision, entry.ModRevision, entry.Version) = (created, Revision + 1, version);
             (entry.Lease, entry.LastRecord) = (lease, record);
         }
@@ -232,7 +232,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         var entry = Store.Find(key);
         Changes++;
         Work.Copy(item?.Value.Length ?? 0);
-        Leases.Move(key, entry?.Lease ?? 0, item?.Lease ?? 0);
+        Leases.Move(entry?.Key ?? key, entry?.Lease ?? 0, item?.Lease ?? 0);
         if (entry is not null)
             Exclude(entry);
         Deleted.Remove(key);

@@ -7,11 +7,12 @@ namespace RaftKv.KeyValue;
 internal sealed class ColdValues
 {
     private const int SlotBytes = 24;
+    private const int ValueBytes = 64;
 
     // In the order of the records, each with the length of the values up to and including it.
     private readonly List<(int Place, long BytesSoFar, MovableBytes Value)> _values = [];
 
-    public long ResidentBytes => ((long)SlotBytes * _values.Capacity) + (MovableBytes.ObjectBytes * _values.Count);
+    public long ResidentBytes => ((long)SlotBytes * _values.Capacity) + (ValueBytes * _values.Count);
 
     public void Add(int place, MovableBytes value) => _values.Add((place, BytesBefore(place) + value.Length, value));
 

@@ -14,6 +14,9 @@ internal sealed class EntryTable(int pageBits)
     private int _free;
     private int _last;
 
+    /// <summary>The memory of all places that were ever used. Free ones wait for new entries.</summary>
+    public long ResidentBytes => (long)(IntPtr.Size + sizeof(int)) * _last;
+
     private int PageLength => 1 << pageBits;
 
     /// <summary>The entry with a number.</summary>

@@ -8,6 +8,9 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class HashMapStore : IKvStore
 {
+    /// <summary>The memory of a new entry in the table, a bucket and a run that is half full.</summary>
+    public const int PlaceBytes = 24;
+
     private const int FewBuckets = 16;
 
     private readonly EntryTable _entries;
@@ -33,6 +36,9 @@ internal sealed class HashMapStore : IKvStore
 
     /// <inheritdoc/>
     public int Count { get; private set; }
+
+    /// <inheritdoc/>
+    public long ResidentBytes => _entries.ResidentBytes + _sorted.ResidentBytes + ((long)sizeof(int) * _buckets);
 
     private int SegmentLength => 1 << _segmentBits;
 

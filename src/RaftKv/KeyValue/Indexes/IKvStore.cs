@@ -9,6 +9,9 @@ internal interface IKvStore
     /// <summary>The number of entries.</summary>
     int Count { get; }
 
+    /// <summary>The memory of the index, without its entries.</summary>
+    long ResidentBytes { get; }
+
     /// <summary>Finds the entry of a key; <see langword="null"/> if there is none.</summary>
     KvEntry? Find(KvKey key);
 

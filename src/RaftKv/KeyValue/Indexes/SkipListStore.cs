@@ -8,6 +8,9 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class SkipListStore(WorkMeter work) : IKvStore
 {
+    /// <summary>A node with its two arrays. The heights do not depend on the keys, so their mean is exact.</summary>
+    public const int NodeBytes = 107;
+
     private const int MaxHeight = 16;
 
     private readonly Node _head = new(null, MaxHeight);
@@ -20,6 +23,9 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
 
     /// <inheritdoc/>
     public int Count { get; private set; }
+
+    /// <inheritdoc/>
+    public long ResidentBytes => (long)NodeBytes * Count;
 
     /// <inheritdoc/>
     public KvEntry? Find(KvKey key)

@@ -20,6 +20,9 @@ internal sealed class SortedStore : IKvStore
     /// <inheritdoc/>
     public int Count { get; private set; }
 
+    /// <inheritdoc/>
+    public long ResidentBytes => _entries.ResidentBytes + _sorted.ResidentBytes;
+
     /// <summary>The length of all keys.</summary>
     public long KeyBytes { get; private set; }
 

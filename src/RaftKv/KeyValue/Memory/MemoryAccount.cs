@@ -33,6 +33,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The memory that <see cref="MemoryUse.Values"/> may take now.</summary>
     public long RoomForValues => Math.Max(Share(LeastValuesPercent), Share(ValuesUpToPercent) - UnmovableBytes);
 
+    /// <summary>The memory of all uses.</summary>
+    public long TotalBytes => UnmovableBytes + BytesOf(MemoryUse.Values);
+
     private long UnmovableBytes
     {
         get

@@ -3,6 +3,9 @@ namespace RaftKv.KeyValue;
 /// <summary>Measures the memory of a state that cannot move to the disk, and enters it in the node's account.</summary>
 internal sealed class StateMemory(KvState state, MemoryAccount account) : IDisposable
 {
+    /// <summary>The entry of a deleted key has no array for a value.</summary>
+    private const long DeletedEntryBytes = KvEntry.ObjectsBytes - 24;
+
     private readonly MemoryHold _keys = new(account, MemoryUse.Keys);
     private readonly MemoryHold _history = new(account, MemoryUse.History);
     private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
@@ -19,10 +22,14 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// </summary>
     public long CompactableBytes { get; private set; }
 
-    private long KeysBytes =>
-        EntriesBytes + state.Sessions.MemoryBytes + state.Leases.MemoryBytes + state.Class.MemoryBytes;
+    /// <summary>The state's part of <see cref="MemoryUse.Keys"/>.</summary>
+    public long KeysBytes =>
+        EntriesBytes + state.Store.ResidentBytes + state.Sessions.ResidentBytes + state.Leases.ResidentBytes
+        + state.Class.MemoryBytes;
 
-    private long DeletedBytes => ((long)KvEntry.ObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
+    private long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
+
+    private long DeletedBytes => (DeletedEntryBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 
     /// <summary>Updates the account for a state in service.</summary>
     public void Measure()
@@ -36,7 +43,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
 
         var compactableRecords = history.Count - _oldest.Records;
         _keys.Resize(KeysBytes);
-        _history.Resize(history.ResidentBytes + DeletedBytes);
+        _history.Resize(HistoryBytes);
         _snapshots.Resize(state.SavedBytes);
         var deletedKeys = Math.Min(state.Deleted.Count, compactableRecords);
         var bytesPerDeletedKey = DeletedBytes / Math.Max(1, state.Deleted.Count);
@@ -47,7 +54,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     public void EndCut() => _snapshots.Resize(0);
 
     /// <summary>Updates the account for a state that is being read from a snapshot.</summary>
-    public void MeasureRestore() => _snapshots.Resize(KeysBytes + state.History.ResidentBytes + DeletedBytes);
+    public void MeasureRestore() => _snapshots.Resize(KeysBytes + HistoryBytes);
 
     /// <summary>Removes the state from the account.</summary>
     public void Dispose()

@@ -39,7 +39,7 @@ internal sealed class KvEntry
     public const int MetadataBytes = 40;
 
     /// <summary>The memory that the objects of an entry really take, without the bytes of its key and value.</summary>
-    public const int ObjectsBytes = 208;
+    public const int ObjectsBytes = 188;
 
     /// <summary>Creates an entry with an empty value.</summary>
     public KvEntry(KvKey key)

@@ -12,12 +12,20 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     /// <summary>The memory for a session without its results, and for a result without its values.</summary>
     private const int OverheadBytes = 200;
 
+    // The real memory of a session with its list, of a place in that list, and of what a result refers to.
+    private const long ObjectsBytes = 216;
+    private const long SlotBytes = 88;
+    private const long PartBytes = 64;
+    private const long PageBytes = 72;
+    private const long ItemBytes = 88;
+
     /// <summary>A larger empty list is released, because the next request needs only a small one.</summary>
     private const int RetainedResults = 4;
 
     // In order of the request id. There are rarely more than a few, because each request acknowledges earlier ones.
     private List<Remembered>? _results;
     private ulong _resultsDigest;
+    private long _contentBytes;
 
     public ClientId Client { get; } = client;
 
@@ -53,6 +61,9 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     /// <summary>The approximate memory of the session. It depends only on the applied log.</summary>
     public long MemoryBytes { get; private set; } = OverheadBytes;
 
+    /// <summary>The real memory. The quota counts each result of a transaction like a whole one.</summary>
+    public long ResidentBytes => ObjectsBytes + (SlotBytes * (_results?.Capacity ?? 0)) + _contentBytes + FoundBytes;
+
     public IReadOnlyList<Remembered> Results => _results ?? (IReadOnlyList<Remembered>)[];
 
     /// <summary>The session's part of the state hash.</summary>
@@ -72,6 +83,7 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
         for (var i = 0; i < acknowledged; i++)
         {
             _resultsDigest -= _results[i].Digest;
+            _contentBytes -= ContentBytesOf(_results[i].Result);
             FoundBytes -= Found(_results[i].Result);
             MemoryBytes -= MemoryBytesOf(_results[i].Result);
         }
@@ -95,12 +107,23 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
         _results ??= new List<Remembered>(1);
         _results.Insert(PositionOf(request), remembered);
         _resultsDigest += remembered.Digest;
+        _contentBytes += ContentBytesOf(result);
         FoundBytes += Found(result);
         MemoryBytes += MemoryBytesOf(result);
     }
 
     private static long MemoryBytesOf(in KvResult result) =>
         (OverheadBytes * Count(result)) + Found(result);
+
+    private static long ContentBytesOf(in KvResult result)
+    {
+        if (!result.HasContent)
+            return 0;
+        var bytes = result.Page is { } page ? PageBytes + (ItemBytes * page.Items.Count) : PartBytes;
+        foreach (var each in result.Results ?? [])
+            bytes += PartBytes + ContentBytesOf(each);
+        return bytes;
+    }
 
     /// <summary>The number of results, items and leases.</summary>
     private static long Count(in KvResult result)

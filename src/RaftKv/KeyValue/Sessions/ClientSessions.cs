@@ -65,6 +65,9 @@ internal sealed class ClientSessions
     /// <summary>The approximate memory of all sessions.</summary>
     public long MemoryBytes { get; private set; }
 
+    /// <inheritdoc cref="ClientSession.ResidentBytes"/>
+    public long ResidentBytes { get; private set; }
+
     /// <summary>The sessions' part of the state hash.</summary>
     public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
 
@@ -222,6 +225,7 @@ internal sealed class ClientSessions
         else
             _sessionsDigest -= session.Digest;
         MemoryBytes -= session.MemoryBytes;
+        ResidentBytes -= session.ResidentBytes;
         GroupOf(session).Detach(session);
     }
 
@@ -231,6 +235,7 @@ internal sealed class ClientSessions
         _sessionsDigest += _latest?.Digest ?? 0;
         _latest = session;
         MemoryBytes += session.MemoryBytes;
+        ResidentBytes += session.ResidentBytes;
         GroupOf(session).Append(session);
     }
 

@@ -25,9 +25,6 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     /// </summary>
     private const double OverdraftForReaders = 1.5;
 
-    /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
-    private const int WriteBytes = KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes;
-
     /// <summary>The status warns from here on, which leaves an operator time before writes are refused.</summary>
     private const int WarningPercent = 80;
 
@@ -46,6 +43,10 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
     public long RoomBytes => RoomIn(Smallest().Bytes);
+
+    /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
+    private int WriteBytes => KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes
+        + (options.Store == KvStoreKind.SkipList ? SkipListStore.NodeBytes : HashMapStore.PlaceBytes);
 
     private bool HistoryCounts => options.MaxHistoryBytes == 0;
 
