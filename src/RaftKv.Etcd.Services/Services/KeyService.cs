@@ -44,6 +44,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         var get = await access.PermitAsync(new(KvOperation.Scan, KvKey.Empty) { Range = range, IsOfEtcd = true }, call);
         await store.Reads.PassBarrierAsync(call.Cancellation);
         var result = await store.Reads.ReadAsync(get, ReadConsistency.Stale, call.Cancellation);
+        access.Confirm(get, call);
         var items = result.Page!.Items;
         if (items is [{ Value.Length: > MemoryAccount.SmallBytes }])
         {

@@ -41,7 +41,7 @@ internal sealed partial class UserRules
             var request = command.Request;
             var mayChange = request.Key == Key || request.Transaction is not null
                 || request.Operation == KvOperation.DeleteRange;
-            if (mayChange && _current is not null)
+            if (mayChange && _current is not null && !IsUnchanged(machine))
                 Read(machine);
         };
         machine.Restored += () =>
@@ -74,6 +74,10 @@ internal sealed partial class UserRules
 
     private static KvCommand Command(KvRequest request, ClientId client = default) =>
         new(request, client, new RequestId(1), new RequestId(1));
+
+    /// <summary>Spares each transaction the comparison of all users.</summary>
+    private static bool IsUnchanged(KvStateMachine machine) =>
+        machine.State.Store.Find(Key)?.ModRevision is > 0 and var revision && revision < machine.Revision;
 
     private async void BeginAsync(KvServer server, TimeProvider time)
     {
