@@ -60,6 +60,7 @@ public sealed class LocalMachine : IDisposable
         {
             CollectorPauses = GC.GetTotalPauseDuration,
             FreeDiskBytes = _disk.FreeBytesAsync,
+            LiveHeapBytes = Nodes.LiveHeap.Measure,
         };
     }
 

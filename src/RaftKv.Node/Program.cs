@@ -3,6 +3,7 @@ using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 
 CollectorSettings.FitHeapToContainer();
+CollectorSettings.ReportExhaustion();
 if (args is ["bench", ..])
     CollectorSettings.Reset(args);
 

@@ -24,4 +24,10 @@ public sealed record NodePlatform(
 
     /// <summary>Asks for the free space in <see cref="Disk"/>; the largest number if it is unknown.</summary>
     internal Func<ValueTask<long>> FreeDiskBytes { get; init; } = static () => new(long.MaxValue);
+
+    /// <summary>
+    /// The bytes that have survived the last full garbage collection; <see langword="null"/>: unknown. The argument
+    /// asks for another collection soon. A node refuses work while the figure is near its limit.
+    /// </summary>
+    internal Func<bool, long>? LiveHeapBytes { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Server;
 
@@ -31,7 +32,7 @@ internal sealed class NodeMetrics : IDisposable
             "process_cpu_seconds_total", "CPU time of the process.", () => Environment.CpuUsage.TotalTime.TotalSeconds);
         Gauge(
             "raftkv_live_heap_bytes", "Memory of the objects that have survived the last full garbage collection.",
-            () => LastFullCollection().PromotedBytes);
+            () => LiveHeap.Bytes);
         Gauge("process_resident_memory_bytes", "Memory of the process.", () => Environment.WorkingSet);
         using var process = Process.GetCurrentProcess();
         var started = new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
@@ -65,13 +66,6 @@ internal sealed class NodeMetrics : IDisposable
         _server?.Dispose();
         _meter.Dispose();
         _text.Dispose();
-    }
-
-    private static GCMemoryInfo LastFullCollection()
-    {
-        var blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking);
-        var background = GC.GetGCMemoryInfo(GCKind.Background);
-        return blocking.Index > background.Index ? blocking : background;
     }
 
     private void Gauge(string name, string description, Func<double> read) =>

@@ -107,6 +107,7 @@ internal static class Leftovers
         return FirstOf(
             (account.BytesOf(MemoryUse.Keys) - keys, "bytes more in its account than its keys take"),
             (account.BytesOf(MemoryUse.Log) - logs, "bytes more in its account than its logs take"),
+            (account.IsHeapFull ? 1 : 0, "heap that still counts as full"),
             (account.BytesOf(MemoryUse.Snapshots), "bytes for snapshots in its account"),
             (account.BytesOf(MemoryUse.Answers), "bytes for answers in its account"),
             (account.BytesOf(MemoryUse.Watches), "bytes for watches in its account"));

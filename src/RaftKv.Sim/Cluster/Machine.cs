@@ -82,6 +82,9 @@ internal sealed class Machine
     /// <summary>Changes the options at each start of the node.</summary>
     public Func<StoreNodeOptions, StoreNodeOptions> Configure { get; set; } = static options => options;
 
+    /// <summary>The live heap that the platform reports; null: it has no such figure.</summary>
+    public long? LiveHeapBytes { get; set; }
+
     /// <summary>Changes the network at each start of the node.</summary>
     public Func<INetwork, StoreNodeOptions, INetwork> Network { get; set; } = static (network, _) => network;
 
@@ -262,6 +265,8 @@ internal sealed class Machine
             Monitor = IsMonitored ? new NodeMonitor(_world, options.Server, platform.Time, () => Server) : null;
             var network = Network(platform.Network, options);
             platform = platform with { Network = Monitor?.Tap(network) ?? network };
+            if (LiveHeapBytes is not null)
+                platform = platform with { LiveHeapBytes = _ => LiveHeapBytes.Value };
             var node = await StoreNode.StartAsync(options, platform);
             if (platform.Loop.IsStopped)
                 return;

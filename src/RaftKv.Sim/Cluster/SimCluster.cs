@@ -126,6 +126,7 @@ internal sealed class SimCluster
         {
             Protocol = _configuration.Operator?.FirstProtocol
                 ?? (isOlder ? ProtocolVersions.WithTraces : ProtocolVersions.Supported.Newest),
+            LiveHeapBytes = _configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero ? 0 : null,
             IsMonitored = _configuration.Inspects,
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };

@@ -77,6 +77,9 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between <see cref="Faults.LateApplyFaults"/>; zero: none.</summary>
     public TimeSpan LateApplyEvery { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.FullHeapFaults"/>; zero: none.</summary>
+    public TimeSpan FullHeapEvery { get; init; }
+
     /// <summary>Mean time between <see cref="Faults.PoorLinkFaults"/>; zero: none.</summary>
     public TimeSpan PoorLinkEvery { get; init; }
 

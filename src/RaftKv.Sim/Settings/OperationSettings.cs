@@ -149,6 +149,7 @@ internal sealed record OperationSettings
     private static SeedConfiguration WithLittleMemory(SeedConfiguration drawn, IDecisions choose) => drawn with
     {
         Operations = drawn.Operations! with { MemoryBytes = Pick(choose, "memory", 0, 8_000, 16_000), Watches = 0 },
+        ClusterFaults = drawn.ClusterFaults with { FullHeapEvery = drawn.Faults.Duration / 3 },
     };
 
     private static KvServerOptions Tighten(KvServerOptions old) => old with

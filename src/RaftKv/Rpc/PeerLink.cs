@@ -93,6 +93,15 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         }
     }
 
+    /// <summary>Sends an empty message to a service, if the peer is connected and has that protocol version.</summary>
+    public void Notify(ServiceId service, int sinceVersion)
+    {
+        if (!_dialer.IsReady || Version < sinceVersion)
+            return;
+        _frames.Begin(0);
+        _dialer.Send(_frames.Seal(FrameKind.PeerMessage, 0, new Route(service, GroupId.First)));
+    }
+
     /// <summary>Messages on this link go one way, so the peer may send only a small welcome.</summary>
     public int MaxBodyBytes => Hello.MaxBodyBytes;
 

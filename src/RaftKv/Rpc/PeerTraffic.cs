@@ -14,6 +14,9 @@ internal sealed class PeerTraffic(NodeId peer)
     /// <summary>The memory limit that the other node has reported with its last message; 0: none.</summary>
     public long MemoryBytes { get; set; }
 
+    /// <summary>The timestamp until which the other node's report of a full heap counts.</summary>
+    public long HeapIsFullUntil { get; set; } = long.MinValue;
+
     /// <summary>The bytes that have arrived.</summary>
     public long ReceivedBytes { get; set; }
 

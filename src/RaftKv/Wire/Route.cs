@@ -16,6 +16,9 @@ public readonly record struct ServiceId(ushort Value)
 
     /// <summary>The key-value store.</summary>
     internal static ServiceId KeyValue => new(3);
+
+    /// <summary>Empty messages by which a node tells its leaders that its heap is full. Since protocol 6.</summary>
+    internal static ServiceId FullHeap => new(8);
 }
 
 /// <summary>The receiver of a frame within a node.</summary>

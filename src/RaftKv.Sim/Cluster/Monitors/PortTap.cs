@@ -29,7 +29,8 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
             Hello = hello;
         else if (frame.Kind == FrameKind.Request && frame.Correlation > _lastRequest)
             NoteRequest(frame);
-        else if (frame.Kind == FrameKind.PeerMessage && Hello is { From: var from })
+        else if (frame.Kind == FrameKind.PeerMessage && frame.Route.Service != ServiceId.FullHeap
+            && Hello is { From: var from })
             NoteMessage(frame, from);
     }
 

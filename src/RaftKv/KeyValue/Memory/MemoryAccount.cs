@@ -33,6 +33,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The memory that <see cref="MemoryUse.Values"/> may take now.</summary>
     public long RoomForValues => Math.Max(Share(LeastValuesPercent), Share(ValuesUpToPercent) - UnmovableBytes);
 
+    /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
+    public bool IsHeapFull { get; set; }
+
     /// <summary>The memory of all uses.</summary>
     public long TotalBytes => UnmovableBytes + BytesOf(MemoryUse.Values);
 
@@ -75,7 +78,7 @@ internal sealed class MemoryAccount(long limitBytes = 0)
         // Large work leaves a quarter of its share to small work.
         var share = isSmall ? ShareOf(use) : ShareOf(use) / 4 * 3;
         var ceiling = Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent);
-        if (BytesOf(use) + bytes > share || UnmovableBytes + bytes > ceiling)
+        if (BytesOf(use) + bytes > share || UnmovableBytes + bytes > ceiling || (IsHeapFull && !isSmall))
             return false;
         Add(use, bytes);
         return true;

@@ -13,6 +13,8 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral ref
         command = server.Gates.WithCaller(Stamp(command));
         command = server.Class?.Leader.Stamp(command) ?? command;
         var memoryCost = server.Memory.CostOf(command.Request);
+        if (memoryCost > 0 && server.Node.Heap.FullVoterOf(server.Replica.Raft) is { } full)
+            return new KvReply(KvStatus.Busy, $"the heap of {full.Name} is nearly full; see its log");
         if (space.Admit(command, memoryCost) is not { } admitted)
             return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
         var bytes = KvCommandCodec.Encode(admitted);

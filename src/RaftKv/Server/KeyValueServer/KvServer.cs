@@ -32,6 +32,7 @@ public sealed class KvServer : IDisposable
         _requests = new RequestsInProgress(ProposeAsync);
         _referral = new Referral(node, replica);
         Watches = new WaitingWatches(node.Loop, node.Time, machine);
+        node.Heap.Start(electionTimeout);
         replica.Applier.Share = Turns.Applying;
         Memory = new MemoryGuard(this, options);
         Reader = new KvReader(this, _referral);

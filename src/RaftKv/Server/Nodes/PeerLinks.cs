@@ -112,7 +112,15 @@ internal sealed class PeerLinks(
             Close(_links.Count - 1);
     }
 
-    private PeerTraffic? TrafficOf(NodeId server)
+    /// <summary>Sends an empty message to each node that leads a group of this one.</summary>
+    public void NotifyLeaders(ServiceId service, int sinceVersion)
+    {
+        foreach (var entry in _links.FindAll(entry => Follows(entry.Server)))
+            entry.Link.Notify(service, sinceVersion);
+    }
+
+    /// <summary>The traffic with a node; <see langword="null"/> if there is no link to it.</summary>
+    public PeerTraffic? TrafficOf(NodeId server)
     {
         for (var i = 0; i < Traffic.Count; i++)
         {

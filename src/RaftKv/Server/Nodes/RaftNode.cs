@@ -68,6 +68,8 @@ public sealed class RaftNode : IDisposable
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
+        Heap = new HeapWatch(this);
+        Register(ServiceId.FullHeap, Heap);
         Audit = new AuditLog(platform);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
         Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
@@ -115,6 +117,8 @@ public sealed class RaftNode : IDisposable
         _disk.SnapshotFlushes = seconds is null ? null : (seconds, Time);
 
     internal NodeHealth Health { get; }
+
+    internal HeapWatch Heap { get; }
 
     internal AuditLog Audit { get; }
 
@@ -282,6 +286,7 @@ public sealed class RaftNode : IDisposable
         Rpc.Dispose();
         Links.Dispose();
         Health.Dispose();
+        Heap.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _openDisk.Dispose();
     }

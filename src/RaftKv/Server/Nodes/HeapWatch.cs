@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The last defence if the account of memory misses something. While the live heap is near its limit, the node refuses
+/// large calls and tells its leaders, which let no store grow. Nothing of this enters the log, so it passes by itself.
+/// </summary>
+internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposable
+{
+    /// <summary>The account admits no work beyond 75 %. The garbage collector needs the rest.</summary>
+    private const int FullFromPercent = 85;
+    private const int FullDownToPercent = 80;
+
+    /// <summary>A report outlasts the loss of the next one.</summary>
+    private const int IntervalsOfReport = 3;
+
+    private readonly ILogger _log = node.Platform.Logging.CreateLogger("RaftKv.Memory");
+    private TimeSpan _interval;
+    private ITimer? _timer;
+
+    /// <summary>Looks at the heap regularly, if the node has a limit and the platform a figure.</summary>
+    public void Start(TimeSpan interval)
+    {
+        _interval = interval;
+        if (_timer is not null || node.Memory.LimitBytes == 0 || node.Platform.LiveHeapBytes is null)
+            return;
+        _timer = node.Time.CreateIdleTimer(Look);
+        _timer.FireIn(interval);
+    }
+
+    /// <summary>A voter whose heap is full; <see langword="null"/> if there is none.</summary>
+    public NodeId? FullVoterOf(Raft leader)
+    {
+        if (node.Memory.IsHeapFull)
+            return leader.Id;
+        var now = node.Time.GetTimestamp();
+        foreach (var member in leader.Configuration.Members)
+        {
+            var traffic = node.Links.TrafficOf(node.Options.NodeOf(member.Id));
+            if (member.Role != MemberRole.Learner && now < traffic?.HeapIsFullUntil)
+                return member.Id;
+        }
+
+        return null;
+    }
+
+    public string? OnMessage(in Frame message, Hello sender)
+    {
+        node.Links.TrafficOf(sender.From)?.HeapIsFullUntil = Deadline.After(node.Time, IntervalsOfReport * _interval);
+        return null;
+    }
+
+    public void Dispose() => _timer?.Dispose();
+
+    private void Look()
+    {
+        var account = node.Memory;
+        var wasFull = account.IsHeapFull;
+        // A node that refuses work makes little garbage, so no collection would come by itself.
+        var live = node.Platform.LiveHeapBytes!(wasFull);
+        account.IsHeapFull = 100 * live >= account.LimitBytes * (wasFull ? FullDownToPercent : FullFromPercent);
+        if (account.IsHeapFull && !wasFull)
+            LogHeapFull(_log, live >> 20, account.LimitBytes >> 20, account.TotalBytes >> 20);
+        if (!account.IsHeapFull && wasFull)
+            LogHeapFree(_log, live >> 20);
+        if (account.IsHeapFull)
+            node.Links.NotifyLeaders(ServiceId.FullHeap, sinceVersion: ProtocolVersions.WithParts);
+        _timer!.FireIn(_interval);
+    }
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the live heap takes {Live} of {Limit} MiB, and the account of memory has {Counted} MiB. Writes and large "
+        + "calls are refused until it shrinks. If this lasts, delete keys and compact, or give this node more memory")]
+    private static partial void LogHeapFull(ILogger logger, long live, long limit, long counted);
+
+    [LoggerMessage(LogLevel.Information, "the live heap has shrunk to {Live} MiB, so all work is accepted again")]
+    private static partial void LogHeapFree(ILogger logger, long live);
+}
