@@ -88,7 +88,9 @@ internal sealed record EtcdSettings
                 Limits = DrawLimits(choose, cluster.ElectionTimeout, keys),
                 Mix = mix,
                 Window = Pick(choose, "window", 1, 3, 1000),
-                TurnTime = TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000)),
+                // A slice may read a single key, and a range of many must still end before its deadline.
+                TurnTime = TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000))
+                    / (keys > FewKeys ? 20 : 1),
                 AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
                 ChangesMembers = changesMembers,
                 HasAllKeys = choose.Choose("all keys", 3) == 2,
