@@ -38,7 +38,8 @@ internal sealed class HashMapStore : IKvStore
     public int Count { get; private set; }
 
     /// <inheritdoc/>
-    public long ResidentBytes => _entries.ResidentBytes + _sorted.ResidentBytes + ((long)sizeof(int) * _buckets);
+    public long ResidentBytes =>
+        _entries.ResidentBytes + _sorted.ResidentBytes + ((long)sizeof(int) * Math.Max(0, _buckets - FewBuckets));
 
     private int SegmentLength => 1 << _segmentBits;
 

@@ -9,7 +9,7 @@ internal interface IKvStore
     /// <summary>The number of entries.</summary>
     int Count { get; }
 
-    /// <summary>The memory of the index, without its entries.</summary>
+    /// <summary>The memory of the index beyond that of an empty one, without its entries.</summary>
     long ResidentBytes { get; }
 
     /// <summary>Finds the entry of a key; <see langword="null"/> if there is none.</summary>
