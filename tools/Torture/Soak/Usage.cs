@@ -13,8 +13,8 @@ internal sealed record Usage(
     private const long RuntimeBytes = 32 << 20;
 
     /// <summary>Whether the account is within 15 % of the live heap, apart from the objects of the runtime.</summary>
-    public bool IsAccountTrue =>
-        AccountedBytes <= HeapBytes * 1.15 && AccountedBytes >= (HeapBytes * 0.85) - RuntimeBytes;
+    /// <remarks>The heap was measured earlier than the account, so either may be the larger one.</remarks>
+    public bool IsAccountTrue => Math.Abs(AccountedBytes - HeapBytes) <= (HeapBytes * 0.15) + RuntimeBytes;
 
     /// <summary>The mean of samples. It evens out the rhythm of compactions and snapshots.</summary>
     public static Usage MeanOf(IReadOnlyList<Usage> samples) => new(
