@@ -10,18 +10,23 @@ namespace RaftKv.Scenarios.Releases;
 /// <summary>The schedules that releases saved, one for each focus. Nothing may rewrite these files.</summary>
 public sealed class SavedScheduleTests
 {
-    public static TheoryData<string> Focuses => ["consensus", "etcd", "operations", "operator"];
+    public static TheoryData<string, string> Schedules => new()
+    {
+        { "fdd79b6", "consensus" }, { "fdd79b6", "etcd" }, { "fdd79b6", "operations" }, { "fdd79b6", "operator" },
+        { "e9dd8e5", "consensus" }, { "e9dd8e5", "etcd" }, { "e9dd8e5", "operations" }, { "e9dd8e5", "operator" },
+        { "e9dd8e5", "parts" }, { "e9dd8e5", "class" },
+    };
 
     [Theory]
-    [MemberData(nameof(Focuses))]
-    public void A_schedule_runs_with_its_faults(string focus)
+    [MemberData(nameof(Schedules))]
+    public void A_schedule_runs_with_its_faults(string release, string kind)
     {
-        var file = ScheduleFile.Read(PathOf($"{focus}.json"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(PathOf($"{kind}.json", release), ClusterScenario.Instance);
 
         var result = file.Schedule.Run(TextWriter.Null);
 
         Assert.Null(result.Violation);
-        Assert.Equal(focus, ClusterScenario.Instance.FocusOf(file.Schedule.Settings));
+        Assert.True(ClusterScenario.Instance.HasFocus(file.Schedule.Settings, kind));
         // The trace changes with the servers' code, so a fault that aims at a state may find none.
         var planned = file.Schedule.Plan!.Select(each => each.Incident).ToHashSet();
         var happened = result.Trace.Count(line => line.Incident is { } incident && planned.Contains(incident));
@@ -29,12 +34,13 @@ public sealed class SavedScheduleTests
     }
 
     [Theory]
-    [MemberData(nameof(Focuses))]
-    public void Every_setting_of_a_schedule_is_kept(string focus)
+    [MemberData(nameof(Schedules))]
+    [InlineData("e9dd8e5", "play")]
+    public void Every_setting_of_a_schedule_is_kept(string release, string kind)
     {
-        var saved = JsonNode.Parse(File.ReadAllText(PathOf($"{focus}.json")))!["settings"]!;
+        var saved = JsonNode.Parse(File.ReadAllText(PathOf($"{kind}.json", release)))!["settings"]!;
 
-        var schedule = ScheduleFile.Read(PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
+        var schedule = ScheduleFile.Read(PathOf($"{kind}.json", release), ClusterScenario.Instance).Schedule;
 
         AssertKept(saved, JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleFile.Json));
     }
@@ -42,9 +48,9 @@ public sealed class SavedScheduleTests
     [Fact]
     public void A_schedule_with_the_focus_parts_runs_its_cluster_and_the_check_for_leaks()
     {
-        var schedule = ScheduleFile.Read(PathOf("../e9dd8e5/parts.json"), ClusterScenario.Instance).Schedule;
+        var schedule = ScheduleFile.Read(PathOf("parts.json", "e9dd8e5"), ClusterScenario.Instance).Schedule;
 
-        var result = (schedule with { Until = null }).Run();
+        var result = schedule.Run();
 
         Assert.Null(result.Violation);
         Assert.True(ClusterScenario.Instance.HasFocus(schedule.Settings, "parts"));
@@ -52,8 +58,8 @@ public sealed class SavedScheduleTests
         Assert.Contains("leaks", result.Checks, StringComparison.Ordinal);
     }
 
-    internal static string PathOf(string file) =>
-        Path.Combine(Repository.Root, "tests/Scenarios/Releases/Simulator/fdd79b6", file);
+    internal static string PathOf(string file, string release = "fdd79b6") =>
+        Path.Combine(Repository.Root, "tests/Scenarios/Releases/Simulator", release, file);
 
     /// <summary>Later releases may add members.</summary>
     private static void AssertKept(JsonNode? saved, JsonNode? now)
