@@ -58,6 +58,16 @@ internal sealed class SimVolume
         return file;
     }
 
+    /// <summary>Adds a file as if it had been on the disk from the start: no power loss takes it away.</summary>
+    public void Install(string name, ReadOnlySpan<byte> content)
+    {
+        var file = new SimFile(name);
+        file.Write(0, content);
+        file.Flush();
+        _names[name] = file;
+        _durable[name] = file;
+    }
+
     /// <param name="from">The old name.</param>
     /// <param name="to">The new name.</param>
     /// <param name="joinsPrevious">Whether a power loss keeps or loses it together with the previous change.</param>

@@ -21,6 +21,13 @@ public sealed class ComparisonTests(SharedWorkers workers)
     public Task Files_behave_as_on_Linux() => CompareAsync("files", calls: 4000, Bus);
 
     [Fact]
+    public Task Files_that_came_with_the_program_behave_as_on_Linux()
+    {
+        Deploy(Path.Combine(Path.GetDirectoryName(SmallSystems.Program)!, "deployed"));
+        return CompareAsync("deployed-files", calls: 4000, Bus, prepare: Deploy);
+    }
+
+    [Fact]
     public Task Sockets_behave_as_on_Linux() => CompareAsync("sockets", calls: 1500, Bus);
 
     [PostgresFact]
@@ -39,10 +46,22 @@ public sealed class ComparisonTests(SharedWorkers workers)
         await CompareAsync("broker", calls: 600, Bus, $"amqp://guest:guest@127.0.0.1:{server.Port}");
     }
 
-    private async Task CompareAsync(string kind, int calls, ServiceOptions server, string address = "")
+    private static void Deploy(string folder)
+    {
+        for (var number = 0; number <= 500; number++)
+        {
+            Directory.CreateDirectory($"{folder}/{number}/a/a");
+            File.WriteAllText($"{folder}/{number}/a/b", "inner");
+            File.WriteAllText($"{folder}/{number}/b", "outer");
+        }
+    }
+
+    private async Task CompareAsync(
+        string kind, int calls, ServiceOptions server, string address = "", Action<string>? prepare = null)
     {
         var arguments = $"calls {kind} {_seed} {Environment.GetEnvironmentVariable("RAFTKV_CALLS") ?? $"{calls}"}";
         using var directory = new TemporaryDirectory();
+        prepare?.Invoke(directory.File(""));
         string[] command = [SmallSystems.Program, .. arguments.Split(' ')];
         using var process = Process.Start(new ProcessStartInfo("dotnet", command)
         {

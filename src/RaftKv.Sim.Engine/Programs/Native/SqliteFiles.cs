@@ -89,15 +89,7 @@ internal sealed class SqliteFiles(ProgramProcess process, SqliteHeap heap)
     private SimFile? Find(string path)
     {
         var (tree, name) = (Files.Tree, Files.NameOf(path));
-        var isFirstUse = Witness.Current.SqlitePaths.Add((process.Host, name));
-        if (tree.Find(name) is null && isFirstUse && FileCalls.Real(path) is { } real && File.Exists(real))
-        {
-            var copy = tree.Create(name);
-            copy.Write(0, File.ReadAllBytes(real));
-            copy.Flush();
-            tree.Volume.FlushDirectory();
-        }
-
+        tree.Adopt(name);
         return tree.Find(name);
     }
 }

@@ -28,9 +28,6 @@ internal sealed class Witness : IDisposable
     /// <summary>Describes messages; null if nobody reads the trace.</summary>
     public WireTexts? Texts { get; }
 
-    /// <summary>The names for which SQLite has looked on each host.</summary>
-    public HashSet<(ProgramHost Host, string Name)> SqlitePaths { get; } = [];
-
     public CertificateStores StoresOf(ProgramHost host) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_stores, host, out _) ??= new CertificateStores(host);
 

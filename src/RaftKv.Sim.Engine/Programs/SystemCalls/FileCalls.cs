@@ -148,7 +148,7 @@ internal static unsafe class FileCalls
         using var outside = HookTable.Leave();
         if (Files.Find(descriptor) is not { } file)
             return SystemError.Set(SystemError.BadDescriptor);
-        return offset + length > file.File.Length ? Files.SetLength(file, offset + length) : 0;
+        return Files.Preallocate(file, offset + length);
     }
 
     public static int PosixFAdvise(nint descriptor, long offset, long length, int advice) => 0;
@@ -212,8 +212,8 @@ internal static unsafe class FileCalls
     {
         using var outside = HookTable.Leave();
         var name = Name(path);
-        // A real folder below the disk: list it, unless the program has put something there.
-        return Real(Text(path)) is not null && !Files.Tree.List(name).Any()
+        // A real folder below the disk: list it, unless the program has changed something there.
+        return Real(Text(path)) is not null && !Files.Tree.HasChangesIn(name)
             ? RealFiles.OpenDir(path)
             : Files.OpenListing(name);
     }

@@ -22,6 +22,9 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     private static readonly string[] _changing = ["/proc", "/sys", "/dev"];
 
     private readonly Dictionary<SimFile, FileAttributes> _attributes = [];
+
+    // Only the disk says whether these names exist: their real files and folders have been copied to it.
+    private readonly HashSet<string> _adopted = [];
     private long _numbers;
 
     /// <summary>The disk of the host.</summary>
@@ -36,6 +39,8 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     /// <summary>Returns a file; null if the disk has none of this name.</summary>
     public SimFile? Find(string name) => Volume.Files.GetValueOrDefault(name);
 
+    public bool IsFile(string name) => Find(name) is not null || File.Exists(DeployedPath(name));
+
     public bool IsFolder(string name) => Volume.Files.ContainsKey(FolderName(name)) || IsGivenFolder(name);
 
     /// <summary>Returns whether a new file or folder can have this name.</summary>
@@ -46,7 +51,7 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     {
         for (var parent = ParentOf(name); parent != "/" && Rules.AreThird; parent = ParentOf(parent))
         {
-            if (Find(parent) is not null)
+            if (IsFile(parent))
                 return SystemError.NotADirectory;
         }
 
@@ -88,6 +93,35 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
             if (!rest.AsSpan().TrimEnd('/').Contains('/'))
                 yield return rest;
         }
+
+        foreach (var entry in DeployedEntries(name))
+        {
+            if (DeployedPath(folder + entry) is { } real)
+                yield return Directory.Exists(real) ? FolderName(entry) : entry;
+        }
+    }
+
+    /// <summary>Returns whether the program has changed something in a folder.</summary>
+    public bool HasChangesIn(string name) =>
+        Volume.Files.Keys.Concat(_adopted).Any(path => ParentOf(path.TrimEnd('/')) == name);
+
+    /// <summary>
+    /// Copies a file or a whole folder that came with the program to the disk, so that the program can change it.
+    /// </summary>
+    public void Adopt(string name)
+    {
+        // A file of the system can be a database, which SQLite opens only on the disk.
+        var isOfSystem = !Rules.AreFirst && File.Exists(RealPath(name));
+        var real = isOfSystem ? name : DeployedPath(name);
+        if (name == ProgramFolderOnDisk || real is null)
+            return;
+        foreach (var entry in DeployedEntries(name))
+            Adopt(FolderName(name) + entry);
+        _adopted.Add(name);
+        if (Directory.Exists(real))
+            Volume.Install(FolderName(name), []);
+        else
+            Volume.Install(name, File.ReadAllBytes(real));
     }
 
     /// <summary>Returns a real file or folder that a program may read; null if the path is not one.</summary>
@@ -96,7 +130,7 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
         var isVisible = path == programFolder || path.StartsWith(programFolder + "/", StringComparison.Ordinal)
             || _real.Concat(Rules.AreFirst ? _changing : ProgramAssemblies.SharedFolders)
                 .Any(root => path == root || path.StartsWith(root + "/", StringComparison.Ordinal));
-        return isVisible && Path.Exists(path) ? path : null;
+        return isVisible && Path.Exists(path) && !_adopted.Contains(NameOf(path).TrimEnd('/')) ? path : null;
     }
 
     /// <summary>Times, number and locks of a file.</summary>
@@ -124,9 +158,17 @@ internal sealed class FileTree(SimVolume volume, string programFolder)
     private static string ParentOf(string name) => Path.GetDirectoryName(name) ?? "/";
 
     private bool IsGivenFolder(string name) =>
-        _always.Contains(name) || name == ProgramFolderOnDisk
-        || (name.StartsWith(ProgramFolderOnDisk + "/", StringComparison.Ordinal)
-            && Directory.Exists(programFolder + name[ProgramFolderOnDisk.Length..]));
+        _always.Contains(name) || name == ProgramFolderOnDisk || Directory.Exists(DeployedPath(name));
+
+    /// <summary>Returns the real path of a name that came with the program and is not on the disk, or null.</summary>
+    private string? DeployedPath(string name) =>
+        FolderName(name).StartsWith(ProgramFolderOnDisk + "/", StringComparison.Ordinal)
+            ? RealPath(programFolder + name[ProgramFolderOnDisk.Length..])
+            : null;
+
+    private IEnumerable<string> DeployedEntries(string name) => DeployedPath(name) is { } real && Directory.Exists(real)
+        ? new DirectoryInfo(real).EnumerateFileSystemInfos().Select(entry => entry.Name).Order(StringComparer.Ordinal)
+        : [];
 }
 
 /// <summary>The attributes that a file system keeps for a file.</summary>

@@ -53,6 +53,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             return SystemError.Set((flags & AccessMode) == 0 ? SystemError.AccessDenied : SystemError.IsADirectory);
         if (name == ProgramAssertions.FileName)
             return Add(new OpenFile(new SimFile(name), new FileAttributes(0), isSynchronous: false));
+        Tree.Adopt(name);
         var file = Tree.Find(name);
         if (file is null)
         {
@@ -161,6 +162,10 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         return 0;
     }
 
+    /// <summary>Checks that a file can grow. As on Linux, .NET's preallocation leaves its length as it is.</summary>
+    public int Preallocate(OpenFile file, long length) =>
+        SetLengthProblem(file, length) is { } problem ? Fail(problem) : 0;
+
     /// <summary>
     /// Makes a file durable, and all changes of names before it: the journal of a Linux file system contains them in
     /// order.
@@ -203,6 +208,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int Delete(string name)
     {
+        Tree.Adopt(name);
         if (Tree.Find(name) is null)
             return Tree.IsFolder(name) ? SystemError.Set(SystemError.IsADirectory) : Missing(name);
         if (ChangeNames() < 0)
@@ -214,6 +220,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int Rename(string from, string to)
     {
+        Tree.Adopt(from);
+        Tree.Adopt(to);
         if (!Tree.HasParent(from))
             return Missing(from);
         if (!Tree.HasParent(to))
@@ -235,7 +243,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int CreateFolder(string name)
     {
-        if (Tree.IsFolder(name) || Tree.Find(name) is not null)
+        if (Tree.IsFolder(name) || Tree.IsFile(name))
             return SystemError.Set(SystemError.Exists);
         if (!Tree.HasParent(name))
             return Missing(name);
@@ -248,6 +256,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
     public int DeleteFolder(string name)
     {
+        Tree.Adopt(name);
         if (!Tree.IsFolder(name))
             return NoFolder(name);
         if (Tree.List(name).Any())
@@ -287,6 +296,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     /// <summary>The disk has no hard links. .NET copies the file then, as on other such file systems.</summary>
     public int Link(string from, string to)
     {
+        Tree.Adopt(from);
+        Tree.Adopt(to);
         if (Tree.Find(from) is null && !Tree.IsFolder(from))
             return Missing(from);
         if (!Tree.HasParent(to))

@@ -15,7 +15,8 @@ internal abstract class GeneratedCalls(int seed)
     {
         GeneratedCalls calls = kind switch
         {
-            "files" => new FileCalls(seed),
+            "files" => new FileCalls(seed, isDeployed: false),
+            "deployed-files" => new FileCalls(seed, isDeployed: true),
             "sockets" => new SocketCalls(seed),
             "sql" => new SqlCalls(seed),
             _ => new BrokerCalls(seed),
