@@ -4,7 +4,7 @@ using RaftKv.Client;
 namespace RaftKv.DistributedLock;
 
 /// <summary>The handle of a lock that this process has.</summary>
-internal sealed class LockHandle(ClerkLock held) : IDistributedSynchronizationHandle
+internal sealed class LockHandle(Clerk clerk, ClerkLock held) : IDistributedSynchronizationHandle
 {
     private bool _isReleased;
 
@@ -31,7 +31,15 @@ internal sealed class LockHandle(ClerkLock held) : IDistributedSynchronizationHa
 
     public void Dispose()
     {
-        Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
+        _isReleased = true;
         GC.SuppressFinalize(this);
+        try
+        {
+            clerk.Block(() => held.DisposeAsync().AsTask());
+        }
+        catch (ObjectDisposedException)
+        {
+            // The Clerk no longer renews the lease, so the lock ends by itself.
+        }
     }
 }

@@ -22,7 +22,9 @@ internal sealed class RaftKvLock(Clerk clerk, string name, string key, TimeSpan?
         return TakeAsync();
 
         async ValueTask<IDistributedSynchronizationHandle?> TakeAsync() =>
-            await clerk.TryLockAsync(key, timeout, time, cancellationToken) is { } held ? new LockHandle(held) : null;
+            await clerk.TryLockAsync(key, timeout, time, cancellationToken) is { } held
+                ? new LockHandle(clerk, held)
+                : null;
     }
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(
@@ -35,14 +37,11 @@ internal sealed class RaftKvLock(Clerk clerk, string name, string key, TimeSpan?
             await attempt ?? throw new TimeoutException($"Others have had the lock '{name}' for {timeout}.");
     }
 
-    // Without the caller's synchronization context, which could wait for itself.
     public IDistributedSynchronizationHandle? TryAcquire(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        Task.Run(() => TryAcquireAsync(timeout, cancellationToken).AsTask(), CancellationToken.None)
-            .GetAwaiter().GetResult();
+        clerk.Block(() => TryAcquireAsync(timeout, cancellationToken).AsTask());
 
     public IDistributedSynchronizationHandle Acquire(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        Task.Run(() => AcquireAsync(timeout, cancellationToken).AsTask(), CancellationToken.None)
-            .GetAwaiter().GetResult();
+        clerk.Block(() => AcquireAsync(timeout, cancellationToken).AsTask());
 }

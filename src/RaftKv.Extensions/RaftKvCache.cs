@@ -33,7 +33,7 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         if (end != 0 && end <= clock.GetUtcNow().ToUnixTimeMilliseconds())
             return null;
         if (end != 0 && long.IsOddInteger(entry.Lease))
-            await clerk.KeepLeaseAsync(entry.Lease, token);
+            await ExecuteAsync(KvRequest.RenewLease(entry.Lease), token);
         return entry.Value[HeaderBytes..].ToArray();
     }
 
@@ -60,12 +60,12 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
             BinaryPrimitives.WriteInt64LittleEndian(
                 stored, (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue);
             var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
-            lease = (await clerk.GrantLeaseAsync(life, id, token)).Id;
+            lease = (await ExecuteAsync(Clerk.GrantRequest(life, id), token)).Leases![0].Id;
         }
 
         try
         {
-            await clerk.ExecuteAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
+            await ExecuteAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
         }
         catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.LeaseNotFound)
         {
@@ -75,26 +75,25 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         }
 
         if (replaced is { Lease: not 0 })
-            await clerk.RevokeLeaseAsync(replaced.Value.Lease, token);
+            await ExecuteAsync(KvRequest.RevokeLease(replaced.Value.Lease), token);
     }
 
     public async Task RemoveAsync(string key, CancellationToken token = default)
     {
         if (await FindAsync(key, token) is { Lease: not 0 } entry)
-            await clerk.RevokeLeaseAsync(entry.Lease, token);
+            await ExecuteAsync(KvRequest.RevokeLease(entry.Lease), token);
         else
-            await clerk.DeleteAsync(KeyOf(key), token);
+            await ExecuteAsync(KvRequest.Delete(KeyOf(key)), token);
     }
 
-    // Without the caller's synchronization context, which could wait for itself.
-    public byte[]? Get(string key) => Task.Run(() => GetAsync(key)).GetAwaiter().GetResult();
+    public byte[]? Get(string key) => clerk.Block(() => GetAsync(key));
 
-    public void Refresh(string key) => Task.Run(() => RefreshAsync(key)).GetAwaiter().GetResult();
+    public void Refresh(string key) => clerk.Block(() => RefreshAsync(key));
 
     public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
-        Task.Run(() => SetAsync(key, value, options)).GetAwaiter().GetResult();
+        clerk.Block(() => SetAsync(key, value, options));
 
-    public void Remove(string key) => Task.Run(() => RemoveAsync(key)).GetAwaiter().GetResult();
+    public void Remove(string key) => clerk.Block(() => RemoveAsync(key));
 
     private static TimeSpan? Finite(TimeSpan? life) => life > _longestLife ? null : life;
 
@@ -110,5 +109,10 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     }
 
     private async Task<KvItem?> FindAsync(string key, CancellationToken token) =>
-        (await clerk.ScanAsync(KvScan.Of(KeyOf(key)), token)).Items is [var entry] ? entry : null;
+        (await ExecuteAsync(KvRequest.Scan(KvScan.Of(KeyOf(key))), token)).Page!.Items is [var entry] ? entry : null;
+
+    /// <summary>A caller can compute a value again, so it must not wait long for a store that is down.</summary>
+    private ValueTask<KvResult> ExecuteAsync(KvRequest request, CancellationToken token) => clerk is Clerk real
+        ? real.ExecuteWithinAsync(request, real.ShortTimeout, token)
+        : clerk.ExecuteAsync(request, token);
 }

@@ -17,14 +17,14 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
     private Task? _watch;
     private long _reads;
     private long _shownRead;
+    private List<KvItem> _shown = [];
 
     public override void Load()
     {
         var revision = 0L;
         try
         {
-            // Without the caller's synchronization context, which could wait for itself.
-            revision = Task.Run(ReadAsync).GetAwaiter().GetResult();
+            revision = clerk.Block(ReadAsync);
         }
         catch (ClerkException) when (optional)
         {
@@ -50,35 +50,65 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
         }).GetAwaiter().GetResult();
     }
 
-    /// <summary>Reads all keys.</summary>
+    private static bool AreEqual(KvItem one, KvItem other) =>
+        one.Key == other.Key && one.Value.Span.SequenceEqual(other.Value.Span);
+
+    /// <summary>Reads all keys, and shows them to the program.</summary>
     /// <returns>Their revision.</returns>
     private async Task<long> ReadAsync()
     {
         var read = Interlocked.Increment(ref _reads);
+        var (items, revision) = await ScanAsync();
         var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach (var item in items)
+        {
+            var name = Encoding.UTF8.GetString(item.Key.Bytes.Span[_range.Prefix.Length..]).TrimStart('/');
+            data[name.Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] =
+                Encoding.UTF8.GetString(item.Value.Span);
+        }
+
+        // A reload and the watch may read at the same time. The later one has seen every earlier change.
+        lock (_gate)
+        {
+            if (read > _shownRead)
+                (Data, _shown, _shownRead) = (data, items, read);
+        }
+
+        return revision;
+    }
+
+    private async Task<(List<KvItem> Items, long Revision)> ScanAsync()
+    {
+        var items = new List<KvItem>();
         for (var range = _range; ;)
         {
             var page = await clerk.ScanAsync(range, _stop.Token);
-            foreach (var item in page.Items)
-            {
-                var name = Encoding.UTF8.GetString(item.Key.Bytes.Span[range.Prefix.Length..]).TrimStart('/');
-                data[name.Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] =
-                    Encoding.UTF8.GetString(item.Value.Span);
-            }
-
+            items.AddRange(page.Items);
             if (page.Next is null)
-            {
-                // A reload and the watch may read at the same time. The later one has seen every earlier change.
-                lock (_gate)
-                {
-                    if (read > _shownRead)
-                        (Data, _shownRead) = (data, read);
-                }
+                return (items, page.Revision);
+            range = range with { From = page.Next, Revision = page.Revision };
+        }
+    }
 
-                return page.Revision;
+    /// <summary>Completes when the store has other keys or values than at a revision.</summary>
+    private async Task AwaitChangeAsync(long revision)
+    {
+        while (true)
+        {
+            var retries = clerk.Retries;
+            var result = await clerk.ExecuteAsync(KvRequest.Watch(_range, revision + 1, Clerk.WatchTurn), _stop.Token);
+            if (result.Events!.Changes.Count > 0)
+                return;
+            if (result.Revision >= revision && clerk.Retries == retries)
+            {
+                revision = result.Events.Revision;
+                continue;
             }
 
-            range = range with { From = page.Next, Revision = page.Revision };
+            // The store may have been restored or founded again. Its revisions then say nothing about our keys.
+            (var items, revision) = await ScanAsync();
+            if (!items.SequenceEqual(_shown, EqualityComparer<KvItem>.Create(AreEqual)))
+                return;
         }
     }
 
@@ -90,7 +120,7 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
             try
             {
                 if (revision != 0)
-                    await clerk.WatchAsync(_range, revision + 1, _stop.Token).FirstAsync(_stop.Token);
+                    await AwaitChangeAsync(revision);
                 revision = await ReadAsync();
                 OnReload();
             }

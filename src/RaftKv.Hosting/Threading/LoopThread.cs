@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Platform;
 
 namespace RaftKv.Hosting.Threading;
@@ -6,7 +7,7 @@ namespace RaftKv.Hosting.Threading;
 /// A loop on its own thread. One turn handles the input of its sockets, runs the posted callbacks, then the due timers,
 /// then the actions for the end of the turn (such as sending everything that the turn has queued in one system call).
 /// </summary>
-internal sealed class LoopThread : NodeLoop, IDisposable
+internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
 {
     private readonly Action<Exception> _failed;
     private readonly ILoopPoller _poller;
@@ -68,6 +69,15 @@ internal sealed class LoopThread : NodeLoop, IDisposable
     /// Called on the loop's thread after each turn. It may block, if another thread then takes over the loop.
     /// </summary>
     public Action? BetweenTurns { get; set; }
+
+    /// <inheritdoc/>
+    public void CancelElsewhere(CancellationTokenSource source)
+    {
+        _ = Task.Factory.StartNew(
+            source.Cancel, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        // The source sets this handle before it runs the first callback.
+        source.Token.WaitHandle.WaitOne();
+    }
 
     /// <inheritdoc/>
     public override void Post(SendOrPostCallback d, object? state)

@@ -92,15 +92,12 @@ public sealed partial class Clerk
 
     /// <inheritdoc/>
     public ValueTask<KvLease> GrantLeaseAsync(
-        TimeSpan time, long id = 0, CancellationToken cancellationToken = default)
-    {
-        var request = KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id);
-        return AskAsync(request, static result => result.Leases![0], cancellationToken);
-    }
+        TimeSpan time, long id = 0, CancellationToken cancellationToken = default) =>
+        AskAsync(GrantRequest(time, id), static result => result.Leases![0], cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default) =>
-        new(await OnLoopAsync(() => KeptLease.GrantAsync(this, time, cancellationToken)));
+        new(await OnLoopAsync(() => KeptLease.GrantAsync(this, time, timeout: null, cancellationToken)));
 
     /// <inheritdoc/>
     public ValueTask<TimeSpan?> KeepLeaseAsync(long id, CancellationToken cancellationToken = default) =>
@@ -166,6 +163,18 @@ public sealed partial class Clerk
     public ValueTask<ClerkLock?> TryLockAsync(
         KvKey name, TimeSpan wait = default, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
         new LockQueue(this).TryLockAsync(name, wait, time, cancellationToken);
+
+    /// <summary>The request for a lease, whose time to live has whole milliseconds.</summary>
+    internal static KvRequest GrantRequest(TimeSpan time, long id) =>
+        KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id);
+
+    /// <summary>Executes a request with a time-out, unless that of the options is shorter.</summary>
+    internal ValueTask<KvResult> ExecuteWithinAsync(
+        KvRequest request, TimeSpan? timeout, CancellationToken cancellationToken, ReadOptions? reads = null)
+    {
+        var isLonger = _options.OperationTimeout != Timeout.InfiniteTimeSpan && timeout > _options.OperationTimeout;
+        return new(_operations.RunAsync(request, cancellationToken, reads, isLonger ? null : timeout));
+    }
 
     /// <summary>Invalid arguments throw at once. All other errors come from the task.</summary>
     private ValueTask<T> AskAsync<T>(KvRequest request, Func<KvResult, T> answer, CancellationToken cancellationToken)

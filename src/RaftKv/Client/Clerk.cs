@@ -84,6 +84,15 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <summary>The clock for time-outs and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 
+    /// <summary>The loop on which the Clerk runs.</summary>
+    internal NodeLoop Loop => _platform.Loop;
+
+    /// <summary>
+    /// The time-out for a caller that would rather fail than wait: one attempt at a hanging leader, one during the
+    /// election, and one at the successor.
+    /// </summary>
+    internal TimeSpan ShortTimeout => 3 * _options.AttemptTimeout;
+
     /// <summary>Runs an action and blocks the calling thread until its end. A simulated Clerk cannot do that.</summary>
     internal Action<Func<Task>>? RunBlocking { get; init; }
 

@@ -159,7 +159,10 @@ public interface IClerk
     /// <param name="time">See <see cref="LockAsync"/>.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The lock; <see langword="null"/> if others have it.</returns>
-    /// <exception cref="ClerkUnavailableException">The servers are too slow for such a short time.</exception>
+    /// <exception cref="ClerkUnavailableException">
+    /// The servers are too slow for such a short time, or none has answered when the wait is over. Each request gets
+    /// at least three times <see cref="ClerkOptions.AttemptTimeout"/>.
+    /// </exception>
     ValueTask<ClerkLock?> TryLockAsync(
         KvKey name, TimeSpan wait = default, TimeSpan? time = null, CancellationToken cancellationToken = default);
 }

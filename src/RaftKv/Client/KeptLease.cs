@@ -1,9 +1,11 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
 /// <summary>A lease that its Clerk renews.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 internal sealed class KeptLease
 {
     private readonly Clerk _clerk;
@@ -11,9 +13,8 @@ internal sealed class KeptLease
     private readonly TimeSpan _ttl;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _stop;
-
-    // If the owner waits elsewhere, it must not continue on the loop.
-    private readonly TaskCompletionSource<bool> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _lost = new();
+    private bool _hasEnded;
     private long _until;
 
     private KeptLease(Clerk clerk, KvLease lease, long asked)
@@ -33,14 +34,16 @@ internal sealed class KeptLease
     /// </summary>
     public bool IsAlive => _time.GetTimestamp() < Volatile.Read(ref _until);
 
-    /// <summary>Completes when the lease ends. The result tells whether it was lost.</summary>
-    public Task<bool> End => _end.Task;
+    /// <summary>Canceled when the lease ends without its owner's consent.</summary>
+    public CancellationToken Lost => _lost.Token;
 
     /// <summary>Creates a lease. Call this on the Clerk's loop.</summary>
-    public static async Task<KeptLease> GrantAsync(Clerk clerk, TimeSpan ttl, CancellationToken cancellationToken)
+    public static async Task<KeptLease> GrantAsync(
+        Clerk clerk, TimeSpan ttl, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var asked = clerk.Time.GetTimestamp();
-        return new KeptLease(clerk, await clerk.GrantLeaseAsync(ttl, cancellationToken: cancellationToken), asked);
+        var granted = await clerk.ExecuteWithinAsync(Clerk.GrantRequest(ttl, id: 0), timeout, cancellationToken);
+        return new KeptLease(clerk, granted.Leases![0], asked);
     }
 
     /// <summary>Ends the lease and deletes its keys. If no server answers, the lease ends by itself.</summary>
@@ -91,7 +94,7 @@ internal sealed class KeptLease
 
     private void Extend(long asked)
     {
-        if (_end.Task.IsCompleted)
+        if (_hasEnded)
             return;
         Volatile.Write(ref _until, asked + Part(4, 5));
         _timer.Change(Deadline.Until(_time, _until), Timeout.InfiniteTimeSpan);
@@ -106,12 +109,28 @@ internal sealed class KeptLease
 
     private void Close(bool isLost)
     {
-        if (!_end.TrySetResult(isLost))
+        if (_hasEnded)
             return;
+        _hasEnded = true;
         Volatile.Write(ref _until, long.MinValue);
         _timer.Dispose();
         _stop.Cancel();
         _stop.Dispose();
+        if (isLost)
+            _ = SignalLossAsync();
+    }
+
+    private async Task SignalLossAsync()
+    {
+        if (_clerk.Loop is IThreadedLoop loop)
+        {
+            loop.CancelElsewhere(_lost);
+            return;
+        }
+
+        // A simulated owner shares the loop. Its callbacks must not run in the middle of the Clerk's own work.
+        await Task.Yield();
+        _lost.Cancel();
     }
 
     /// <summary>A part of the time to live, in units of time stamps.</summary>

@@ -41,20 +41,20 @@ internal sealed class LockQueue(Clerk clerk)
     {
         var end = wait == Timeout.InfiniteTimeSpan ? long.MaxValue : Deadline.After(clerk.Time, wait);
         // A stale read could miss our own key, or the revision of the first page.
-        var line = new LockLine(name, request => request.Operation == KvOperation.Scan
-            ? clerk.ReadAsync(request, ReadOptions.Default, cancellationToken)
-            : clerk.ExecuteAsync(request, cancellationToken));
+        var line = new LockLine(name, request => clerk.ExecuteWithinAsync(
+            request, TimeoutUntil(end, request.Time), cancellationToken,
+            request.Operation == KvOperation.Scan ? ReadOptions.Default : null));
         var lateLeases = 0;
         while (lateLeases < LateLeases)
         {
             if (Deadline.Until(clerk.Time, end) == TimeSpan.Zero)
                 lateLeases++;
-            var lease = await KeptLease.GrantAsync(clerk, time, cancellationToken);
+            var lease = await KeptLease.GrantAsync(clerk, time, TimeoutUntil(end), cancellationToken);
             var isTaken = false;
             try
             {
                 var put = KvRequest.Put(LockLine.KeyOf(name, lease.Id), default) with { Lease = lease.Id };
-                var token = (await clerk.ExecuteAsync(put, cancellationToken)).Revision;
+                var token = (await clerk.ExecuteWithinAsync(put, TimeoutUntil(end), cancellationToken)).Revision;
                 var place = await line.WaitAsync(
                     put.Key, token, () => lease.IsAlive ? Deadline.Until(clerk.Time, end) : TimeSpan.Zero);
                 if (!lease.IsAlive || !place.IsInLine)
@@ -77,5 +77,16 @@ internal sealed class LockQueue(Clerk clerk)
         throw new ClerkUnavailableException(
             $"The lease for the lock {name} ends again and again before the servers have answered. Give the lock a "
             + "longer time.");
+    }
+
+    /// <summary>The time-out of one request: the rest of the caller's wait, but enough for a failover.</summary>
+    /// <param name="end">The end of the caller's wait.</param>
+    /// <param name="watchTime">How long a server may hold the request. The Clerk adds this to the time-out.</param>
+    private TimeSpan? TimeoutUntil(long end, TimeSpan watchTime = default)
+    {
+        if (end == long.MaxValue)
+            return null;
+        var left = Deadline.Bounded(Deadline.Until(clerk.Time, end)) - watchTime;
+        return left > clerk.ShortTimeout ? left : clerk.ShortTimeout;
     }
 }

@@ -17,15 +17,15 @@ internal sealed class OperationRunner(
 
     /// <summary>Runs a request from any thread. Invalid arguments throw at once.</summary>
     public Task<KvResult> RunAsync(
-        KvRequest request, CancellationToken cancellationToken, ReadOptions? reads = null)
+        KvRequest request, CancellationToken cancellationToken, ReadOptions? reads = null, TimeSpan? timeout = null)
     {
         ClerkArguments.RequireSendable(request);
         // Only a command of the log has the time that tells how long a lease lives.
         var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? options.Reads : null;
         var trace = Tracing.IsWanted ? StartSpan(request.Operation) : null;
         return platform.Loop.IsCurrent
-            ? RunOnLoopAsync(request, chosen, trace, cancellationToken)
-            : FromElsewhereAsync(request, chosen, trace, cancellationToken);
+            ? RunOnLoopAsync(request, chosen, timeout, trace, cancellationToken)
+            : FromElsewhereAsync(request, chosen, timeout, trace, cancellationToken);
     }
 
     private Activity? StartSpan(KvOperation operation) =>
@@ -34,17 +34,19 @@ internal sealed class OperationRunner(
             : null;
 
     private Task<KvResult> FromElsewhereAsync(
-        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
-        loop.RunAsync(() => RunOnLoopAsync(request, reads, trace, cancellationToken));
+        KvRequest request, ReadOptions? reads, TimeSpan? timeout, Activity? trace,
+        CancellationToken cancellationToken) =>
+        loop.RunAsync(() => RunOnLoopAsync(request, reads, timeout, trace, cancellationToken));
 
     private Task<KvResult> RunOnLoopAsync(
-        KvRequest request, ReadOptions? reads, Activity? trace, CancellationToken cancellationToken) =>
+        KvRequest request, ReadOptions? reads, TimeSpan? timeout, Activity? trace,
+        CancellationToken cancellationToken) =>
         RunAsync(
             new ClerkOperation(++_lastOperation, request)
             {
                 Consistency = reads?.Consistency ?? ReadConsistency.Log,
                 Servers = reads?.Servers,
-                Timeout = reads?.Timeout,
+                Timeout = reads?.Timeout ?? timeout,
                 Trace = trace,
             },
             cancellationToken);

@@ -62,6 +62,15 @@ public class LocalNode : IAsyncLifetime
         _directory.Dispose();
     }
 
+    /// <summary>Replaces the store with an empty one at the same address.</summary>
+    internal async Task FoundAgainAsync()
+    {
+        await Clerk.DisposeAsync();
+        await StopAsync();
+        Directory.Delete(_directory.File("data"), recursive: true);
+        await InitializeAsync();
+    }
+
     /// <summary>Starts the node with its old data.</summary>
     internal void Start()
     {

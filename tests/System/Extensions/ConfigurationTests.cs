@@ -90,6 +90,25 @@ public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode
         ((IDisposable)root).Dispose();
     }
 
+    [Theory]
+    [InlineData(20)]
+    [InlineData(1)]
+    public async Task The_keys_follow_a_store_that_was_founded_again(int earlierWrites)
+    {
+        await node.FoundAgainAsync();
+        for (var i = 0; i < earlierWrites; i++)
+            await node.Clerk.PutAsync("again/Color", "old");
+        var root = new ConfigurationBuilder().AddRaftKv(node.Address, "again/").Build();
+        using var owner = (IDisposable)root;
+
+        // The new store reaches or passes the old revision in one case, and stays behind it in the other.
+        await node.FoundAgainAsync();
+        await node.Clerk.PutAsync("again/Color", "new");
+        await node.Clerk.PutAsync("elsewhere", "later");
+
+        await Eventually.HoldsAsync("the new value", () => root["Color"] == "new");
+    }
+
     private static Task NextReload(IConfigurationRoot root)
     {
         var reloaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
