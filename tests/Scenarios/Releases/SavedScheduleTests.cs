@@ -39,6 +39,8 @@ public sealed class SavedScheduleTests
     public void Every_setting_of_a_schedule_is_kept(string release, string kind)
     {
         var saved = JsonNode.Parse(File.ReadAllText(PathOf($"{kind}.json", release)))!["settings"]!;
+        // The servers' separate budgets of a turn are one now, and none of them decided a result.
+        RaftKv.Sim.Settings.FormerSettings.Remove(saved.AsObject());
 
         var schedule = ScheduleFile.Read(PathOf($"{kind}.json", release), ClusterScenario.Instance).Schedule;
 
