@@ -40,8 +40,13 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
         return Storing(Step, () =>
         {
             var own = ObservedCall.Run(instance, call, input, culture);
-            if (isFirst)
+            for (var copies = isFirst ? _mistakes.CopiesFor(call) : 0; copies > 0; copies--)
+            {
                 other = (Copy, ObservedCall.Run(before.Load(), call, input, culture + 1));
+                if (own.DifferenceFrom(other.Call, call) is not null)
+                    break;
+            }
+
             if (call.IsReadOnly && before.DifferenceFrom(own.State) is { } change)
                 Fail(ClassMistakes.WritingQuery, $"{Step()} changes {change}. Remove [Query], or the change.");
             if (own.DifferenceFrom(other.Call, call) is { } difference)

@@ -26,6 +26,9 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
 
     private const string PassIt = "Let the client pass the value as an argument.";
 
+    private readonly HashSet<KvKey> _withChance =
+        [.. tested.Scans.Where(scan => scan.Value.Chance is not null).Select(scan => scan.Key.Key)];
+
     // As they were when the run began.
     private readonly Dictionary<FieldInfo, string> _statics =
         tested.AllScans.SelectMany(scan => scan.StaticFields).Distinct().ToDictionary(field => field, TextOf);
@@ -51,6 +54,9 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     public static (string Property, string Advice)? OfProcess(CodeScan scan) => scan.ProcessHash is { } hash
         ? (ProcessHash, $"{scan.Name} uses {hash}, which may give each process another number. Use XxHash3 or SHA256.")
         : null;
+
+    /// <summary>How many copies must agree on a call. With chance, a few may agree by accident.</summary>
+    public int CopiesFor(KvRequest call) => _withChance.Contains(call.Key) ? Repetitions : 1;
 
     /// <summary>Runs a call again on copies of the state, to learn what its outcome depends on.</summary>
     public (string Property, string Advice) Explain(InstanceState before, KvRequest call, CallInput input)

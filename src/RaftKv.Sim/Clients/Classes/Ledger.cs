@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Classes;
 using RaftKv.Sim.Checks;
 
@@ -75,6 +76,7 @@ internal class Ledger
     }
 
     [Timer]
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "These random numbers come from the log.")]
     public void Execute(Guid order, DateTimeOffset due)
     {
         if (!_orders.Remove(order) || Replicated.Time.GetUtcNow() < due)
