@@ -12,7 +12,5 @@ internal sealed record LoggedLine(LogLevel Level, string? Event, object? State)
     public object? this[string name] =>
         (State as IEnumerable<KeyValuePair<string, object?>>)?.FirstOrDefault(value => value.Key == name).Value;
 
-    public bool Says(string words) => ToString().Contains(words, StringComparison.Ordinal);
-
     public override string ToString() => $"{State}";
 }

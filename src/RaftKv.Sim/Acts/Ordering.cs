@@ -1,5 +1,4 @@
 using RaftKv.Sim.Cluster;
-using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Acts;
 

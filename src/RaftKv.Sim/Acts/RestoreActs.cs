@@ -3,7 +3,6 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;

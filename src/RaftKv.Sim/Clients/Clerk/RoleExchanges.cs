@@ -1,11 +1,9 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Users;
-using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
-using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Clients;
