@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
@@ -64,7 +65,9 @@ internal sealed class DiskLossActs(Site site, MemberActs members, ShardActs shar
         node.Stop();
         node.Files.CopyTo(node.FilesIn(copy));
         site.Serve(node);
-        site.Insist("a write", clerk => clerk.PutAsync("after the copy", "").AsTask());
+        // A full store rejects the write, but that takes an entry of the log, too.
+        site.Insist("a write", () =>
+            site.Ask(clerk => clerk.PutAsync("after the copy", "").AsTask()) is null or KvRejectedException);
         site.Settle();
         node.Stop();
         node.Directory = copy;
