@@ -25,8 +25,8 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     private readonly LocalCalls _calls = new(server.Node.Platform);
     private bool _isDisposed;
 
-    // The barrier that begins in the next turn. One that has begun may miss a write that a later caller has seen.
-    private Task? _nextBarrier;
+    // The callers of the next turn's barrier. One that has begun may miss a write that a later caller has seen.
+    private List<Caller>? _nextCallers;
 
     /// <summary>Whether a request is such a read. Only a command of the log knows how long a lease lives.</summary>
     public static bool Includes(KvRequest request) =>
@@ -52,8 +52,14 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     /// All callers of a turn share one, and each can give up alone.
     /// </summary>
     /// <exception cref="EtcdException">There was no leader in time.</exception>
-    public Task PassBarrierAsync(CancellationToken cancellationToken) =>
-        (_nextBarrier ??= RunNextBarrierAsync()).WaitAsync(cancellationToken);
+    public Task PassBarrierAsync(CancellationToken cancellationToken)
+    {
+        if (_nextCallers is null)
+            RunBarrier(_nextCallers = []);
+        var caller = new Caller(cancellationToken);
+        _nextCallers.Add(caller);
+        return caller.Task;
+    }
 
     /// <summary>Ends the reads that wait.</summary>
     public void Dispose()
@@ -66,12 +72,14 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         : member.HasLeader ? Failures.TimedOut()
         : EtcdException.NoLeader();
 
-    private async Task RunNextBarrierAsync()
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void RunBarrier(List<Caller> callers)
     {
         await Task.Yield();
-        _nextBarrier = null;
-        if (await RetryAsync(command: null, CancellationToken.None) is null)
-            throw Unanswered();
+        _nextCallers = null;
+        var reply = await RetryAsync(command: null, CancellationToken.None);
+        foreach (var caller in callers)
+            caller.End(reply is null ? Unanswered() : null);
     }
 
     private async ValueTask<KvReply> TryBarrierAsync()
@@ -119,5 +127,23 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         }
 
         return null;
+    }
+
+    /// <summary>One wait for a shared barrier. Its token must be cancelled on the loop.</summary>
+    private sealed class Caller : TaskCompletionSource
+    {
+        private readonly CancellationTokenRegistration _onCancel;
+
+        public Caller(CancellationToken cancellationToken) => _onCancel = cancellationToken.UnsafeRegister(
+            static (caller, token) => ((Caller)caller!).TrySetCanceled(token), this);
+
+        public void End(EtcdException? failure)
+        {
+            _onCancel.Unregister();
+            if (failure is null)
+                TrySetResult();
+            else
+                TrySetException(failure);
+        }
     }
 }

@@ -1,5 +1,4 @@
 using RaftKv.Client;
-using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;

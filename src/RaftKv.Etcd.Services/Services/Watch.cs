@@ -92,7 +92,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
         return fragments ?? [];
     }
 
-    private Event ToEvent(KvEvent change) => new()
+    private static Event ToEvent(KvEvent change) => new()
     {
         Type = change.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
         Kv = RangeConversion.ToKeyValue(change.Item),
