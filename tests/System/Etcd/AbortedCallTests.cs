@@ -21,11 +21,11 @@ public sealed class AbortedCallTests
     {
         var written = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = CreateServer();
-        server.Run(context =>
+        server.Run(async context =>
         {
             using var call = new GrpcCall(context.Features, context.RequestAborted) { MaxRequestBytes = 0 };
-            written.SetResult(Record.Exception(() => call.Write(new InterruptedResponse(context.Abort))));
-            return Task.CompletedTask;
+            var response = new InterruptedResponse(context.Abort);
+            written.SetResult(await Record.ExceptionAsync(() => call.WriteAsync(response, default).AsTask()));
         });
         await server.StartAsync();
         using var client = new GrpcClient(new Uri(server.Urls.Single()).Authority);
