@@ -17,7 +17,7 @@ public sealed class NewerCommandTests
     private static readonly byte[] _newer = [200, .. _known.Skip(1)];
 
     private static readonly string _problem =
-        "Unreadable command: it has format version 200, and this program reads versions 3 to 7. "
+        "Unreadable command: it has format version 200, and this program reads versions 3 to 8. "
         + "Start the newer release that wrote it.";
 
     private readonly SimWorld _world = new(1);

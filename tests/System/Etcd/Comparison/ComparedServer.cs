@@ -28,6 +28,9 @@ internal sealed class ComparedServer(string name, string endpoint, Func<Situatio
     /// <summary>Gives the keys in which the model finds this server's events.</summary>
     public Func<KeySpace, KeySpace> Watched { get; init; } = keys => keys;
 
+    /// <summary>Whether the server cancels a watch when its permission ends.</summary>
+    public bool CancelsDeniedWatches { get; init; }
+
     /// <summary>Changes each response before it is compared. A test of the comparison uses it.</summary>
     public Action<IMessage>? Tamper { get; set; }
 
@@ -69,7 +72,11 @@ internal sealed class ComparedServer(string name, string endpoint, Func<Situatio
     private async Task CatchUpAsync()
     {
         foreach (var stream in _streams.Values)
+        {
+            if (CancelsDeniedWatches)
+                await stream.ReadDenialsAsync(State);
             await stream.CatchUpAsync(State.Keys, Watched);
+        }
     }
 
     private async Task CallAsync(Situation situation, string? token, Transport transport)

@@ -19,6 +19,9 @@ internal sealed class ComparedStream(
     private long _nextId;
     private int _requests;
 
+    /// <summary>The user, whatever becomes of the token. A token counts only while authentication is on.</summary>
+    private Caller? _user;
+
     public Caller? Caller => caller;
 
     public bool IsUsedUp => _requests >= MostRequests;
@@ -46,6 +49,20 @@ internal sealed class ComparedStream(
         if (expected is not null)
             Mismatch.Check(Answer.Of(expected, revision), await ReadAsync(revision));
         return true;
+    }
+
+    /// <summary>Reads the cancellations of the watches that are not permitted any more.</summary>
+    public async Task ReadDenialsAsync(EtcdState state)
+    {
+        var reason = $"rpc error: code = PermissionDenied desc = {EtcdError.PermissionDenied.Text}";
+        foreach (var (id, watch) in _watches.ToList())
+        {
+            if (watch.IsCompacted || Permissions.Refusal(state, _user, watch.Request) is null)
+                continue;
+            _watches.Remove(id);
+            var end = new WatchResponse { WatchId = id, Canceled = true, CancelReason = reason };
+            Mismatch.Check(Answer.Of(end, 0), await ReadAsync(state.Keys.Revision));
+        }
     }
 
     /// <summary>Reads the events up to the present.</summary>
@@ -124,6 +141,8 @@ internal sealed class ComparedStream(
 
     private WatchResponse Create(WatchCreateRequest request, EtcdState state)
     {
+        if (caller is not null && state.Accounts.IsEnabled && state.Accounts.Knows(caller))
+            _user = new Caller(caller.User);
         var refusal = EtcdModel.RefusalOfWatch(state, caller, request);
         if (request.WatchId != 0 && _watches.ContainsKey(request.WatchId))
             refusal ??= "mvcc: duplicate watch ID provided on the WatchStream";

@@ -90,7 +90,11 @@ public sealed class ComparisonTests(ITestOutputHelper output)
     }
 
     private static async Task<ComparedServer> StartRaftKvAsync(RealServers real, Func<Situation, Step?> predict) =>
-        new("RaftKv", await real.StartRaftKvAsync(), predict) { Watched = Differences.Watched };
+        new("RaftKv", await real.StartRaftKvAsync(), predict)
+        {
+            Watched = Differences.Watched,
+            CancelsDeniedWatches = true,
+        };
 
     private async Task<string?> CompareBothAsync(int seed)
     {

@@ -71,10 +71,14 @@ internal static class Differences
             + "memory](sizing.md#memory-and-disk). A call that has written says \"the request was applied\""),
         new("a watch of many old events", "one response, which may exceed the client's limit",
             "responses of about 1 MiB, each with whole revisions"),
+        new("a watch whose permission ends", "goes on", "[is cancelled](security.md#when-a-permission-ends)"),
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
-            "waits for a flush, so an election does not extend the lease"),
+            "waits for a flush, so the next leader knows of it"),
+        new("leases after an election", "begin their TTL again",
+            "are extended by the time without a leader, and by at most a tenth of their TTL or a second, whichever "
+            + "is more"),
         new("`member add`", "one learner; refused in an unhealthy cluster",
             "any number of learners. A new member never counts before it has caught up, so adding one is always "
             + "safe"),
