@@ -42,6 +42,7 @@ public sealed class EtcdCommandTests : IDisposable
         var plain = await EtcdctlAsync(0, "member", "add", "second", $"--peer-urls={Url(3, "http")}");
         Assert.Contains("the peer URL must begin with https://", plain);
         var printed = await EtcdctlAsync(0, "member", "add", "second", $"--peer-urls={Url(3)}");
+        Assert.True(printed.Contains("ETCD_NAME=", StringComparison.Ordinal), $"{printed}\n{first.Output}");
         using var second = StartWith(printed);
         await second.PrintsAsync(Serves);
         await first.PrintsAsync("Promoting node 2: Ok");
