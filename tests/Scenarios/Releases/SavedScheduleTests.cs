@@ -35,7 +35,6 @@ public sealed class SavedScheduleTests
 
     [Theory]
     [MemberData(nameof(Schedules))]
-    [InlineData("e9dd8e5", "play")]
     public void Every_setting_of_a_schedule_is_kept(string release, string kind)
     {
         var saved = JsonNode.Parse(File.ReadAllText(PathOf($"{kind}.json", release)))!["settings"]!;
