@@ -25,7 +25,7 @@ public sealed class ClassUpgradeTests
     {
         var client = lab.Client<Second>();
         await lab.DeployAsync<Second>(1, 2);
-        foreach (var leader in new[] { 1, 3 })
+        foreach (var leader in (int[])[1, 3])
         {
             await lab.LeadAsync(leader);
             Assert.Equal(new Second.Job(5), await client.CallAsync(c => c.Add(new Second.Job(5))));

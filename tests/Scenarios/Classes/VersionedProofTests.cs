@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using RaftKv.Classes;
@@ -125,6 +126,7 @@ public sealed class VersionedProofTests
 
     private class ReadsYear : Subject
     {
+        [SuppressMessage("Performance", "CA1859", Justification = "The test needs a call through an interface.")]
         protected IClock Clock { get; } = new SystemClock();
 
         public override string Add(Person person) => $"{Clock.Now.Year > 2000}";

@@ -4,7 +4,6 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
-using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;
 

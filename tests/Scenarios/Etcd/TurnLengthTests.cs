@@ -1,7 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
@@ -9,6 +9,7 @@ using static RaftKv.Scenarios.Etcd.MeteredMember;
 namespace RaftKv.Scenarios.Etcd;
 
 /// <summary>Requests that touch much do so in short turns, and other callers get theirs in between.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The file is in memory.")]
 public sealed class TurnLengthTests
 {
     private const long Lease = 7;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -10,6 +11,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Replicas;
 
 /// <summary>Deleted data gives its disk back. The store has 100 values, all of them in its scratch file.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The Clerk ends with its simulated world.")]
 public sealed class DiskReclaimerTests
 {
     private const int ValueBytes = 4096;

@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -282,6 +283,7 @@ public sealed class KvServer : IDisposable
     internal ValueTask<KvReply> ProposeAsync(KvCommand command) => _proposer.ProposeAsync(command);
 
     /// <summary>Answers a command that is not for this server's log; <see langword="null"/> if it is.</summary>
+    [SuppressMessage("Reliability", "CA2012", Justification = "Each task is returned once, as a nullable value.")]
     private ValueTask<KvReply>? Route(KvCommand command, RpcReply? client)
     {
         if (command.Request.IsOfClass && Class?.Route(command, client) is { } answer)

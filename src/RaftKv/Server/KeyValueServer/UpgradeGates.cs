@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -32,6 +33,7 @@ internal sealed class UpgradeGates
 
     /// <summary>Gives a valid command a form that all members can apply.</summary>
     /// <returns>The answer if the command cannot enter the log now; otherwise <see langword="null"/>.</returns>
+    [SuppressMessage("Reliability", "CA2012", Justification = "Each task is returned once, as a nullable value.")]
     public ValueTask<KvReply>? Fit(ref KvCommand command, RpcReply? client)
     {
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
