@@ -89,6 +89,9 @@ internal static class Leftovers
     private static string? OfDeletedData(KvServer server)
     {
         var store = server.StateMachine;
+        // A server that was removed during a transfer keeps the files of a state that it never had.
+        if (server.Replica.Snapshots.Newest.Index > server.Replica.Applied)
+            return null;
         var stored = server.Replica.Snapshots.NewestWholeBytes;
         var members = Consensus.ConfigurationCodec.Encode(server.Replica.Raft.Configuration).Length;
         var most = (2 * (store.StateBytes + members)) + store.Sizes.ShrunkBytes + SnapshotOverheadBytes;
