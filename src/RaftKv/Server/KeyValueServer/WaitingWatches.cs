@@ -145,6 +145,12 @@ internal sealed class WaitingWatches
     /// <returns>False if the slice has ended before all requests for the change were woken.</returns>
     private bool TryWakeFor(in HistoryRecord change)
     {
+        if (change.KeyBytes.StartsWith(KvKey.InternalPrefix))
+        {
+            WakeForInternal(change);
+            return true;
+        }
+
         while (_ranges.FindAround(change.KeyBytes) is { } range)
         {
             while (range.Value.First is { } first)
@@ -161,6 +167,19 @@ internal sealed class WaitingWatches
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// A range may enclose an internal key and hide it. Its watch must sleep on, or a compaction could overtake it
+    /// while its client is slow. Such changes are rare, so each one may look at all watches.
+    /// </summary>
+    private void WakeForInternal(in HistoryRecord change)
+    {
+        foreach (var waiting in All.ToArray())
+        {
+            if (waiting.Revision <= change.Revision && waiting.Range.Contains(change.KeyBytes))
+                Wake(waiting, change.Revision);
+        }
     }
 
     private void Enter(Waiting waiting)
