@@ -35,10 +35,9 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         if (!_response.HasStarted)
             _response.Headers.ContentType = "application/json";
         if (isStream)
-            Write("{\"result\":");
-        await WritePiecesAsync(response, cancellationToken);
-        if (isStream)
-            Write("}\n");
+            WriteChunk(JsonText.PiecesOf(response).Prepend("{\"result\":").Append("}\n"));
+        else
+            await WritePiecesAsync(response, cancellationToken);
     }
 
     public override async Task WriteListAsync(
@@ -190,10 +189,19 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         foreach (var piece in JsonText.PiecesOf(value))
         {
             Write(piece);
-            // An object of a stream must stay in one chunk.
-            if (!isStream)
-                await FlushChunkAsync(cancellationToken);
+            await FlushChunkAsync(cancellationToken);
         }
+    }
+
+    /// <summary>Kestrel ends a chunk of HTTP with each buffer, so an object of a stream needs a single one.</summary>
+    private void WriteChunk(IEnumerable<string> pieces)
+    {
+        var bytes = pieces.Sum(Encoding.UTF8.GetByteCount);
+        var free = _writer.GetSpan(bytes);
+        foreach (var piece in pieces)
+            free = free[Encoding.UTF8.GetBytes(piece, free)..];
+        _writer.Advance(bytes);
+        Traffic?.AddSent(bytes);
     }
 
     private void Write(string text)

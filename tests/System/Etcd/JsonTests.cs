@@ -76,7 +76,7 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
     [Fact]
     public async Task Each_response_of_a_stream_is_a_chunk_of_its_own()
     {
-        var revision = await node.PutAsync("c", "");
+        var revision = await node.PutAsync("c", new string('v', 100_000));
         var body = $$"""{"create_request": {"key": "Yw==", "start_revision": {{revision}} } }""";
         using var client = new TcpClient();
         await client.ConnectAsync(IPEndPoint.Parse(node.Endpoint));
@@ -87,6 +87,6 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
         var text = "";
         while (!text.Contains("events", StringComparison.Ordinal))
             text += $"{await reader.ReadLineAsync() ?? throw new EndOfStreamException(text)}\n";
-        Assert.Matches("created.*\n\n[0-9a-f]+\n.*events", text);
+        Assert.Matches("created.*\n\n[0-9a-f]+\n{\"result.*events.*]}}\n", text);
     }
 }
