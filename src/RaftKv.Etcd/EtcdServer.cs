@@ -136,6 +136,7 @@ public sealed class EtcdServer : IDisposable
             var limits = kestrel.Limits;
             // A client keeps one connection, and each watch is a stream of it, which may be idle for ever.
             limits.Http2.MaxStreamsPerConnection = 100_000;
+            limits.Http2.InitialStreamWindowSize = AdmittingTransport.ReadAheadBytes;
             limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
             limits.MaxRequestBodySize = null;
             limits.MinRequestBodyDataRate = null;

@@ -22,8 +22,15 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
     private const int ProbeSeconds = 10;
     private const int Probes = 3;
 
-    private readonly SocketTransportFactory _sockets =
-        new(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
+    /// <summary>
+    /// Kestrel reads so much of a request before its call can count or refuse it. By default that is a megabyte, with
+    /// which a burst on a few hundred connections would fill a small heap.
+    /// </summary>
+    public static int ReadAheadBytes { get; } =
+        (int)Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2048, 64 * 1024, 768 * 1024);
+
+    private readonly SocketTransportFactory _sockets = new(
+        Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadAheadBytes }), NullLoggerFactory.Instance);
 
     /// <inheritdoc/>
     public async ValueTask<IConnectionListener> BindAsync(
