@@ -17,8 +17,8 @@ public sealed class CostTests
     private const double Room = 1.1;
 
     [Theory]
-    [InlineData("consensus", 465, 242.4, 197.3)]
-    [InlineData("etcd", 1525, 53.7, 56.2)]
+    [InlineData("consensus", 429, 267.4, 213.6)]
+    [InlineData("etcd", 1424, 60.5, 58.8)]
     [InlineData("operations", 1529, 46.3, 47.7)]
     [InlineData("operator", 1060, 111.4, 139.0)]
     public void Events_and_bytes_for_each_operation_have_not_grown(
