@@ -82,8 +82,8 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
             all = outcome with { GrowthBytes = all.GrowthBytes + outcome.GrowthBytes };
         }
 
-        return all with { Result = new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded =
-            true } };
+        var result = new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded = true };
+        return all with { Result = result };
     }
 
     private byte[] Serialize() => Storing(() => rules.State.Serialize(value, replicated.Type));

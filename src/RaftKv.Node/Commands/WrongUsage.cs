@@ -31,8 +31,9 @@ internal static class WrongUsage
                 || Spelling.Similar(token.Value, Options(command)) is not null))
             .Select(token => token.Value).Distinct().ToArray();
         if (unknown.Length > 0)
-            return unknown.Select(
-                option => $"{option} is not an option of {name}.{Spelling.Advice(option, Options(command))}");
+            return unknown.Select(option => Options(command).Contains(option)
+                ? $"Put {option} after {name}."
+                : $"{option} is not an option of {name}.{Spelling.Advice(option, Options(command))}");
         return parsed.UnmatchedTokens is [var word, ..] && command.Subcommands.Count > 0
             ? [$"'{word}' is not a command of {name}.{CommandAdvice(word, command)}"]
             : parsed.Errors.Select(problem => problem.Message);

@@ -27,6 +27,10 @@ public sealed class WrongUsageTests
         Assert.Contains("If it is data, put `--` before it", error);
     }
 
+    [Fact]
+    public async Task An_option_before_its_command_is_sent_behind_it() =>
+        Assert.Contains("Put --user after `client user list`.", await RefusedAsync(Client + "--user root user list"));
+
     [Theory]
     [InlineData("put k -5")]
     [InlineData("put k -----BEGIN")]
