@@ -102,7 +102,8 @@ internal sealed class ReplicatedClass : IHostedClass
         if (call.Body is MethodCallExpression body && body.Object == call.Parameters[0]
             && Find(body.Method) is { IsTimer: false } method)
             return (method, body.Arguments);
-        throw new ArgumentException($"'{call}' must be one call of a public method of {Name}.", nameof(call));
+        throw new ArgumentException(
+            $"'{call}' must be one call of a public method of {Name} that is no [Timer].", nameof(call));
     }
 
     public ClassMethod? Find(MethodInfo called) => _byNameInCode.GetValueOrDefault(called.Name);

@@ -68,10 +68,15 @@ public sealed class ClassTest<T>
 
     /// <summary>Records commands, results and snapshots of this version, for <see cref="Replay"/>.</summary>
     /// <returns>The text of a file to keep in your repository.</returns>
+    /// <exception cref="ClassTestException">A command has refused every call.</exception>
     public string Record()
     {
         RequireCalls();
-        return ClassRecording.Of(_tested, new SimWorld(1).Choose).ToJson();
+        var recording = ClassRecording.Of(_tested, new SimWorld(1).Choose);
+        if (recording.AlwaysRefused() is not { } method)
+            return recording.ToJson();
+        throw new ClassTestException(
+            null, $"{method} has refused every call, so its work is not recorded. Draw arguments that it accepts.");
     }
 
     /// <summary>
@@ -122,8 +127,7 @@ public sealed class ClassTest<T>
             var result = scenario.ScheduleOf(firstSeed + done).Run(escapes: escapes);
             if (result.Verdict == SeedVerdict.Passed)
                 continue;
-            var remark =
-                isBlamed ? "" : $"\nNo check of {_tested.Class.Name} has failed: this may be a fault of RaftKv.";
+            var remark = isBlamed ? "" : $"\n{Suspicion()}";
             throw new ClassTestException(result.Seed, $"seed {result.Seed} failed: {result.Violation}{remark}");
         }
 
@@ -151,6 +155,12 @@ public sealed class ClassTest<T>
         RequireCalls();
         return new ClusterScenario(tested);
     }
+
+    /// <summary>The servers of a seed share static fields, so they agree, and only the model differs.</summary>
+    private string Suspicion() =>
+        _tested.AllScans.SelectMany(scan => scan.StaticFields).FirstOrDefault(one => !one.IsInitOnly) is { } shared
+            ? $"The class uses the static field {shared.Name}, which no snapshot has. If it is state, remove 'static'."
+            : $"No check of {_tested.Class.Name} has failed: this may be a fault of RaftKv.";
 
     private void RequireCalls()
     {

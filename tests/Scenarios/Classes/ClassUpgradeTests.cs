@@ -120,6 +120,25 @@ public sealed class ClassUpgradeTests
     });
 
     [Fact]
+    public void No_version_begins_while_servers_differ() => ClassLab.Run<First>(async lab =>
+    {
+        await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
+        await lab.RestAsync();
+        await lab.DeployAsync<Ungated>(1, 2, 3);
+        Assert.Equal([1, 1, 1], lab.Versions);
+    });
+
+    [Fact]
+    public void One_slow_survey_does_not_end_the_comparisons() => ClassLab.Run<First>(
+        async lab =>
+        {
+            await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
+            await lab.RestAsync();
+            Assert.False(lab.Cluster.Leader.StateMachine.State.Class.Object.HasChanged);
+        },
+        lab => lab.Serving = new() { RunAside = job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(5000), job) });
+
+    [Fact]
     public void A_field_that_differs_is_named_with_the_servers() => ClassLab.Run<First>(async lab =>
     {
         await lab.DeployAsync<OtherState>(2);
@@ -144,7 +163,10 @@ public sealed class ClassUpgradeTests
         public sealed record Job(int Size);
     }
 
-    private sealed class OtherResult : First
+    [ClassVersion(2)]
+    private sealed class Ungated : OtherResult;
+
+    private class OtherResult : First
     {
         public override Job Add(Job job) => new(base.Add(job).Size * 2);
     }

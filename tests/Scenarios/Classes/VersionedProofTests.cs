@@ -65,6 +65,10 @@ public sealed class VersionedProofTests
         Assert.Throws<ArgumentException>(() => TestOf<Subject>().Replay(recording[..200]));
     }
 
+    [Fact]
+    public void A_recording_needs_an_accepted_call_of_each_command() =>
+        Assert.Throws<ClassTestException>(() => TestOf<Subject>().Call((it, _) => it.Redeem("")).Record());
+
     private static ClassTest<T> TestOf<T>()
         where T : Subject, new() =>
         new ClassTest<T>().Call((it, draw) => it.Add(new Person($"p{draw.Choose("name", 5)}")));

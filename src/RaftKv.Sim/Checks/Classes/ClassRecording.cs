@@ -13,6 +13,7 @@ namespace RaftKv.Sim.Checks;
 /// <param name="Stages">The first state, and those after further commands.</param>
 internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRecording.Stage[] Stages)
 {
+    private const string Returns = "returns ";
     private const int FirstFormat = 1;
     private const int StageCount = 4;
     private const int DrawsPerStage = 40;
@@ -40,8 +41,10 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
             List<Command> commands = [];
             for (var draw = 0; draw < DrawsPerStage; draw++)
             {
-                timeMs += choose.Choose("pause", 1000);
-                if (instance.NextTimer is { } timer && choose.Choose("next timer", 4) == 0)
+                timeMs += choose.Choose("pause", 100);
+                // The first half has no jumps, because many commands are accepted only before a deadline.
+                if (stages.Count > StageCount / 2 && instance.NextTimer is { } timer
+                    && choose.Choose("next timer", 4) == 0)
                     timeMs = Math.Clamp(timer.DueMs, timeMs, timeMs + (365 * TimeSpan.MillisecondsPerDay));
                 if ((instance.NextTimer?.DueMs <= timeMs ? LeaderCalls.Timers : draws.Draw(choose)) is not { } call)
                     continue;
@@ -64,6 +67,10 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
         JsonSerializer.Deserialize<ClassRecording>(text, _json) is { Format: FirstFormat, Stages: [_, _, ..] } recording
             ? recording
             : throw new JsonException("it has no commands, or a newer release has written it");
+
+    /// <summary>A command whose work the recording does not show; null if there is none.</summary>
+    public string? AlwaysRefused() => Stages.SelectMany(stage => stage.Commands).GroupBy(command => command.Method)
+        .FirstOrDefault(calls => !calls.Any(call => call.Result.StartsWith(Returns, StringComparison.Ordinal)))?.Key;
 
     public string ToJson() => JsonSerializer.Serialize(this, _json) + "\n";
 
@@ -99,7 +106,7 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     private static string TextOf(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
 
     private static string TextOf(in KvResult result) =>
-        (result.Succeeded ? "returns " : "throws ") + TextOf(result.Value.GetValueOrDefault().Span);
+        (result.Succeeded ? Returns : "throws ") + TextOf(result.Value.GetValueOrDefault().Span);
 
     private ClassInstance Load(ReplicatedClass code, Stage stage) =>
         code.Load(Encoding.Latin1.GetBytes(stage.Snapshot), Version);

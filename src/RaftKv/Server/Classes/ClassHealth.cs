@@ -39,7 +39,7 @@ internal sealed partial class ClassHealth
 
     public string? OwnDifference => State.Comparison.Difference is var (leader, place)
         ? $"{State.Name} on {Self.Name} differs from {(leader == Self ? "its own first run" : leader.Name)} in {place}"
-            + ". The class is not deterministic, or its code has changed without a new version"
+            + ". The class is not deterministic, or a change of its code is not behind Replicated.Version"
         : null;
 
     private NodeId Self => _server.Replica.Raft.Id;
@@ -61,7 +61,7 @@ internal sealed partial class ClassHealth
     public ServerStatus WithWarnings(ServerStatus status)
     {
         var waiting = _class.Newest.Number > State.Version.Number
-            ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer and have the same one"
+            ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
         return status with { Warnings = [.. status.Warnings, .. new[] { MemoryWarning(), waiting }.OfType<string>()] };
     }

@@ -58,6 +58,9 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
             : reports.Length == all.Length;
         if (!isEnough)
             return null;
+        // The older code may be needed for the repair, and could not start after a new version.
+        if (Array.Exists(reports, report => report.Difference.Length > 0))
+            return HostedVersion.None;
         var next = reports.Append(own()).MinBy(report => report.Newer.Number)!.Newer;
         // A member shows that its code fits the version in force by running it.
         var allAgree = Array.TrueForAll(

@@ -15,6 +15,11 @@ internal sealed class SurveyPlan(KvServer server, TimeSpan interval)
     /// <summary>The state may exceed its room by this part of its size. Otherwise surveys would never end.</summary>
     private const int ToleratedPart = 8;
 
+    /// <summary>A state this small is quick to survey. A long duration came from compiling, or from load.</summary>
+    private const int SmallBytes = 1 << 20;
+
+    private static readonly TimeSpan _longestPauseOfSmall = TimeSpan.FromSeconds(10);
+
     private long _endedAt = server.Node.Time.GetTimestamp();
     private TimeSpan _duration;
 
@@ -25,7 +30,10 @@ internal sealed class SurveyPlan(KvServer server, TimeSpan interval)
         ? Pause >= _duration * PauseWhenFull
         : State.Object.GrowthBytes > Math.Max(server.Memory.RoomBytes, State.MemoryBytes / ToleratedPart));
 
-    public bool IsDue => IsUrgent || (HasChanged && Pause >= interval && Pause >= _duration * UsualPause);
+    public bool IsDue => IsUrgent || (HasChanged && Pause >= interval && HasRested);
+
+    private bool HasRested =>
+        Pause >= _duration * UsualPause || (State.Bytes < SmallBytes && Pause >= _longestPauseOfSmall);
 
     private bool HasChanged => State is { HasVersion: true, Object.HasChanged: true };
 
