@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 using RaftKv.KeyValue;
@@ -22,12 +23,13 @@ internal static class CallText
         KvOperation.CompareAndSwap => $"swap {Of(request.Key)} from {Of(request.Expected)} to {Of(request.Value)}",
         KvOperation.Scan => $"scan {Of(request.Range!)}",
         KvOperation.DeleteRange => $"delete range {Of(request.Range!)}",
-        KvOperation.Compact => $"compact to {request.Revision}",
+        KvOperation.Compact => $"compact to {Signed(request.Revision)}",
         KvOperation.GrantLease => $"grant for {Ms(request.Time)}",
         KvOperation.KeepLease => "renew",
         KvOperation.RevokeLease => "revoke",
         KvOperation.ReadLeases => "read leases",
-        KvOperation.Watch => $"watch {Of(request.Range!)} from revision {request.Revision} for {Ms(request.Time)}",
+        KvOperation.Watch =>
+            $"watch {Of(request.Range!)} from revision {Signed(request.Revision)} for {Ms(request.Time)}",
         _ when request.Transaction is null => $"{request.Operation}",
         _ => $"if ({string.Join(", ", request.Transaction!.Compares.Select(Of))}) "
             + $"then ({string.Join(", ", request.Transaction.Then.Select(Of))}) "
@@ -57,8 +59,8 @@ internal static class CallText
 
     public static string Of(KvScan range) => $"{Of(range.Prefix)}*"
         + (range.From.Length > 0 ? $" from {Of(range.From)}" : "") + (range.To is null ? "" : $" to {Of(range.To)}")
-        + (range.Limit != 0 ? $" limit {range.Limit}" : "") + (range.CountOnly ? " count only" : "")
-        + (range.Revision != 0 ? $" at revision {range.Revision}" : "");
+        + (range.Limit != 0 ? $" limit {Signed(range.Limit)}" : "") + (range.CountOnly ? " count only" : "")
+        + (range.Revision != 0 ? $" at revision {Signed(range.Revision)}" : "");
 
     public static string Of(KvKey key) => Escape(key.Span);
 
@@ -83,9 +85,12 @@ internal static class CallText
 
     private static string Of(KvCompare compare) =>
         $"{compare.Target} of {(compare.Range is null ? Of(compare.Key) : Of(compare.Range))} {compare.Relation} "
-        + (compare.Target == KvTarget.Value ? Of(compare.Expected) : $"{compare.Number}");
+        + (compare.Target == KvTarget.Value ? Of(compare.Expected) : Signed(compare.Number));
 
-    private static string Ms(TimeSpan time) => $"{time.Ticks / TimeSpan.TicksPerMillisecond} ms";
+    private static string Ms(TimeSpan time) => $"{Signed(time.Ticks / TimeSpan.TicksPerMillisecond)} ms";
+
+    /// <summary>A request may have negative numbers, and cultures differ in their sign.</summary>
+    private static string Signed(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static string Escape(ReadOnlySpan<byte> bytes)
     {
