@@ -9,9 +9,6 @@ using RaftKv.Rpc;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
-using RaftKv.Sim.Clients.Etcd;
-using RaftKv.Sim.World;
-using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 
