@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace RaftKv.Classes.Json;
 
-/// <summary>What a value is stored for.</summary>
+/// <summary>The purpose of a stored value.</summary>
 internal enum StoredUse
 {
     /// <summary>A snapshot. Each part must come back as it was.</summary>

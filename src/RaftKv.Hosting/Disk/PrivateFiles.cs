@@ -15,7 +15,7 @@ internal static partial class PrivateFiles
 
     private static uint? _inheritedMask;
 
-    /// <summary>What the user's umask allows; <see langword="null"/> if this process has not replaced it.</summary>
+    /// <summary>The mode that the umask allows; <see langword="null"/> if this process has not replaced it.</summary>
     public static UnixFileMode? InheritedMode => (UnixFileMode?)(0b111_111_111 & ~_inheritedMask);
 
     /// <summary>

@@ -63,7 +63,7 @@ internal sealed record ServerFrame(TimeSpan At, ServerCondition Condition)
     /// <summary>The votes that a candidate has received, with its own.</summary>
     public int Votes { get; init; }
 
-    /// <summary>What a leader knows about the others.</summary>
+    /// <summary>A leader's view of its followers.</summary>
     public IReadOnlyList<FollowerView> Followers { get; init; } = [];
 
     /// <summary>The index of the first of <see cref="Terms"/>.</summary>

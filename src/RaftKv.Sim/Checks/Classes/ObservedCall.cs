@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>What a call has done on one instance.</summary>
+/// <summary>The effects of a call on one instance.</summary>
 internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
 {
     /// <summary>The cultures of the servers. The second has other letters, numbers and dates.</summary>

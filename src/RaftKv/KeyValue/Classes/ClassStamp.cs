@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.KeyValue;
 
-/// <summary>What the leader adds to each entry of a class with a version.</summary>
+/// <summary>The leader's addition to each entry of a class with a version.</summary>
 /// <param name="Version">The version that all members support.</param>
 /// <param name="Leader">The leader, whose hashes these are.</param>
 /// <param name="FirstCall">The number of the call to which the first of the results belongs.</param>

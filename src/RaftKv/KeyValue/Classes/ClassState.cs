@@ -24,7 +24,7 @@ internal sealed class ClassState(KvOptions options)
     // A hash of all commands and their results. A hash of the state would cost a snapshot after each command.
     private ulong _digest;
 
-    // Of the entry that is being applied.
+    // These describe the entry that is being applied.
     private ulong _seed;
     private bool _isReplay;
 

@@ -51,7 +51,7 @@ internal interface IHostedInstance
     IHostedInstance Upgrade(HostedVersion version);
 }
 
-/// <summary>What a method gets beside its arguments.</summary>
+/// <summary>The input of a method beside its arguments.</summary>
 /// <param name="Commands">The number of commands before it, since the cluster was founded.</param>
 /// <param name="TimeMs">The time of a command, in Unix milliseconds.</param>
 /// <param name="Seed">The seed of its random numbers.</param>
@@ -61,7 +61,7 @@ internal readonly record struct CallInput(long Commands, long TimeMs = 0, ulong 
 /// <summary>A call that a class has asked for, with its time in Unix milliseconds.</summary>
 internal sealed record PendingTimer(long Number, long DueMs, KvRequest Call);
 
-/// <summary>What a method has done on one server.</summary>
+/// <summary>The effects of a method on one server.</summary>
 /// <param name="Result">Its result.</param>
 /// <param name="GrowthBytes">The most by which <see cref="StateSurvey.MemoryBytes"/> has grown.</param>
 /// <param name="Failure">The exception that the result reports.</param>
@@ -73,7 +73,7 @@ internal readonly record struct CallOutcome(KvResult Result, long GrowthBytes = 
 /// <param name="Fields">The fields of the version in force; none if this code cannot hash all of them.</param>
 internal sealed record StateSurvey(long Bytes, long HeapBytes, IReadOnlyList<FieldHash> Fields)
 {
-    /// <summary>What the state counts in the account of its node.</summary>
+    /// <summary>The state's bytes in the account of its node.</summary>
     public long MemoryBytes => Bytes + HeapBytes;
 }
 

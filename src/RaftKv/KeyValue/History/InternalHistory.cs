@@ -20,7 +20,7 @@ internal static class InternalHistory
         return last < state.History.Start || state.History.Read(last).Form <= HistoryRecord.Whole;
     }
 
-    /// <summary>What the history keeps of an entry.</summary>
+    /// <summary>The part of an entry that the history keeps.</summary>
     public static KvEntry WithoutValue(KvEntry entry)
     {
         var empty = new KvEntry(entry.Key);

@@ -59,7 +59,7 @@ public sealed record KvCommand(
     /// </summary>
     internal bool IsOfFirstRelease { get; init; }
 
-    /// <summary>What the leader has added, if all members can read it.</summary>
+    /// <summary>The leader's additions, if all members can read them.</summary>
     internal CommandParts Parts { get; init; } = CommandParts.None;
 
     /// <summary>The span of the request here; <see langword="null"/> if it is not traced.</summary>
