@@ -20,6 +20,9 @@ internal static class ClassStateBench
     private const int RowsPerCall = 1000;
     private const int CallsPerMegabyte = 12;
 
+    /// <summary>A snapshot or a comparison holds all callers for two seconds, and would decide a short round.</summary>
+    private const int SecondsPerRate = 10;
+
     private static readonly string[] _addresses =
         [.. Enumerable.Range(1, 3).Select(id => $"127.0.0.1:{FirstPort + id}")];
 
@@ -122,7 +125,7 @@ internal static class ClassStateBench
         await Task.WhenAll(Enumerable.Range(0, Callers + (hasThrower ? 1 : 0)).Select(async caller =>
         {
             var note = caller < Callers ? "n" : "";
-            while (watch.Elapsed.TotalSeconds < 2)
+            while (watch.Elapsed.TotalSeconds < SecondsPerRate)
             {
                 try
                 {

@@ -1,3 +1,5 @@
+using System.Runtime;
+
 namespace RaftKv.Hosting.Nodes;
 
 /// <summary>The objects of this process that have survived the last full garbage collection.</summary>
@@ -5,6 +7,12 @@ internal static class LiveHeap
 {
     /// <summary>A full collection visits every object, so it must not run all the time.</summary>
     private const int MsBetweenCollections = 5_000;
+
+    /// <summary>From this share of its limit on, the runtime stops all threads to compact the heap.</summary>
+    private const int CompactsFromPercent = 90;
+
+    /// <summary>Less garbage than this share of the limit is not worth a full collection.</summary>
+    private const int LeastGarbagePercent = 10;
 
     private static long _nextCollectionMs;
 
@@ -21,12 +29,27 @@ internal static class LiveHeap
     /// <inheritdoc cref="Platform.NodePlatform.LiveHeapBytes"/>
     public static long Measure(bool wantsCollection)
     {
-        if (wantsCollection && Environment.TickCount64 >= _nextCollectionMs)
+        if ((wantsCollection && Environment.TickCount64 >= _nextCollectionMs) || IsBackgroundCollectionDue())
         {
             _nextCollectionMs = Environment.TickCount64 + MsBetweenCollections;
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
 
         return Bytes;
+    }
+
+    /// <summary>
+    /// The runtime lets garbage grow up to the limit, and compacting a large heap outlasts an election time-out. So a
+    /// collection in the background begins when garbage has taken a third of the room. The rest is for its duration.
+    /// </summary>
+    private static bool IsBackgroundCollectionDue()
+    {
+        if (GCSettings.LatencyMode == GCLatencyMode.Batch)
+            return false;
+        var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        var live = Bytes;
+        var room = (limit / 100 * CompactsFromPercent) - live;
+        var growth = GC.GetTotalMemory(forceFullCollection: false) - live;
+        return growth > Math.Max(room / 3, limit / 100 * LeastGarbagePercent);
     }
 }
