@@ -121,11 +121,16 @@ internal sealed class LeaseService(Store store, CallAccess access)
         if (result.Leases is not [var lease])
             return response;
         (response.TTL, response.GrantedTTL) = (Seconds(lease.Remaining), Seconds(lease.Ttl));
-        var shownKeys = request.Keys ? lease.Keys : [];
-        call.Access?.RequireLease(read, shownKeys);
-        await store.ForEachAsync(
-            shownKeys, key => response.Keys.Add(UnsafeByteOperations.UnsafeWrap(key.Bytes)), call.Cancellation);
+        var user = call.Access;
+        await store.ForEachAsync(request.Keys ? lease.Keys : [], Show, call.Cancellation);
         return response;
+
+        void Show(KvKey key)
+        {
+            if (user?.MayRead(KvScan.Of(key)) == false)
+                throw Access.Denied();
+            response.Keys.Add(UnsafeByteOperations.UnsafeWrap(key.Bytes));
+        }
     }
 
     private async ValueTask<LeaseLeasesResponse> ListAsync(LeaseLeasesRequest request, Call call)

@@ -156,6 +156,15 @@ internal sealed class Store
         }
     }
 
+    /// <summary>Waits until a share has room, and the state is that of an applied entry. Then read at once.</summary>
+    /// <exception cref="EtcdException">The node has stopped.</exception>
+    public async ValueTask WaitForRoomAsync(TurnShare share, CancellationToken cancellationToken)
+    {
+        if (!await Server.Reader.WaitForRoomAsync(share))
+            throw EtcdException.Stopped();
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
     /// <summary>Reads a slice of this member's state, once it has history and is that of an applied entry.</summary>
     /// <param name="read">Reads until the slice is over.</param>
     /// <param name="cancellationToken">Ends the call.</param>
@@ -167,9 +176,7 @@ internal sealed class Store
         share ??= Server.Turns.LongReads;
         if (!Server.StateMachine.HasHistory)
             await WaitUntilAsync(() => Server.StateMachine.HasHistory, cancellationToken);
-        if (!await Server.Reader.WaitForRoomAsync(share))
-            throw EtcdException.Stopped();
-        cancellationToken.ThrowIfCancellationRequested();
+        await WaitForRoomAsync(share, cancellationToken);
         try
         {
             using var slice = share.BeginSlice();

@@ -17,9 +17,9 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
-            await using var watches = new WatchSet(store, _events, counts, create => Denial(call, create));
-            using var onChangedUsers =
-                access.OnChange(() => watches.CancelDenied(range => access.MayStillRead(range, call)));
+            await using var watches = new WatchSet(
+                store, _events, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
+            using var onChangedUsers = access.OnChange(watches.CheckPermissionsSoon);
             counts.Streams++;
             try
             {

@@ -12,8 +12,8 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
 internal sealed class WatchSet(
-    Store store, EventMemory eventMemory, WatchCounts counts, Func<WatchCreateRequest, string?> whyDenied)
-    : IAsyncDisposable
+    Store store, EventMemory eventMemory, WatchCounts counts, Func<WatchCreateRequest, string?> whyDenied,
+    Func<KvScan, bool> mayRead) : IAsyncDisposable
 {
     /// <summary>The work of a request or a response, without its events.</summary>
     private const int MessageWork = 12;
@@ -28,6 +28,10 @@ internal sealed class WatchSet(
 
     // The watches that have not been looked at since progress was due.
     private readonly Queue<Watch> _dueForProgress = [];
+
+    // The watches whose permissions are still to be checked after a change of the users.
+    private Queue<Watch> _unchecked = [];
+    private bool _haveUsersChanged;
     private List<WatchResponse> _responses = [];
     private ITimer? _timer;
     private long _nextId;
@@ -60,23 +64,14 @@ internal sealed class WatchSet(
     public static string ReasonOf(EtcdException failure) =>
         $"rpc error: code = {failure.Status} desc = {failure.Message}";
 
-    /// <summary>Cancels the watches whose ranges the caller may not read any more.</summary>
-    public void CancelDenied(Func<KvScan, bool> mayRead)
+    /// <summary>
+    /// Lets the next slices cancel the watches that the caller may not read any more. They get no event meanwhile,
+    /// because each read checks the permission, too.
+    /// </summary>
+    public void CheckPermissionsSoon()
     {
-        var denied = _watches.Values.Where(watch => !watch.HasEnded && !mayRead(watch.Range));
-        foreach (var watch in denied.OrderBy(watch => watch.Id).ToArray())
-        {
-            End(watch);
-            _responses.Add(new WatchResponse
-            {
-                // Without a revision, no client resumes behind events that it has not got.
-                Header = new ResponseHeader(store.Header()) { Revision = 0 },
-                WatchId = watch.Id,
-                Canceled = true,
-                CancelReason = ReasonOf(Access.Denied()),
-            });
-            Signal();
-        }
+        _haveUsersChanged = true;
+        Signal();
     }
 
     /// <summary>Ends all watches.</summary>
@@ -124,19 +119,54 @@ internal sealed class WatchSet(
         while (bytesLeft > 0 && _behind.TryDequeue(out var watch))
         {
             Turns.Add(MessageWork);
+            CancelIfDenied(watch);
             if (!watch.HasEnded)
                 bytesLeft -= Read(watch);
             if (Turns.IsSliceOver)
                 break;
         }
 
+        CheckPermissions();
         ReportProgress();
-        if (_behind.Count + _requests.Count > 0)
+        if (_behind.Count + _requests.Count + _unchecked.Count > 0 || _haveUsersChanged)
             Signal();
         // An idle stream must not keep its last events in memory.
         var responses = _responses;
         _responses = [];
         return responses;
+    }
+
+    private void CheckPermissions()
+    {
+        if (_haveUsersChanged && _unchecked.Count == 0)
+        {
+            _haveUsersChanged = false;
+            _unchecked = new(_watches.Values);
+        }
+
+        while (_unchecked.TryDequeue(out var watch))
+        {
+            Turns.Add(1);
+            CancelIfDenied(watch);
+            if (Turns.IsSliceOver)
+                break;
+        }
+    }
+
+    private void CancelIfDenied(Watch watch)
+    {
+        if (watch.HasEnded || mayRead(watch.Range))
+            return;
+        Turns.Add(MessageWork);
+        End(watch);
+        _responses.Add(new WatchResponse
+        {
+            // Without a revision, no client resumes behind events that it has not got.
+            Header = new ResponseHeader(store.Header()) { Revision = 0 },
+            WatchId = watch.Id,
+            Canceled = true,
+            CancelReason = ReasonOf(Access.Denied()),
+        });
     }
 
     private void Create(WatchCreateRequest request)

@@ -74,11 +74,11 @@ internal sealed class Access(UserStore store, User user)
     /// Checks the keys of a lease that a request uses. A reader learns their names. A renewal keeps them, a revocation
     /// deletes them, and a key that is added could keep their owner from revoking the lease.
     /// </summary>
-    public void RequireLease(KvRequest request, IEnumerable<KvKey> keysOfLease)
+    /// <remarks>It looks only into the gaps between the permissions, so the number of keys does not matter.</remarks>
+    public bool MayUseLease(KvRequest request, long id, KvLeases leases)
     {
         var needed = request.IsReadOnly ? PermissionType.Read : PermissionType.Write;
-        foreach (var key in keysOfLease)
-            Require(needed, KvScan.Of(key));
+        return IsAdministrator || !Gaps(needed).Any(gap => leases.HasKeyIn(id, gap));
     }
 
     /// <summary>
@@ -89,20 +89,8 @@ internal sealed class Access(UserStore store, User user)
     {
         if (IsAdministrator || !request.Leases.Any())
             return request;
-        var gaps = new List<KvScan>();
-        var reached = (KvKey?)KvKey.Empty;
-        foreach (var range in Granted(PermissionType.Write).Where(range => range.To is null || range.From < range.To))
-        {
-            if (reached is not null && range.From > reached)
-                gaps.Add(new KvScan { From = reached, To = range.From });
-            if (reached is not null && (range.To is null || range.To > reached))
-                reached = range.To;
-        }
-
-        if (reached is not null)
-            gaps.Add(new KvScan { From = reached });
         // A command has no room for more. The check before the write covers the rest.
-        return request with { Forbidden = [.. gaps.Take(KvLimits.HighestTransactionOperations)] };
+        return request with { Forbidden = [.. Gaps(PermissionType.Write).Take(KvLimits.HighestTransactionOperations)] };
     }
 
     private static KvScan RangeOf(Permission permission)
@@ -159,6 +147,23 @@ internal sealed class Access(UserStore store, User user)
         }
 
         return false;
+    }
+
+    /// <summary>The ranges for which the user lacks a permission, in order.</summary>
+    private IEnumerable<KvScan> Gaps(PermissionType needed)
+    {
+        var reached = KvKey.Empty;
+        foreach (var range in Granted(needed).Where(range => range.To is null || range.From < range.To))
+        {
+            if (range.From > reached)
+                yield return new KvScan { From = reached, To = range.From };
+            if (range.To is null)
+                yield break;
+            if (range.To > reached)
+                reached = range.To;
+        }
+
+        yield return new KvScan { From = reached };
     }
 
     private KvScan[] Granted(PermissionType needed) => needed == PermissionType.Read

@@ -53,12 +53,17 @@ internal sealed class CallAccess(Store store, UserRules rules)
     /// <exception cref="EtcdException">The caller may not use one of the leases in this way.</exception>
     public async ValueTask RequireLeasesAsync(KvRequest request, IEnumerable<long> leases, Call call)
     {
-        if (call.Access is not { IsAdministrator: false } access)
+        if (call.Access is not { IsAdministrator: false } access || !leases.Any())
             return;
+        await store.Reads.PassBarrierAsync(call.Cancellation);
+        var share = store.Server.Turns.Reads;
         foreach (var id in leases)
         {
-            var read = await store.ExecuteAsync(KvRequest.ReadLeases(id), call.Cancellation);
-            access.RequireLease(request, read.Leases!.SelectMany(lease => lease.Keys));
+            await store.WaitForRoomAsync(share, call.Cancellation);
+            using var slice = share.BeginSlice();
+            store.Server.Turns.Add(1);
+            if (!access.MayUseLease(request, id, store.Server.StateMachine.State.Leases))
+                throw Access.Denied();
         }
     }
 }

@@ -46,6 +46,8 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
     public bool? PermitsAdministration(string? client) =>
         Rules.Current is { } users ? !users.Enabled || Rules.AccessOf(client) is { IsAdministrator: true } : null;
 
+    bool IClientAccess.MayList(string? client, long lease) => Permits(client, KvRequest.ReadLeases(lease)) == true;
+
     bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
         key == UserRules.Key && StoredUsers.IsValid(value);
 
@@ -73,16 +75,13 @@ internal sealed class ClerkAccess(KvServer server, NodePlatform platform) : ICli
         if (access.IsAdministrator)
             return;
         foreach (var id in LeasesOf(request))
-            access.RequireLease(request, ReadLeases(id).SelectMany(lease => lease.Keys));
+        {
+            if (!access.MayUseLease(request, id, server.StateMachine.State.Leases))
+                throw Access.Denied();
+        }
     }
 
-    private IEnumerable<long> LeasesOf(KvRequest request) => request switch
-    {
-        { Operation: not KvOperation.ReadLeases } => request.Leases.Distinct(),
-        { Lease: 0 } => ReadLeases(0).Select(lease => lease.Id),
-        _ => [request.Lease],
-    };
-
-    private IReadOnlyList<KvLease> ReadLeases(long id) =>
-        server.StateMachine.Query(KvRequest.ReadLeases(id)).Leases ?? [];
+    /// <summary>A list of all leases names none. <see cref="IClientAccess.MayList"/> checks its result.</summary>
+    private static IEnumerable<long> LeasesOf(KvRequest request) =>
+        request.Operation == KvOperation.ReadLeases ? [request.Lease] : request.Leases.Distinct();
 }

@@ -64,8 +64,8 @@ internal sealed partial class UserRules
     public CancellationToken TokensEnded => _tokens.Token;
 
     /// <summary>
-    /// Calls a listener after each change of <see cref="Current"/>, before any later entry is applied, until the result
-    /// is disposed. The listener must not add or end a subscription.
+    /// Calls a listener soon after each change of <see cref="Current"/> that happens before the result is disposed.
+    /// Later entries may be applied first.
     /// </summary>
     public IDisposable OnChange(Action listener) => new Subscription(_listeners.AddLast(listener));
 
@@ -101,8 +101,21 @@ internal sealed partial class UserRules
         _byName.Clear();
         foreach (var user in _current.Users)
             _byName.TryAdd(user.Name, new Access(_current, user));
-        foreach (var listener in _listeners)
+        TellListeners();
+    }
+
+    /// <summary>Each open stream of watches is a listener, so they take several turns.</summary>
+    private async void TellListeners()
+    {
+        const int ListenerWork = 12;
+        var share = _server.Turns.Watches;
+        foreach (var listener in _listeners.ToArray())
+        {
+            if (!share.HasRoom)
+                await share.WaitAsync();
             listener();
+            share.Spend(ListenerWork);
+        }
     }
 
     private void EndTokens()

@@ -78,12 +78,13 @@ internal sealed class RpcReply
         }
         catch (FrameTooLargeException tooLarge)
         {
-            // The write may have been applied. Only its result is too large.
-            var status = IsRead ? KvStatus.Rejected : KvStatus.Unknown;
-            var detail = $"the result exceeds MaxBodyBytes: {tooLarge.Message}";
-            connection.Answer(ReplyCodec.Write(frames, _correlation, new KvReply(status, detail)));
+            connection.Answer(ReplyCodec.Write(frames, _correlation, TooLarge(tooLarge.Message)));
         }
     }
+
+    /// <summary>The answer instead of a result that fits into no message. A write may have been applied.</summary>
+    public KvReply TooLarge(string reason) =>
+        new(IsRead ? KvStatus.Rejected : KvStatus.Unknown, $"the result exceeds MaxBodyBytes: {reason}");
 
     /// <summary>Sends any bytes as the response. If they are too many, it closes the connection.</summary>
     public void Send(ReadOnlyMemory<byte> body)

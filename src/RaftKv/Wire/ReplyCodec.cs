@@ -19,9 +19,13 @@ internal static class ReplyCodec
         Protocol.Rejection.Parser.WithDiscardUnknownFields(true);
 
     /// <summary>Creates the frame of a response.</summary>
-    public static ReadOnlySpan<byte> Write(FrameWriter frames, ulong correlation, KvReply reply)
+    public static ReadOnlySpan<byte> Write(FrameWriter frames, ulong correlation, KvReply reply) =>
+        Body.Write(frames, FrameKind.Response, correlation, WithContent(HeadOf(reply), reply.Result));
+
+    /// <summary>Converts a reply without the content of its result.</summary>
+    public static Protocol.Reply HeadOf(KvReply reply)
     {
-        var message = ToProtocol(reply.Result);
+        var message = HeadOf(reply.Result);
         if (reply.LeaderAddress is not null)
             message.LeaderAddress = reply.LeaderAddress;
         if (reply.Members is { } members)
@@ -33,7 +37,7 @@ internal static class ReplyCodec
         if (reply.Server is { } server)
             message.Server = ToProtocol(server);
 
-        return Body.Write(frames, FrameKind.Response, correlation, message);
+        return message;
     }
 
     /// <summary>Decodes a response. An empty body is invalid because it has no status.</summary>
@@ -73,7 +77,8 @@ internal static class ReplyCodec
         return reason is not null;
     }
 
-    private static Protocol.Reply ToProtocol(KvResult result)
+    /// <summary>Converts a result without its page, session, results, leases or events.</summary>
+    public static Protocol.Reply HeadOf(KvResult result)
     {
         var message = new Protocol.Reply
         {
@@ -93,13 +98,25 @@ internal static class ReplyCodec
                 Actual = refusal.Actual,
                 Limit = refusal.Limit,
             };
+        return message;
+    }
+
+    /// <summary>Converts a page without its items.</summary>
+    public static Protocol.Page HeadOf(KvPage page)
+    {
+        var message = new Protocol.Page { Count = page.Count };
+        if (page.Next is not null)
+            message.Next = UnsafeByteOperations.UnsafeWrap(page.Next.Bytes);
+        return message;
+    }
+
+    private static Protocol.Reply WithContent(Protocol.Reply message, KvResult result)
+    {
         if (!result.HasContent)
             return message;
         if (result.Page is { } page)
         {
-            message.Page = new Protocol.Page { Count = page.Count };
-            if (page.Next is not null)
-                message.Page.Next = UnsafeByteOperations.UnsafeWrap(page.Next.Bytes);
+            message.Page = HeadOf(page);
             foreach (var item in page.Items)
                 message.Page.Items.Add(ToProtocol(item));
         }
@@ -116,35 +133,39 @@ internal static class ReplyCodec
         if (result.Results is { } results)
         {
             message.Results = new Protocol.Results();
-            message.Results.Results_.AddRange(results.Select(each => ToProtocol(each)));
+            message.Results.Results_.AddRange(results.Select(each => WithContent(HeadOf(each), each)));
         }
 
         if (result.Leases is { } leases)
         {
             message.Leases = new Protocol.Leases();
-            message.Leases.Leases_.AddRange(leases.Select(lease => new Protocol.Lease
-            {
-                Id = lease.Id,
-                TtlMs = (long)lease.Ttl.TotalMilliseconds,
-                RemainingMs = (long)lease.Remaining.TotalMilliseconds,
-                Keys = { lease.Keys.Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes)) },
-            }));
+            message.Leases.Leases_.AddRange(leases.Select(ToProtocol));
         }
 
         if (result.Events is { } events)
         {
             message.Events = new Protocol.Events { Revision = events.Revision };
-            message.Events.Events_.AddRange(events.Changes.Select(change => new Protocol.Event
-            {
-                Item = ToProtocol(change.Item),
-                Previous = change.Previous is { } previous ? ToProtocol(previous) : null,
-            }));
+            message.Events.Events_.AddRange(events.Changes.Select(ToProtocol));
         }
 
         return message;
     }
 
-    private static Protocol.Item ToProtocol(KvItem item) => new()
+    public static Protocol.Lease ToProtocol(KvLease lease) => new()
+    {
+        Id = lease.Id,
+        TtlMs = (long)lease.Ttl.TotalMilliseconds,
+        RemainingMs = (long)lease.Remaining.TotalMilliseconds,
+        Keys = { lease.Keys.Select(key => UnsafeByteOperations.UnsafeWrap(key.Bytes)) },
+    };
+
+    public static Protocol.Event ToProtocol(KvEvent change) => new()
+    {
+        Item = ToProtocol(change.Item),
+        Previous = change.Previous is { } previous ? ToProtocol(previous) : null,
+    };
+
+    public static Protocol.Item ToProtocol(KvItem item) => new()
     {
         Key = UnsafeByteOperations.UnsafeWrap(item.Key.Bytes),
         Value = UnsafeByteOperations.UnsafeWrap(item.Value),

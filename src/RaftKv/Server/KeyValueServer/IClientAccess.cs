@@ -30,6 +30,9 @@ public interface IClientAccess
     /// <param name="value">The value.</param>
     internal bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
 
+    /// <summary>Whether a client may get a list of all leases that contains this one.</summary>
+    internal bool MayList(string? client, long lease) => true;
+
     /// <summary>Whether a request replaces the secret that signs auth tokens.</summary>
     internal bool EndsTokens(KvRequest request) => false;
 

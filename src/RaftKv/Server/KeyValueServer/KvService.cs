@@ -43,11 +43,16 @@ internal sealed class KvService(KvServer server) : IRpcService
                 answer = await server.ExecuteAsync(Prepare(command, reply), reply);
         }
 
+        if (request is { Operation: KvOperation.ReadLeases, Lease: 0 } && answer.Result.Leases is { } leases)
+            answer = await RefusalOfListAsync(leases, reply) ?? answer;
         if (answer.Status == KvStatus.Ok)
             answer = Disclose(request, answer, reply);
         server.NoteAnswer(command.Operation, answer);
         Audit(request, answer, reply);
-        reply.Send(answer);
+        if (LargeReply.IsNeededFor(answer.Result, server.Turns))
+            await LargeReply.SendAsync(answer, reply, server);
+        else
+            reply.Send(answer);
         command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
     }
 
@@ -92,6 +97,25 @@ internal sealed class KvService(KvServer server) : IRpcService
         if (isPermitted == false && InternalKeys.AreReachedBy(request))
             return new KvReply(KvStatus.Rejected, $"{refusal!.Detail}: {InternalKeys.WhyDenied(request)}");
         return refusal;
+    }
+
+    /// <summary>Checks each lease of a list, a slice in each turn.</summary>
+    private async ValueTask<KvReply?> RefusalOfListAsync(IReadOnlyList<KvLease> leases, RpcReply caller)
+    {
+        if (AccessOf(caller) is not { } access)
+            return null;
+        var share = server.Turns.LongReads;
+        foreach (var lease in leases)
+        {
+            if (!await server.Reader.WaitForRoomAsync(share) || caller.IsUnwanted)
+                return new KvReply(KvStatus.Busy, "the server has stopped, or the client has disconnected");
+            using var slice = share.BeginSlice();
+            server.Turns.Add(1);
+            if (!access.MayList(caller.ClientName, lease.Id))
+                return access.Refusal(isPermitted: false, caller.ClientName, administers: false);
+        }
+
+        return null;
     }
 
     private KvCommand Prepare(KvCommand command, RpcReply caller)

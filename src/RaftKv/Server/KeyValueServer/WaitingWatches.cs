@@ -21,6 +21,10 @@ internal sealed class WaitingWatches
     // A range may be without requests until the last one that was woken has its answer.
     private readonly RangeTree<LinkedList<Waiting>> _ranges;
 
+    // The ranges that enclose the cluster's own keys and hide them. A change of such a key must not wake their watches,
+    // or a compaction could overtake one while its client is slow.
+    private readonly RangeTree<LinkedList<Waiting>> _hidingRanges;
+
     // The requests for a later revision than the next one. They enter the ranges when it comes.
     private readonly SortedSet<Waiting> _early = new(Comparer<Waiting>.Create(
         static (one, other) => (one.Revision, one.Number).CompareTo((other.Revision, other.Number))));
@@ -37,6 +41,7 @@ internal sealed class WaitingWatches
     {
         (_loop, _time, _machine) = (loop, time, machine);
         _ranges = new(machine.Turns);
+        _hidingRanges = new(machine.Turns);
         machine.ShowChanges = OnChanged;
         machine.Restored += WakeAll;
     }
@@ -49,7 +54,8 @@ internal sealed class WaitingWatches
         _deadlines.TryPeek(out _, out var deadline) ? Deadline.Until(_time, deadline) : TimeSpan.MaxValue;
 
     /// <summary>The requests and subscribers that wait.</summary>
-    public IEnumerable<Waiting> All => _ranges.Values().SelectMany(list => list).Concat(_early);
+    public IEnumerable<Waiting> All =>
+        _ranges.Values().Concat(_hidingRanges.Values()).SelectMany(list => list).Concat(_early);
 
     /// <summary>
     /// Waits for a change in a range. All changes before <paramref name="revision"/> have been read, and there are none
@@ -143,15 +149,12 @@ internal sealed class WaitingWatches
     }
 
     /// <returns>False if the slice has ended before all requests for the change were woken.</returns>
-    private bool TryWakeFor(in HistoryRecord change)
-    {
-        if (change.KeyBytes.StartsWith(KvKey.InternalPrefix))
-        {
-            WakeForInternal(change);
-            return true;
-        }
+    private bool TryWakeFor(in HistoryRecord change) => TryWakeIn(_ranges, change)
+        && (change.KeyBytes.StartsWith(KvKey.InternalPrefix) || TryWakeIn(_hidingRanges, change));
 
-        while (_ranges.FindAround(change.KeyBytes) is { } range)
+    private bool TryWakeIn(RangeTree<LinkedList<Waiting>> ranges, in HistoryRecord change)
+    {
+        while (ranges.FindAround(change.KeyBytes) is { } range)
         {
             while (range.Value.First is { } first)
             {
@@ -161,7 +164,7 @@ internal sealed class WaitingWatches
                     return false;
             }
 
-            _ranges.Remove(range);
+            ranges.Remove(range);
             if (_machine.Turns.IsSliceOver)
                 return false;
         }
@@ -169,22 +172,12 @@ internal sealed class WaitingWatches
         return true;
     }
 
-    /// <summary>
-    /// A range may enclose an internal key and hide it. Its watch must sleep on, or a compaction could overtake it
-    /// while its client is slow. Such changes are rare, so each one may look at all watches.
-    /// </summary>
-    private void WakeForInternal(in HistoryRecord change)
-    {
-        foreach (var waiting in All.ToArray())
-        {
-            if (waiting.Revision <= change.Revision && waiting.Range.Contains(change.KeyBytes))
-                Wake(waiting, change.Revision);
-        }
-    }
+    private RangeTree<LinkedList<Waiting>> TreeOf(Waiting waiting) =>
+        waiting.Range.HidesInternalKeys ? _hidingRanges : _ranges;
 
     private void Enter(Waiting waiting)
     {
-        waiting.Node = _ranges.GetOrAdd(waiting.Range.First, waiting.Range.End);
+        waiting.Node = TreeOf(waiting).GetOrAdd(waiting.Range.First, waiting.Range.End);
         waiting.Node.Value.AddLast(waiting.Place);
     }
 
@@ -221,7 +214,7 @@ internal sealed class WaitingWatches
             using var slice = share.BeginSlice();
             _machine.Turns.Add(AnswerWork);
             if (waiting.Node is { Value.Count: 0 } unused)
-                _ranges.Remove(unused);
+                TreeOf(waiting).Remove(unused);
         }
 
         _isPosted = false;

@@ -25,7 +25,7 @@ internal sealed class UsersLab
 
     private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl)
     {
-        Platform = rig.Platform;
+        Rig = rig;
         Log = log;
         _network = new CertifiedNetwork(Platform.Network);
         _cluster = new LabCluster(rig, 1)
@@ -36,7 +36,9 @@ internal sealed class UsersLab
         };
     }
 
-    public NodePlatform Platform { get; }
+    public Rig Rig { get; }
+
+    public NodePlatform Platform => Rig.Platform;
 
     public FakeLogger Log { get; }
 

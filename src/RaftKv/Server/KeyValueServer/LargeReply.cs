@@ -1,0 +1,50 @@
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>Sends a reply with more items than one slice can encode.</summary>
+internal static class LargeReply
+{
+    /// <summary>The work of encoding a key, a lease or an event, without its bytes.</summary>
+    private const int ItemWork = 2;
+
+    public static bool IsNeededFor(in KvResult result, TurnBudget turns) =>
+        result.HasContent && ItemWork * ItemsOf(result) > turns.SliceWork;
+
+    /// <summary>Encodes a slice in each turn. If memory is short, it finishes at once, which frees the most.</summary>
+    public static async Task SendAsync(KvReply answer, RpcReply caller, KvServer server)
+    {
+        var share = server.Turns.LongReads;
+        var mostBytes = server.Node.Options.Rpc.MaxBodyBytes;
+        // A result shares its leases and their keys with the store.
+        var resultBytes = answer.Result.Leases is null ? KvEvent.ObjectsBytes * ItemsOf(answer.Result) : 0;
+        using var memory = new MemoryHold(server.Node.Memory, MemoryUse.Answers);
+        var encoder = new ReplyEncoder();
+        foreach (var bytes in encoder.Steps(answer))
+        {
+            if (encoder.Body.Length > mostBytes || caller.IsUnwanted)
+                break;
+            if (!share.HasRoom && memory.TryResize(resultBytes + encoder.Capacity))
+                await share.WaitAsync();
+            using var slice = share.BeginSlice();
+            server.Turns.Add(ItemWork + Math.Min(WorkMeter.OfBytes(bytes), server.Turns.SliceWork));
+        }
+
+        if (encoder.Body.Length > mostBytes)
+            caller.Send(caller.TooLarge($"it has more than {mostBytes} bytes"));
+        else
+            caller.Send(encoder.Body);
+    }
+
+    private static long ItemsOf(KvResult result) => result switch
+    {
+        { Page: { } page } => page.Items.Count,
+        { Results: { } results } => results.Count + results.Sum(ItemsOf),
+        { Leases: [var lease] } => lease.Keys.Count,
+        { Leases: { } leases } => leases.Count,
+        { Events: { } events } => events.Changes.Count,
+        _ => 0,
+    };
+}
