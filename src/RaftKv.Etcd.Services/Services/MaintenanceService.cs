@@ -74,14 +74,28 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster, Me
         };
     }
 
+    private bool HasLeader => store.Server.Replica.Raft.Leader != default;
+
     private async ValueTask<DefragmentResponse> DefragmentAsync(DefragmentRequest request, Call call)
     {
-        await store.CatchUpAsync();
+        // A compaction takes no revision, so only a barrier shows that a follower has applied it.
+        if (HasLeader)
+            await store.Reads.PassBarrierAsync(call.Cancellation);
+        if (await store.Server.Disk.ForgetDeletedValuesAsync(call.Cancellation) && HasLeader)
+            await ApplyAnotherEntryAsync(call.Cancellation);
         if (await store.Server.Disk.ReclaimAsync(call.Cancellation) is { } problem)
             throw EtcdException.Of(GrpcStatus.ResourceExhausted, $"no room to defragment: {problem}");
         return store.Server.Replica.IsStopped
             ? throw EtcdException.Stopped()
             : new DefragmentResponse { Header = HeaderThatEtcdLacks() };
+    }
+
+    /// <summary>Makes a new snapshot possible: the last entry may have one already, which is never rewritten.</summary>
+    private async Task ApplyAnotherEntryAsync(CancellationToken cancellationToken)
+    {
+        // A read of a lease goes through the log, and no alarm refuses it.
+        await store.ExecuteAsync(KvRequest.ReadLeases(long.MaxValue), cancellationToken);
+        await store.Reads.PassBarrierAsync(cancellationToken);
     }
 
     /// <summary>Hashes all keys at a revision, so that clients can compare the members.</summary>

@@ -76,7 +76,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster)
         var polls = server.Watches.All.Count(watch => watch.NeedsLeader);
         // The etcd API's own Clerk needs no connection.
         var pollers = server.HasEtcdApi ? polls : server.Node.Rpc.Accepted.All.Sum(each => each.LongPolls);
-        var pins = store.State.Pins;
+        var pins = store.State.Pins.Count;
         var longReads = server.Reader.LongReads;
         var pausedReads = server.Turns.LongReads.Waiting + server.Replica.WaitingReads;
         return Excess(pins, "pins of its history", hasViewer ? pins : longReads, "readers")

@@ -71,7 +71,7 @@ internal static class Leftovers
         var found = FirstOf(
             (uncompacted, "entries that its last snapshot has not replaced"),
             (overdue, "sessions that have expired"),
-            (store.State.Pins, "pins of its history"),
+            (store.State.Pins.Count, "pins of its history"),
             (store.PausedEventReaders.Count, "readers of its history"),
             (store.Awaited.Count, "views that wait for a write"),
             (watches, "watches"),

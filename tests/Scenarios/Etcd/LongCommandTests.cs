@@ -161,7 +161,7 @@ public sealed class LongCommandTests
         }
 
         Assert.InRange(slices, 600, int.MaxValue);
-        Assert.Equal(0, _sliced.State.Pins);
+        Assert.Empty(_sliced.State.Pins);
 
         KvKey Key() => $"{random.Next(10, 50)}";
 

@@ -60,12 +60,12 @@ public sealed class TurnLengthTests
         await member.CallAsync(new PutRequest { Key = Bytes("k/999/k"), Value = Bytes("other") });
 
         Assert.DoesNotContain(readers, reader => reader.End.IsCompleted);
-        Assert.Equal(member.Server.StateMachine.Sizes.PausedReads, member.Server.StateMachine.State.Pins);
+        Assert.Equal(member.Server.StateMachine.Sizes.PausedReads, member.Server.StateMachine.State.Pins.Count);
         Array.ForEach(readers[1..], reader => reader.Cancel());
         // It takes longer than a request may wait for the cluster, and it does not see the put.
         Assert.Null(await readers[0].End);
         Assert.True(((TxnResponse)readers[0].Responses[0]).Succeeded);
-        Assert.Equal(0, member.Server.StateMachine.State.Pins);
+        Assert.Empty(member.Server.StateMachine.State.Pins);
     });
 
     [Fact]

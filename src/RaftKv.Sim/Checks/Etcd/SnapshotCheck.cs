@@ -111,10 +111,20 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
         if (buckets[Schema.Users].Exists(row => UserRow.Parser.ParseFrom(row.Value.Span).Password
             is { IsEmpty: false } hash && !hash.Span.StartsWith("$2"u8)))
             return "it has a password that is no bcrypt hash";
+        var earlier = All(oldest - 1).Where(pair => rows.Contains(pair) || !MayLackOldValue(pair.Key, oldest));
         return Differ(
             "its rows", rows.Where(row => !row.Key.IsEmpty),
-            All(oldest - 1).OrderBy(pair => pair.ModRevision).Concat(EventsFrom(oldest).Select(change => change.Kv)));
+            earlier.OrderBy(pair => pair.ModRevision).Concat(EventsFrom(oldest).Select(change => change.Kv)));
     }
+
+    /// <summary>A defragmentation forgets the values that the compacted revision has deleted.</summary>
+    private bool MayLackOldValue(ByteString key, long oldest) =>
+        _keys.EventsAt(oldest).FirstOrDefault(change => change.Kv.Key == key)?.Type == Event.Types.EventType.Delete;
+
+    private Event WithoutForgottenValue(Event change, long oldest) =>
+        change.Kv.ModRevision == oldest && MayLackOldValue(change.Kv.Key, oldest)
+            ? new Event(change) { PrevKv = null }
+            : change;
 
     private string? KeysProblem(KvStateMachine store)
     {
@@ -131,10 +141,13 @@ internal sealed class SnapshotCheck(Exchange call, Instant last, IReadOnlyList<E
             next = read.Revision + 1;
         }
 
+        var oldest = store.OldestRevision;
+        var expected = EventsFrom(oldest)
+            .Select(change => events.Contains(change) ? change : WithoutForgottenValue(change, oldest));
         return store.Revision != _revision ? $"the restored store has revision {store.Revision}"
-            : Differ("the restored changes", events, EventsFrom(store.OldestRevision))
+            : Differ("the restored changes", events, expected)
             ?? Differ("the restored keys", Read(_revision), All(_revision))
-            ?? Differ("the oldest restored keys", Read(store.OldestRevision), All(store.OldestRevision));
+            ?? Differ("the oldest restored keys", Read(oldest), All(oldest));
 
         IEnumerable<Pair> Read(long revision)
         {

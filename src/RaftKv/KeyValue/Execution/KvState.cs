@@ -305,8 +305,8 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         return History.CanDrop ? mostRecords : 0;
     }
 
-    /// <summary>The number of open views and readers.</summary>
-    public int Pins => _pins.Count;
+    /// <summary>The first record that each open view or reader needs.</summary>
+    public IReadOnlyList<long> Pins => _pins;
 
     /// <summary>Keeps the records from one on, even after a compaction.</summary>
     public void Pin(long position)

@@ -308,6 +308,13 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         MeasureHistory();
     }
 
+    /// <summary>Measures the history after its oldest revision has changed in size.</summary>
+    internal void MeasureHistoryAgain()
+    {
+        _oldest = default;
+        MeasureHistory();
+    }
+
     private void MeasureHistory()
     {
         SettledHistoryBytes = HistoryBytes;
@@ -325,8 +332,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
             reader.Dispose();
         _state.Close();
         Enter(state);
-        _oldest = default;
-        MeasureHistory();
+        MeasureHistoryAgain();
         Restored?.Invoke();
     }
 

@@ -1,8 +1,10 @@
+using System.Buffers;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// Some records of a <see cref="KvHistory"/>, one after the other. Records never change. The bytes of a full block can
-/// move to the disk.
+/// Some records of a <see cref="KvHistory"/>, one after the other. Only a defragmentation changes a record.
+/// The bytes of a full block can move to the disk.
 /// </summary>
 internal sealed class HistoryBlock
 {
@@ -30,10 +32,10 @@ internal sealed class HistoryBlock
     public long RecordsBefore { get; private init; }
 
     /// <summary>The bytes of the records in earlier blocks.</summary>
-    public long BytesBefore { get; private init; }
+    public long BytesBefore { get; private set; }
 
     /// <summary>The <see cref="ResidentBytes"/> of earlier blocks.</summary>
-    public long ResidentBefore { get; private init; }
+    public long ResidentBefore { get; private set; }
 
     /// <summary>The memory that cannot move to the disk.</summary>
     public long ResidentBytes =>
@@ -86,8 +88,7 @@ internal sealed class HistoryBlock
         // A block that a large record has ended early may be almost empty.
         if (Used < Capacity / 2)
             _bytes = _bytes[..Used];
-        if (space is not null && Capacity >= space.Memory.SmallestBytes)
-            (_movable, _bytes) = (new MovableBytes(space, _bytes, Used), []);
+        LetMove(space);
         var (offsets, links) = (_offsets, _links);
         _offsets = offsets[..(Count + 1)];
         _links = links[..(Count + 1)];
@@ -99,6 +100,47 @@ internal sealed class HistoryBlock
             _offsets = offsets,
             _links = links,
         };
+    }
+
+    /// <summary>Cuts records of a closed block down to their heads, as if their keys had been absent before.</summary>
+    public void ForgetOldStates(IReadOnlySet<int> places, ScratchSpace? space)
+    {
+        var bytes = Peek();
+        var kept = new ArrayBufferWriter<byte>();
+        var offsets = new int[Count + 1];
+        ColdValues? keptValues = null;
+        for (var place = 0; place < Count; place++)
+        {
+            var record = Record(place, bytes).Span;
+            if (places.Contains(place))
+            {
+                HistoryRecord.WriteWithoutOldState(record, kept);
+                _links[place].Form = HistoryRecord.Absent;
+                ColdValue(place)?.Drop();
+            }
+            else
+            {
+                kept.Write(record);
+                if (ColdValue(place) is { } value)
+                    (keptValues ??= new()).Add(place, value);
+            }
+
+            offsets[place + 1] = kept.WrittenCount;
+        }
+
+        _movable?.Drop();
+        _movable = null;
+        _bytes = kept.WrittenSpan.ToArray();
+        _offsets = offsets;
+        _coldValues = keptValues;
+        LetMove(space);
+    }
+
+    /// <summary>Lets the running sums end where those of the next block begin, after either has shrunk.</summary>
+    public void Adjoin(HistoryBlock next)
+    {
+        BytesBefore += next.BytesBefore - BytesUpTo(Count);
+        ResidentBefore = next.ResidentBefore - ResidentBytes;
     }
 
     /// <summary>Lets records be added again.</summary>
@@ -140,6 +182,12 @@ internal sealed class HistoryBlock
         _links[Count] = links;
         _offsets[Count + 1] = _offsets[Count] + bytes;
         Count++;
+    }
+
+    private void LetMove(ScratchSpace? space)
+    {
+        if (space is not null && Capacity >= space.Memory.SmallestBytes)
+            (_movable, _bytes) = (new MovableBytes(space, _bytes, Used), []);
     }
 
     private ReadOnlyMemory<byte> WholeRecord(int place, byte[] bytes)

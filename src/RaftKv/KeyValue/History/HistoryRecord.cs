@@ -10,7 +10,7 @@ namespace RaftKv.KeyValue;
 /// <param name="HeadBytes">The place where the old state begins.</param>
 internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Revision, Range Key, int HeadBytes)
 {
-    /// <summary>The form of an old state: the key was absent.</summary>
+    /// <summary>The form of an old state: the key was absent, or a deletion has forgotten it.</summary>
     public const byte Absent = 0;
 
     /// <summary>The form of an old state with its value. Higher forms have only the length of the value.</summary>
@@ -101,6 +101,14 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
         // The flags come after the form.
         written[1] |= Unchanged;
         destination.Advance(head.HeadBytes);
+    }
+
+    /// <summary>Writes a record in the form <see cref="Absent"/>.</summary>
+    public static void WriteWithoutOldState(ReadOnlySpan<byte> record, IBufferWriter<byte> destination)
+    {
+        var reader = new SpanReader(record, "history");
+        destination.Write([Absent]);
+        destination.Write(record[1..Read(ref reader).HeadBytes]);
     }
 
     /// <summary>Reads the head of a record from a snapshot, and moves to its end.</summary>

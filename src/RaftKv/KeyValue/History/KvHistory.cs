@@ -239,6 +239,16 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>Ends the part before a revision. <see cref="Drop"/> then frees its memory.</summary>
     public void Compact(long revision) => Start = Existing(Math.Max(Start, FirstOf(revision)));
 
+    /// <summary>Closes the block of the last record before a position, so that it can be rewritten.</summary>
+    /// <returns>The block, the number of its first record, and the next block.</returns>
+    public (HistoryBlock Block, long First, HistoryBlock Next) CloseBlockBefore(long position)
+    {
+        var first = position - 1 - PlaceOf(position - 1);
+        if (BlockOf(first) == Last)
+            BeginBlock();
+        return (BlockOf(first), first, BlockOf(first + (1L << PlaceBits)));
+    }
+
     /// <summary>Forgets everything. No entry may have a record.</summary>
     public void Clear()
     {

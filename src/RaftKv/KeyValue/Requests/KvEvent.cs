@@ -5,7 +5,10 @@ namespace RaftKv.KeyValue;
 /// The key after the change. After a deletion, it has only the key and the <see cref="KvItem.ModRevision"/> of the
 /// deletion.
 /// </param>
-/// <param name="Previous">The key before the change; <see langword="null"/> if the change created it.</param>
+/// <param name="Previous">
+/// The key before the change; <see langword="null"/> if the change created it. A deletion at the compacted revision
+/// lacks it after <c>etcdctl defrag</c>, and after the import of a snapshot of etcd.
+/// </param>
 public sealed record KvEvent(KvItem Item, KvItem? Previous)
 {
     /// <summary>The approximate memory of an event without the bytes of its key and values.</summary>

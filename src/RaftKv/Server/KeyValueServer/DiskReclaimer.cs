@@ -1,3 +1,4 @@
+using RaftKv.KeyValue;
 using RaftKv.Storage;
 
 namespace RaftKv.Server;
@@ -9,7 +10,7 @@ namespace RaftKv.Server;
 internal sealed class DiskReclaimer
 {
     private readonly KvServer _server;
-    private readonly Replica<KeyValue.KvResult> _replica;
+    private readonly Replica<KvResult> _replica;
 
     /// <summary>The callers that share the next run, because the present one may have begun too early.</summary>
     private readonly List<TaskCompletionSource<string?>> _callers = [];
@@ -53,11 +54,45 @@ internal sealed class DiskReclaimer
         return await caller.Task;
     }
 
+    /// <summary>Forgets the <see cref="DeletedValues"/>, so that a snapshot of a later entry lacks them.</summary>
+    /// <returns>Whether there were any.</returns>
+    public async Task<bool> ForgetDeletedValuesAsync(CancellationToken cancellationToken)
+    {
+        DeletedValues? values = null;
+        while (await _server.Reader.WaitForRoomAsync(_server.Turns.LongReads))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            values ??= new DeletedValues(_server.StateMachine.State);
+            if (_replica.Snapshots.IsSaving)
+                await _replica.NextTurn.WaitAsync();
+            else if (!TryStep(values))
+                return values.Count > 0;
+        }
+
+        return false;
+    }
+
     /// <summary>Notes that a slice of the compacted history has left the scratch file, outside of any turn.</summary>
     public void HistoryFreed()
     {
         _replica.NextTurn.Release();
         Look();
+    }
+
+    private bool TryStep(DeletedValues values)
+    {
+        using var slice = _server.Turns.LongReads.BeginSlice();
+        try
+        {
+            var hasStepped = values.Step();
+            _server.StateMachine.MeasureHistoryAgain();
+            return hasStepped;
+        }
+        catch (IOException fault)
+        {
+            _replica.Fail(fault);
+            return false;
+        }
     }
 
     private void Look()

@@ -1,0 +1,43 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Forgets the values that the oldest revision has deleted. A compaction keeps them for the watchers of that revision,
+/// and one deletion may have taken the whole store.
+/// </summary>
+/// <remarks>
+/// Each replica may do this alone. No read reaches back to these values, and no hash covers them. The records get the
+/// form of a deletion in a compacted snapshot of etcd, which older releases read, too.
+/// </remarks>
+internal sealed class DeletedValues(KvState state)
+{
+    // The records from here on are done. The walk goes backwards, so that the sums of later blocks stay valid.
+    private long _end = state.History.FirstOf(state.OldestRevision + 1);
+
+    /// <summary>The number of values that were forgotten.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>Rewrites one block of the history. No command or snapshot may be in progress.</summary>
+    /// <returns>False if nothing was left to do. Values that an open reader needs stay.</returns>
+    public bool Step()
+    {
+        var history = state.History;
+        _end = state.Pins.Append(_end).Min();
+        if (state.IsClosed || _end <= history.Start)
+            return false;
+        var (block, first, next) = history.CloseBlockBefore(_end);
+        var places = Enumerable.Range(0, block.Count)
+            .Where(place => CanForget(first + place, block.Links(place))).ToHashSet();
+        state.Work.Visit(Math.Min(block.Count, state.Sizes.SliceWork));
+        if (places.Count > 0)
+            block.ForgetOldStates(places, state.Scratch);
+        block.Adjoin(next);
+        Count += places.Count;
+        _end = first;
+        return true;
+    }
+
+    /// <summary>If the same revision has written the key before, the event of that write needs the value.</summary>
+    private bool CanForget(long number, in HistoryLinks record) =>
+        number >= state.History.Start && number < _end
+        && record is { IsDelete: true, Form: HistoryRecord.Whole } && record.Previous < state.History.Start;
+}
