@@ -42,14 +42,6 @@ internal sealed record Method(
             return answer(request, call);
         });
 
-    /// <summary>Creates a method with one request and one response, which it has at once.</summary>
-    public static Method Immediate<TRequest, TResponse>(
-        string path, string jsonPaths, MessageParser<TRequest> parser, Action<Access, TRequest> permit,
-        Func<TRequest, TResponse> answer)
-        where TRequest : class, IMessage<TRequest>
-        where TResponse : IMessage<TResponse> =>
-        Unary(path, jsonPaths, parser, permit, (request, _) => new ValueTask<TResponse>(answer(request)));
-
     /// <summary>Creates a method with one request and one response, which needs no login or checks it itself.</summary>
     public static Method SelfChecking<TRequest, TResponse>(
         string path, string jsonPaths, MessageParser<TRequest> parser,

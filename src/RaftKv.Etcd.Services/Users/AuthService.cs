@@ -15,23 +15,13 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     [
         Method.SelfChecking(
             "/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
-        Method.SelfChecking("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, (request, call) =>
-        {
-            // No login is needed, but a client must learn that its token has ended.
-            if (call.Token is not null)
-                _ = call.Access;
-            var users = directory.Current;
-            return ValueTask.FromResult(new AuthStatusResponse
-            {
-                Header = store.Header(), Enabled = users.Enabled, AuthRevision = Math.Max(users.Revision, 1),
-            });
-        }),
+        Method.SelfChecking("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, StatusAsync),
         Change("AuthEnable", "enable", AuthEnableRequest.Parser, Enable,
             header => new AuthEnableResponse { Header = header }, isDone: (users, _) => users.Enabled),
         Change("AuthDisable", "disable", AuthDisableRequest.Parser, Disable,
             header => new AuthDisableResponse { Header = header }, isDone: (users, _) => !users.Enabled),
         Audited("UserAdd", "user/add", AuthUserAddRequest.Parser, AddUserAsync),
-        Method.Immediate(
+        Read(
             "/etcdserverpb.Auth/UserGet", "auth/user/get", AuthUserGetRequest.Parser,
             (access, request) => AdministrateUnless(request.Name == access.Name, access),
             request =>
@@ -40,7 +30,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                 response.Roles.AddRange(FindUser(directory.Current, request.Name).Roles.Order(StringComparer.Ordinal));
                 return response;
             }),
-        Method.Immediate(
+        Read(
             "/etcdserverpb.Auth/UserList", "auth/user/list", AuthUserListRequest.Parser,
             Method.ForAdministrators, _ =>
             {
@@ -84,7 +74,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                 users.Roles.Add(new Role { Name = request.Name });
             },
             header => new AuthRoleAddResponse { Header = header }),
-        Method.Immediate(
+        Read(
             "/etcdserverpb.Auth/RoleGet", "auth/role/get", AuthRoleGetRequest.Parser,
             (access, request) => AdministrateUnless(
                 FindUser(directory.Current, access.Name).Roles.Contains(request.Role), access),
@@ -97,7 +87,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
                     : role.Permissions.OrderBy(permission => new KvKey(permission.Key.Span)));
                 return response;
             }),
-        Method.Immediate(
+        Read(
             "/etcdserverpb.Auth/RoleList", "auth/role/list", AuthRoleListRequest.Parser,
             Method.ForAdministrators, _ =>
             {
@@ -139,6 +129,37 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             return answer(request, call);
         });
         return method with { Action = name };
+    }
+
+    /// <summary>Creates a method that reads the users or roles.</summary>
+    private Method Read<TRequest, TResponse>(
+        string path, string jsonPath, MessageParser<TRequest> parser, Action<Access, TRequest> permit,
+        Func<TRequest, TResponse> answer)
+        where TRequest : class, IMessage<TRequest>
+        where TResponse : IMessage<TResponse> =>
+        Method.SelfChecking<TRequest, TResponse>(path, jsonPath, parser, async (request, call) =>
+        {
+            await CatchUpAsync(call);
+            if (call.Access is { } access)
+                permit(access, request);
+            return answer(request);
+        });
+
+    private async ValueTask<AuthStatusResponse> StatusAsync(AuthStatusRequest request, Call call)
+    {
+        await CatchUpAsync(call);
+        // No login is needed, but a client must learn that its token has ended.
+        if (call.Token is not null)
+            _ = call.Access;
+        var users = directory.Current;
+        return new() { Header = store.Header(), Enabled = users.Enabled, AuthRevision = Math.Max(users.Revision, 1) };
+    }
+
+    /// <summary>Makes a read of the users linearizable. etcd sends these reads through its log.</summary>
+    private async ValueTask CatchUpAsync(Call call)
+    {
+        await store.Reads.PassBarrierAsync(call.Cancellation);
+        await store.WaitForRoomAsync(store.Server.Turns.Reads, call.Cancellation);
     }
 
     private static void Enable(UserStore users, AuthEnableRequest request)

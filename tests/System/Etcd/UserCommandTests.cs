@@ -34,7 +34,10 @@ public sealed class UserCommandTests : IDisposable
         Assert.Equal((0, "alice\nclient\nroot"), await RunAsync("user list"));
         Assert.Equal((0, "shop"), await RunAsync("user get alice"));
         Assert.Equal((0, "read\tfrom a to before c\nreadwrite\tprefix shop/"), await RunAsync("role get shop"));
-        Assert.Equal((1, "etcdserver: permission denied"), await RunAsync("user grant-role alice root", alice));
+        Assert.Equal(
+            (1, "etcdserver: permission denied. Log in with --user NAME."),
+            await RunAsync("user grant-role alice root", alice));
+        Assert.Equal((1, "etcdserver: invalid auth management"), await RunAsync("user delete root"));
         Assert.Equal(2, (await RunAsync("delete shop --prefix", alice)).ExitCode);
         Assert.Equal((0, "deleted 2 keys"), await RunAsync("delete shop/ --prefix", alice));
         Assert.Equal((0, "shop0\t3"), await RunAsync("scan shop"));
@@ -65,6 +68,7 @@ public sealed class UserCommandTests : IDisposable
         await RequireAsync("user grant-role root root", "auth enable");
         await TypeAsync("user passwd root --user root", "old\r\nnew:ü");
 
+        Assert.Equal((1, "etcdserver: user name is empty. Log in with --user NAME."), await RunAsync("role add r"));
         Assert.Equal(1, (await RunAsync("user list --user root:old")).ExitCode);
         Assert.Equal((0, "root"), await RunAsync("user list --user root:new:ü"));
     }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Startup;
@@ -53,11 +54,16 @@ internal sealed class AuthClient : IDisposable
     {
         using var response = await PostAsync(method, request);
         var body = await response.Content.ReadAsByteArrayAsync(_cancellation);
-        if (FieldOf(response, "grpc-status") == "0" && body.Length >= PrefixBytes)
+        if (StatusOf(response) == GrpcStatus.Ok && body.Length >= PrefixBytes)
             return body[PrefixBytes..];
-        throw new IOException(FieldOf(response, "grpc-message") is { } refusal
-            ? Uri.UnescapeDataString(refusal)
-            : $"{_http.BaseAddress} is no etcd API: it answers with HTTP status {(int)response.StatusCode}.");
+        if (FieldOf(response, "grpc-message") is not { } refusal)
+        {
+            throw new IOException(
+                $"{_http.BaseAddress} is no etcd API: it answers with HTTP status {(int)response.StatusCode}.");
+        }
+
+        var lacksLogin = request is not AuthenticateRequest && await LacksLoginAsync(response);
+        throw new IOException(Uri.UnescapeDataString(refusal) + (lacksLogin ? ". Log in with --user NAME." : ""));
     }
 
     public void Dispose() => _http.Dispose();
@@ -84,6 +90,20 @@ internal sealed class AuthClient : IDisposable
         response.TrailingHeaders.TryGetValues(name, out var values) || response.Headers.TryGetValues(name, out values)
             ? values.First()
             : null;
+
+    private static GrpcStatus? StatusOf(HttpResponseMessage response) =>
+        Enum.TryParse<GrpcStatus>(FieldOf(response, "grpc-status"), out var status) ? status : null;
+
+    private async Task<bool> LacksLoginAsync(HttpResponseMessage refusal)
+    {
+        if (_http.DefaultRequestHeaders.Contains("token"))
+            return false;
+        if (StatusOf(refusal) != GrpcStatus.InvalidArgument)
+            return StatusOf(refusal) == GrpcStatus.PermissionDenied;
+        // A missing login has the same status as a wrong argument. A call without arguments tells them apart.
+        using var probe = await PostAsync("UserList", new AuthUserListRequest());
+        return StatusOf(probe) == GrpcStatus.InvalidArgument;
+    }
 
     private async Task<HttpResponseMessage> PostAsync(string method, IMessage request)
     {

@@ -19,8 +19,7 @@ internal sealed class AnswerFact(StoreRules rules, Exchange call, Timed request,
     {
         RangeRequest range => range.Serializable,
         TxnRequest txn => txn.Success.Concat(txn.Failure).All(part => part.RequestRange is { Serializable: true }),
-        AuthenticateRequest or AuthStatusRequest or AuthUserGetRequest or AuthUserListRequest or AuthRoleGetRequest
-            or AuthRoleListRequest => true,
+        AuthenticateRequest => true,
         _ => false,
     };
 

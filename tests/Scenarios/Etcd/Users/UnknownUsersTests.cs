@@ -1,10 +1,14 @@
+using Google.Protobuf;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Cluster;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
 
-/// <summary>A member that starts without a majority cannot learn the users. Its clients must leave it.</summary>
+/// <summary>A member without a majority cannot know the users. Its clients must leave it.</summary>
 public sealed class UnknownUsersTests
 {
     [Fact]
@@ -22,6 +26,24 @@ public sealed class UnknownUsersTests
         OperatorLab.Stop(machines);
         lab.Restore(machines);
         lab.CheckAll(machines, "value");
+    });
+
+    [Fact]
+    public void Reads_of_users_and_roles_need_a_majority() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 2) { Etcd = new() };
+        await cluster.StartAsync();
+        var member = cluster.EtcdOf(cluster.Leader);
+        IMessage[] reads =
+        [
+            new AuthUserListRequest(), new AuthUserGetRequest { Name = "u" }, new AuthRoleListRequest(),
+            new AuthRoleGetRequest { Role = "r" }, new AuthStatusRequest(),
+        ];
+
+        await cluster.StopAsync(cluster.Follower.Replica.Raft.Id.Value);
+
+        foreach (var read in reads)
+            Assert.Equal(GrpcStatus.Unavailable, (await new LabCall(member, read, login: null).End)?.Status);
     });
 
     private static Machine[] FoundWithFirstMemberCutOff(OperatorLab lab)
