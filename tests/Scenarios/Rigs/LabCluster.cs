@@ -61,6 +61,20 @@ internal sealed class LabCluster(Rig rig, int count)
         return options with { Replica = options.Replica with { Raft = raft } };
     }
 
+    /// <summary>The default options of a node. Without founders, it creates a cluster alone.</summary>
+    public static KvServerOptions OptionsOf(Member member, Configuration? founders = null) => new()
+    {
+        ClusterId = SimCluster.ClusterId,
+        Address = member.Address,
+        Replica = new() { Raft = new() { Id = member.Id }, FirstStart = FirstStart.Founds(founders ?? new([member])) },
+    };
+
+    /// <summary>Starts a node that runs a state machine of the test instead of the store.</summary>
+    public static Task<Replica<TResult>> StartAsync<TResult>(
+        KvServerOptions options, NodePlatform platform, IStateMachine<TResult> machine,
+        ReplicaObserver? observer = null) =>
+        new RaftNode(options.Node, platform).StartGroupAsync(GroupId.First, options.Replica, machine, observer);
+
     /// <summary>Runs work on the loop of a server.</summary>
     public static Task<T> OnAsync<T>(KvServer server, Func<Task<T>> work) => OnLoopAsync(server.Node.Loop, work);
 
@@ -72,12 +86,7 @@ internal sealed class LabCluster(Rig rig, int count)
 
     public KvServerOptions OptionsOf(int id)
     {
-        var options = new KvServerOptions
-        {
-            ClusterId = SimCluster.ClusterId,
-            Address = AddressOf(id),
-            Replica = new() { Raft = new() { Id = new NodeId(id) }, FirstStart = FirstStart.Founds(Founders) },
-        };
+        var options = OptionsOf(new Member(new NodeId(id), AddressOf(id), MemberRole.Voter), Founders);
         if (!HasOwnHosts)
             options = WithTimeout(options, ElectionTimeout) with { Storage = new() { SegmentBytes = 4096 } };
         return Configure(options);

@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -126,16 +126,8 @@ public sealed class CallerTests
         return node;
     }
 
-    private async Task StartAsync(NodePlatform platform)
-    {
-        var options = new ReplicaOptions
-        {
-            FirstStart = FirstStart.Founds(new Configuration([_self])),
-            Raft = new RaftOptions { Id = _self.Id },
-        };
-        _server = await SingleGroup.StartAsync(
-            "callers", _self.Address, options, new StorageOptions(), platform, _machine, _turns);
-    }
+    private async Task StartAsync(NodePlatform platform) =>
+        _server = await LabCluster.StartAsync(LabCluster.OptionsOf(_self), platform, _machine, _turns);
 
     private sealed class TurnCounter : ReplicaObserver
     {

@@ -1,10 +1,10 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 using Samples;
 using Xunit;
 
@@ -39,13 +39,8 @@ public sealed class FullDiskTests
 
         async Task StartAsync(NodePlatform platform)
         {
-            var options = new ReplicaOptions
-            {
-                FirstStart = FirstStart.Founds(new Configuration([_self])),
-                Raft = new RaftOptions { Id = _self.Id },
-            };
-            server = await SingleGroup.StartAsync(
-                "full", _self.Address, options, new StorageOptions { SegmentBytes = 4096 }, platform, new LockTable());
+            var options = LabCluster.OptionsOf(_self) with { Storage = new() { SegmentBytes = 4096 } };
+            server = await LabCluster.StartAsync(options, platform, new LockTable());
             server.Failed += fault => failure = fault;
         }
     }

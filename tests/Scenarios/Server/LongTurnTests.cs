@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -115,15 +115,10 @@ public sealed class LongTurnTests : IDisposable
 
     private async Task StartAsync(NodePlatform platform)
     {
-        var options = new ReplicaOptions
-        {
-            FirstStart = FirstStart.Founds(new Configuration([_self])),
-            Raft = new RaftOptions { Id = _self.Id },
-        };
         var time = new WorkingTime(platform.Time);
         _machine = new SlowMachine(time);
-        _server = await SingleGroup.StartAsync(
-            "long-turns", _self.Address, options, new StorageOptions(),
+        _server = await LabCluster.StartAsync(
+            LabCluster.OptionsOf(_self),
             platform with { Time = time, Logging = _log, CollectorPauses = () => _machine.Collected }, _machine);
     }
 

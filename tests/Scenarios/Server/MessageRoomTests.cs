@@ -2,10 +2,10 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 using Samples;
 using Xunit;
 
@@ -50,9 +50,14 @@ public sealed class MessageRoomTests
     {
         using var world = new RpcWorld();
         var raft = new RaftOptions { Id = new NodeId(1), MaxAppendBytes = append };
-        var problem = await Assert.ThrowsAsync<ArgumentException>(() => SingleGroup.StartAsync(
-            "room", "n1", new ReplicaOptions { Raft = raft }, new StorageOptions { SnapshotChunkBytes = chunk },
-            world.Platform, new LockTable(), rpc: new RpcOptions { MaxBodyBytes = 128 * 1024 }));
+        var options = LabCluster.OptionsOf(_members[0]) with
+        {
+            Replica = new() { Raft = raft },
+            Storage = new() { SnapshotChunkBytes = chunk },
+            Rpc = new() { MaxBodyBytes = 128 * 1024 },
+        };
+        var problem = await Assert.ThrowsAsync<ArgumentException>(
+            () => LabCluster.StartAsync(options, world.Platform, new LockTable()));
         Assert.Contains(named, problem.Message, StringComparison.Ordinal);
     }
 
@@ -69,10 +74,9 @@ public sealed class MessageRoomTests
 
         async Task StartAsync(NodePlatform platform)
         {
-            var founds = FirstStart.Founds(new Configuration(_members));
-            var server = await SingleGroup.StartAsync(
-                "room", member.Address, new ReplicaOptions { FirstStart = founds, Raft = raft }, new StorageOptions(),
-                platform, new LockTable(), rpc: rpc);
+            var options = LabCluster.OptionsOf(member, new Configuration(_members));
+            options = options with { Replica = options.Replica with { Raft = raft }, Rpc = rpc };
+            var server = await LabCluster.StartAsync(options, platform, new LockTable());
             server.Failed += fault => _world.Scheduler.Fail(null, fault);
             _servers.Add(server);
         }

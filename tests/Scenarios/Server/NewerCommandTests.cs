@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -158,8 +159,8 @@ public sealed class NewerCommandTests
         };
         _stores[index] = new KvStateMachine(new KvOptions());
         IStateMachine<KvResult> machine = _isNewer[index] ? new NewerRelease(_stores[index]) : _stores[index];
-        var server = await SingleGroup.StartAsync(
-            "mixed", _members[index].Address, options, new StorageOptions(), platform, machine);
+        var server = await LabCluster.StartAsync(
+            LabCluster.OptionsOf(_members[index]) with { Replica = options }, platform, machine);
         server.Failed += fault => _failures[index] = fault;
         _servers[index] = server;
     }

@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Replicas;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Samples;
@@ -82,13 +83,14 @@ public sealed class LocalMachineTests : IDisposable
 
     private async Task<Server> StartAsync(Member member)
     {
-        var options = new ReplicaOptions
+        var options = LabCluster.OptionsOf(member) with
         {
-            Raft = new RaftOptions { Id = member.Id },
+            ClusterId = "locks",
+            Replica = new() { Raft = new() { Id = member.Id } },
         };
         var machine = new LocalMachine($"{member.Id}", _directory.File($"{member.Id}"));
-        return new Server(machine, await machine.RunAsync(platform => SingleGroup.StartAsync(
-            "locks", member.Address, options, new StorageOptions(), platform, new LockTable())));
+        var replica = await machine.RunAsync(platform => LabCluster.StartAsync(options, platform, new LockTable()));
+        return new Server(machine, replica);
     }
 
     private static async Task<LockResult> DoAsync(Server[] servers, string command)

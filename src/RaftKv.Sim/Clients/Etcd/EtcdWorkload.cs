@@ -173,7 +173,8 @@ internal sealed class EtcdWorkload : IWorkload
         drills!.GetAwaiter().GetResult();
     }
 
-    private SimNode AddClient(string name, Action<EtcdClient> run)
+    /// <summary>Adds the host of a client, whose calls are judged with the others. The caller starts it.</summary>
+    public SimNode AddClient(string name, Action<EtcdClient> run)
     {
         SimNode? host = null;
         return host = _world.AddNode(name, _ => run(new EtcdClient(host!, _notes)));

@@ -6,6 +6,7 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Labs;
 using RaftKv.Scenarios.Replicas;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -112,9 +113,12 @@ internal sealed class LockTableLab : Lab
         {
             var table = new LockTable();
             var observer = new ReplicaChecks(Checks, World.Scheduler, () => Hash(table));
-            var server = await SingleGroup.StartAsync(
-                "locks", _members[index].Address, Options(index), new StorageOptions { SegmentBytes = 4096 }, platform,
-                table, observer);
+            var options = LabCluster.OptionsOf(_members[index]) with
+            {
+                Replica = Options(index),
+                Storage = new() { SegmentBytes = 4096 },
+            };
+            var server = await LabCluster.StartAsync(options, platform, table, observer);
             if (platform.Loop.IsStopped)
                 return;
             server.Failed += failure => World.Scheduler.Fail((SimLoop)platform.Loop, failure);

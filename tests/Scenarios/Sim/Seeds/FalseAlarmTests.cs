@@ -3,6 +3,8 @@ using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
@@ -101,6 +103,43 @@ public sealed class FalseAlarmTests
         {
             await leader.Replica.ChangeMembershipAsync([abandoned]);
             return hasTakenAddress = leader.Replica.Raft.Configuration.Find(abandoned.Id) is not null;
+        }
+    }
+
+    [Fact]
+    public void A_history_that_ends_for_a_restore_includes_a_revision_that_only_an_error_has_shown()
+    {
+        var settings = _settings with { Etcd = new() { Limits = new(), Mix = new(), Window = 1 } };
+        var run = new ScenarioRun(Schedule.Of(1) with { Settings = settings }, false, false, escapes: null);
+        var world = run.World;
+        var cluster = new SimCluster(world, settings);
+        var workload = new EtcdWorkload(run, cluster, settings);
+        foreach (var host in cluster.Hosts)
+            host.Start();
+        world.RunFor(settings.ElectionTimeout * 10);
+        Exchange? refused = null;
+        workload.AddClient("client", async client => refused = await AddRoleTwiceAsync(client)).Start();
+        world.RunFor(settings.ElectionTimeout * 10);
+        Assert.Equal("etcdserver: role name already exists", refused?.Error?.Text);
+        world.Nodes.Single(node => node.Name == "witness").Start();
+
+        var end = workload.EndHistory();
+
+        Assert.Null(world.Failure);
+        Assert.Equal(2, end?.Revision);
+
+        // The client gives up its first call when that has taken effect, so it gets no header with the revision.
+        async Task<Exchange> AddRoleTwiceAsync(EtcdClient client)
+        {
+            var request = new RaftKv.Etcd.Protocol.AuthRoleAddRequest { Name = "r" };
+            var first = client.Open(request, client.Member, Login.Root, requiresLeader: true);
+            cluster.ServersOf(cluster.Current.Groups[0]).Single(Leads).StateMachine.Applied += (_, command, _) =>
+            {
+                if (command.Operation == KvOperation.CompareAndSwap)
+                    client.Host.Post(first.Cancel);
+            };
+            Assert.Empty((await first.EndAsync()).Responses);
+            return await client.RepeatAsync(request);
         }
     }
 
