@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Torture.Processes;
 using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Torture.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Torture.Processes;
 using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;

@@ -32,17 +32,17 @@ public sealed class MemoryLimitProcessTests
 
         var failures = await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => PutAsync()));
 
-        Assert.Contains("etcdserver: too many requests", failures);
+        Assert.Contains("8 etcdserver: too many requests", failures);
         await Eventually.HoldsAsync(
             "a put succeeds", async () => member.ExitCode is not null || await PutAsync() is null);
         Assert.Null(member.ExitCode);
 
         async Task<string?> PutAsync()
         {
-            using var client = new Torture.Soak.GrpcClient(member.Port);
+            using var client = new GrpcClient($"127.0.0.1:{member.Port}");
             try
             {
-                await client.CallAsync("KV/Put", put, PutResponse.Parser, CancellationToken.None);
+                await client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, CancellationToken.None);
                 return null;
             }
             catch (Exception failure) when (failure is IOException or HttpRequestException)

@@ -27,7 +27,7 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
             member.Start(founders, limit);
         foreach (var member in founders)
             await Eventually.HoldsAsync($"{member.Name} is ready", member.IsReadyAsync);
-        using var client = new GrpcClient(founders[0].Port);
+        using var client = new GrpcClient($"127.0.0.1:{founders[0].Port}");
         await StepAsync("written", founders, () => WriteAllAsync(client, round: 1, end));
         await StepAsync("updated", founders, () => WriteAllAsync(client, round: 2, end));
         await StepAsync("listed in pages", founders, () => ListAsync(founders[1], end));
@@ -44,10 +44,10 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
 
     private static async Task ListAtOnceAsync(SoakMember member, CancellationToken end)
     {
-        using var client = new GrpcClient(member.Port);
+        using var client = new GrpcClient($"127.0.0.1:{member.Port}");
         try
         {
-            await client.CallAsync("KV/Range", Everything(limit: 0), RangeResponse.Parser, end);
+            await client.CallAsync("/etcdserverpb.KV/Range", Everything(limit: 0), RangeResponse.Parser, end);
         }
         catch (IOException refusal) when (refusal.Message.Contains("in pages", StringComparison.Ordinal))
         {
@@ -107,7 +107,7 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
                 .Select(key => new PutRequest { Key = ByteString.CopyFromUtf8($"/registry/{key:d9}"), Value = value })
                 .Select(put => new RequestOp { RequestPut = put });
             var request = new TxnRequest { Success = { puts } };
-            var done = await CallAsync(client, "KV/Txn", request, TxnResponse.Parser, end);
+            var done = await CallAsync(client, "/etcdserverpb.KV/Txn", request, TxnResponse.Parser, end);
             if (round > 1 && batch % 1_000 == 999)
                 await CompactAsync(client, done.Header.Revision, end);
         });
@@ -118,7 +118,7 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
         try
         {
             var request = new CompactionRequest { Revision = revision };
-            await client.CallAsync("KV/Compact", request, CompactionResponse.Parser, end);
+            await client.CallAsync("/etcdserverpb.KV/Compact", request, CompactionResponse.Parser, end);
         }
         catch (IOException failure)
         {
@@ -129,13 +129,13 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
 
     private async Task ListAsync(SoakMember member, CancellationToken end)
     {
-        using var client = new GrpcClient(member.Port);
+        using var client = new GrpcClient($"127.0.0.1:{member.Port}");
         var request = Everything(limit: 500);
         var updated = 0;
         RangeResponse page;
         do
         {
-            page = await CallAsync(client, "KV/Range", request, RangeResponse.Parser, end);
+            page = await CallAsync(client, "/etcdserverpb.KV/Range", request, RangeResponse.Parser, end);
             updated += page.Kvs.Count(item => item.Value.Span.Count((byte)2) == ValueBytes);
             request.Revision = page.Header.Revision;
             request.Key = ByteString.CopyFromUtf8(page.Kvs[^1].Key.ToStringUtf8() + '\0');
@@ -148,7 +148,8 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
 
     private async Task SaveAsync(GrpcClient client, CancellationToken end)
     {
-        var responses = client.StreamAsync("Maintenance/Snapshot", new SnapshotRequest(), SnapshotResponse.Parser, end);
+        var responses = client.StreamAsync(
+            "/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest(), SnapshotResponse.Parser, end);
         var bytes = await responses.AggregateAsync(0L, (sum, response) => sum + response.Blob.Length, end);
         if (bytes < (long)Batches * KeysPerBatch * ValueBytes)
             throw new InvalidDataException($"The snapshot has only {bytes} bytes.");
@@ -157,7 +158,7 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
     private async Task AddMemberAsync(GrpcClient client, CancellationToken end)
     {
         var request = new MemberAddRequest { PeerURLs = { _members[3].PeerUrl } };
-        await CallAsync(client, "Cluster/MemberAdd", request, MemberAddResponse.Parser, end);
+        await CallAsync(client, "/etcdserverpb.Cluster/MemberAdd", request, MemberAddResponse.Parser, end);
         await RestartAsync(_members[3], end);
     }
 
@@ -171,8 +172,9 @@ internal sealed class LargeStoreRun(string directory, MemoryLimit limit, int meg
     private async Task DeleteAsync(GrpcClient client, CancellationToken end)
     {
         var request = new DeleteRangeRequest { Key = _prefix, RangeEnd = _prefixEnd };
-        await CallAsync(client, "KV/DeleteRange", request, DeleteRangeResponse.Parser, end);
-        var put = await CallAsync(client, "KV/Put", new PutRequest { Key = _prefix }, PutResponse.Parser, end);
+        await CallAsync(client, "/etcdserverpb.KV/DeleteRange", request, DeleteRangeResponse.Parser, end);
+        var put =
+            await CallAsync(client, "/etcdserverpb.KV/Put", new PutRequest { Key = _prefix }, PutResponse.Parser, end);
         await CompactAsync(client, put.Header.Revision, end);
     }
 }

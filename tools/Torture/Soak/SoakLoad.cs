@@ -17,7 +17,7 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
 
     private static readonly ByteString _zeros = ByteString.CopyFrom(new byte[1_000_000]);
 
-    private readonly GrpcClient[] _clients = [.. ports.Select(port => new GrpcClient(port))];
+    private readonly GrpcClient[] _clients = [.. ports.Select(port => new GrpcClient($"127.0.0.1:{port}"))];
     private long _lastName;
     private long _compactTo;
 
@@ -80,11 +80,11 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
     {
         var create = new WatchCreateRequest { Key = Bytes(prefix), RangeEnd = EndOf(prefix), PrevKv = true };
         var request = new WatchRequest { CreateRequest = create };
-        return client.StreamAsync("Watch/Watch", request, WatchResponse.Parser, end);
+        return client.StreamAsync("/etcdserverpb.Watch/Watch", request, WatchResponse.Parser, end);
     }
 
     private Task<TxnResponse> TransactAsync(IEnumerable<RequestOp> operations, CancellationToken end) =>
-        Any.CallAsync("KV/Txn", new TxnRequest { Success = { operations } }, TxnResponse.Parser, end);
+        Any.CallAsync("/etcdserverpb.KV/Txn", new TxnRequest { Success = { operations } }, TxnResponse.Parser, end);
 
     private Task<TxnResponse> PutBatchAsync(int batch, CancellationToken end) =>
         TransactAsync(Enumerable.Range(0, KeysPerBatch).Select(key => Put($"objects/{batch:d2}/{key:d2}", 3_000)), end);
@@ -104,7 +104,7 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
             ModRevision = created.Header.Revision,
         };
         var update = new TxnRequest { Compare = { unchanged }, Success = { Put(key, 1_500) } };
-        if (!(await Any.CallAsync("KV/Txn", update, TxnResponse.Parser, end)).Succeeded)
+        if (!(await Any.CallAsync("/etcdserverpb.KV/Txn", update, TxnResponse.Parser, end)).Succeeded)
             throw new InvalidDataException($"{key} has changed, although nobody else knows it.");
         await TransactAsync([new RequestOp { RequestDeleteRange = new() { Key = Bytes(key), PrevKv = true } }], end);
     }
@@ -113,17 +113,17 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
     private async Task UseLeaseAsync(CancellationToken end)
     {
         var request = new LeaseGrantRequest { TTL = 10 };
-        var lease = (await Any.CallAsync("Lease/LeaseGrant", request, LeaseGrantResponse.Parser, end)).ID;
+        var lease = (await Any.CallAsync("/etcdserverpb.Lease/LeaseGrant", request, LeaseGrantResponse.Parser, end)).ID;
         await TransactAsync(Enumerable.Range(0, 20).Select(key => Put($"events/{lease}/{key}", 200, lease)), end);
         var revoke = new LeaseRevokeRequest { ID = lease };
         if (Random.Shared.Next(2) == 0)
-            await Any.CallAsync("Lease/LeaseRevoke", revoke, LeaseRevokeResponse.Parser, end);
+            await Any.CallAsync("/etcdserverpb.Lease/LeaseRevoke", revoke, LeaseRevokeResponse.Parser, end);
     }
 
     /// <summary>Connects, reads some changes, and leaves.</summary>
     private async Task PassingWatcherAsync(CancellationToken end)
     {
-        using var client = new GrpcClient(ports[Random.Shared.Next(ports.Count)]);
+        using var client = new GrpcClient($"127.0.0.1:{ports[Random.Shared.Next(ports.Count)]}");
         await Watch(client, "pods/", end).Take(30).CountAsync(end);
     }
 
@@ -139,13 +139,13 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
     private async Task ListAsync(string prefix, int limit, CancellationToken end)
     {
         var request = new RangeRequest { Key = Bytes(prefix), RangeEnd = EndOf(prefix), Limit = limit };
-        var page = await Any.CallAsync("KV/Range", request, RangeResponse.Parser, end);
+        var page = await Any.CallAsync("/etcdserverpb.KV/Range", request, RangeResponse.Parser, end);
         request.Revision = page.Header.Revision;
         var missing = page.Count - page.Kvs.Count;
         while (page.More)
         {
             request.Key = Bytes(page.Kvs[^1].Key.ToStringUtf8() + '\0');
-            page = await Any.CallAsync("KV/Range", request, RangeResponse.Parser, end);
+            page = await Any.CallAsync("/etcdserverpb.KV/Range", request, RangeResponse.Parser, end);
             missing -= page.Kvs.Count;
         }
 
@@ -156,7 +156,8 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
     /// <summary>Half of the clients give up in the middle.</summary>
     private async Task SaveSnapshotAsync(CancellationToken end)
     {
-        var responses = Any.StreamAsync("Maintenance/Snapshot", new SnapshotRequest(), SnapshotResponse.Parser, end);
+        var responses =
+            Any.StreamAsync("/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest(), SnapshotResponse.Parser, end);
         await responses.Take(Random.Shared.Next(2) == 0 ? 50 : int.MaxValue).CountAsync(end);
     }
 
@@ -166,6 +167,6 @@ internal sealed class SoakLoad(IReadOnlyList<int> ports) : IDisposable
         var request = new CompactionRequest { Revision = _compactTo };
         _compactTo = (await TransactAsync([Put("compacted", 10)], end)).Header.Revision;
         if (request.Revision > 0)
-            await Any.CallAsync("KV/Compact", request, CompactionResponse.Parser, end);
+            await Any.CallAsync("/etcdserverpb.KV/Compact", request, CompactionResponse.Parser, end);
     }
 }

@@ -3,10 +3,11 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Google.Protobuf;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Torture.Processes;
 
 /// <summary>A client that speaks gRPC with nothing but <see cref="HttpClient"/>. It has one connection.</summary>
 internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions? tls = null) : IDisposable
@@ -14,7 +15,7 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
     private const int PrefixBytes = 5;
 
     private readonly HttpClient _http = new(
-        new SocketsHttpHandler { EnableMultipleHttp2Connections = false, SslOptions = tls ?? new() })
+        new SocketsHttpHandler { UseProxy = false, SslOptions = tls ?? new() })
     {
         BaseAddress = new Uri($"{(tls is null ? "http" : "https")}://{endpoint}"),
         Timeout = Timeout.InfiniteTimeSpan,
@@ -32,9 +33,31 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
         return await stream.ReadAsync() ?? throw new GrpcFailure(0, "there is no response");
     }
 
+    /// <summary>Makes a call with one request and one response, which a token can end.</summary>
+    /// <exception cref="GrpcFailure">The call has failed.</exception>
+    public async Task<T> CallAsync<T>(string path, IMessage request, MessageParser<T> parser, CancellationToken end)
+        where T : class, IMessage<T> => await StreamAsync(path, request, parser, end).SingleAsync(end);
+
+    /// <summary>Makes a call with many responses. A caller that does not ask for the next one stalls it.</summary>
+    /// <exception cref="GrpcFailure">The call has failed.</exception>
+    public async IAsyncEnumerable<T> StreamAsync<T>(
+        string path, IMessage request, MessageParser<T> parser, [EnumeratorCancellation] CancellationToken end)
+        where T : class, IMessage<T>
+    {
+        await using var stream = await OpenAsync(path, parser, [], end);
+        await stream.WriteAsync(request);
+        stream.EndRequests();
+        while (await stream.ReadAsync() is { } response)
+            yield return response;
+    }
+
     /// <summary>Opens a stream.</summary>
-    public async Task<Stream<T>> OpenAsync<T>(
+    public Task<Stream<T>> OpenAsync<T>(
         string path, MessageParser<T> parser, params (string Name, string Value)[] headers)
+        where T : class, IMessage<T> => OpenAsync(path, parser, headers, CancellationToken.None);
+
+    private async Task<Stream<T>> OpenAsync<T>(
+        string path, MessageParser<T> parser, (string Name, string Value)[] headers, CancellationToken end)
         where T : class, IMessage<T>
     {
         var requests = new RequestContent();
@@ -46,15 +69,16 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
         };
         foreach (var (name, value) in headers)
             message.Headers.TryAddWithoutValidation(name, value);
-        var response = _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead);
+        var response = _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, end);
         await Task.WhenAny(response, requests.Begun);
-        return new Stream<T>(requests, response, parser);
+        return new Stream<T>(requests, response, parser, end);
     }
 
     public void Dispose() => _http.Dispose();
 
     /// <summary>A call in progress.</summary>
-    public sealed class Stream<T>(RequestContent requests, Task<HttpResponseMessage> answer, MessageParser<T> parser)
+    public sealed class Stream<T>(
+        RequestContent requests, Task<HttpResponseMessage> answer, MessageParser<T> parser, CancellationToken end)
         : IAsyncDisposable
         where T : class, IMessage<T>
     {
@@ -72,9 +96,9 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
         public async Task<T?> ReadAsync()
         {
             var response = await answer;
-            _body ??= await response.Content.ReadAsStreamAsync();
+            _body ??= await response.Content.ReadAsStreamAsync(end);
             var prefix = new byte[PrefixBytes];
-            if (await _body.ReadAtLeastAsync(prefix, PrefixBytes, throwOnEndOfStream: false) < PrefixBytes)
+            if (await _body.ReadAtLeastAsync(prefix, PrefixBytes, throwOnEndOfStream: false, end) < PrefixBytes)
             {
                 var status = Find(response, "grpc-status");
                 return status == "0" ? null : throw new GrpcFailure(
@@ -83,7 +107,7 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
             }
 
             var message = new byte[BinaryPrimitives.ReadInt32BigEndian(prefix.AsSpan(1))];
-            await _body.ReadExactlyAsync(message);
+            await _body.ReadExactlyAsync(message, end);
             return parser.ParseFrom(message);
         }
 
@@ -133,4 +157,4 @@ internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions
 }
 
 /// <summary>The status of a failed call.</summary>
-internal sealed class GrpcFailure(int status, string text) : Exception($"{status} {text}");
+internal sealed class GrpcFailure(int status, string text) : IOException($"{status} {text}");
