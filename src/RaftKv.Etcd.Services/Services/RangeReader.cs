@@ -16,6 +16,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     private readonly KvViews _views = new(store.Server.StateMachine);
     private long _reservedBytes;
     private bool _hasWritten;
+    private CancellationTokenRegistration? _onStateEnd;
 
     /// <inheritdoc cref="Store.ExecuteAsync"/>
     public ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
@@ -79,10 +80,11 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         var left = Math.Min(page.Count, limit > 0 ? limit : long.MaxValue) - page.Items.Count;
         while (left > 0 && view is not null)
         {
+            // The keys that the call has collected must make room for a snapshot, too.
+            _onStateEnd ??= call.FailOn(StateEnded, view.StateEnds);
             var most = (int)Math.Min(left, store.Server.Limits.MaxScanItems);
             var items = await store.ReadStateAsync(() => view.Read(most, withValues), cancellationToken)
-                // A snapshot has replaced the state. Clients retry a read after "leader changed".
-                ?? throw (_hasWritten ? Failures.TimedOut() : Failures.LeaderChanged());
+                ?? throw StateEnded();
             left -= items.Count;
             yield return items;
         }
@@ -150,6 +152,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>Frees the views and the memory.</summary>
     public void Dispose()
     {
+        _onStateEnd?.Unregister();
         _views.Dispose();
         store.Memory.Change(_reservedBytes, 0);
         _reservedBytes = 0;
@@ -158,6 +161,9 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>A page that ends at the limit of its range counts, too, which costs only a wait.</summary>
     private static bool IsPartial(KvResult result) =>
         result.Page?.Next is not null || result.Results?.Any(IsPartial) == true;
+
+    /// <summary>Clients retry after "leader changed", which is safe only for a read.</summary>
+    private EtcdException StateEnded() => _hasWritten ? Failures.TimedOut() : Failures.LeaderChanged();
 
     private async ValueTask SendAsync(
         Google.Protobuf.IMessage response, ICollection<Protocol.KeyValue> list, int field,

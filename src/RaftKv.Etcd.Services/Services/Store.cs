@@ -160,9 +160,10 @@ internal sealed class Store
     /// <exception cref="EtcdException">The node has stopped.</exception>
     public async ValueTask WaitForRoomAsync(TurnShare share, CancellationToken cancellationToken)
     {
-        if (!await Server.Reader.WaitForRoomAsync(share))
-            throw EtcdException.Stopped();
+        var isReady = await Server.Reader.WaitForRoomAsync(share, cancellationToken: cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
+        if (!isReady)
+            throw EtcdException.Stopped();
     }
 
     /// <summary>Reads a slice of this member's state, once it has history and is that of an applied entry.</summary>

@@ -36,7 +36,9 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         var isCurrent = call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader;
         if (isCurrent)
             await store.Reads.PassBarrierAsync(call.Cancellation);
-        var (keys, users) = await store.ReadStateAsync(Open, call.Cancellation);
+        var (keys, users, stateEnds) = await store.ReadStateAsync(Open, call.Cancellation);
+        // Clients retry after "leader changed".
+        using var onStateEnd = call.FailOn(Failures.LeaderChanged, stateEnds);
         using var export = new SnapshotExport(keys, users, store.Limits);
         store.Memory.Change(0, keys.MemoryBytes);
         try
@@ -54,7 +56,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
             LogLostPasswords(log, count);
     }
 
-    private (KvRevisionReader Keys, UserStore Users) Open()
+    private (KvRevisionReader Keys, UserStore Users, CancellationToken StateEnds) Open()
     {
         var machine = store.Server.StateMachine;
         // The leader replaces an unreadable value within a second.
@@ -63,7 +65,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         var names = users.Users.Select(user => user.Name).Concat(users.Roles.Select(role => role.Name));
         return names.Any(name => System.Text.Encoding.UTF8.GetByteCount(name) > LongestNameBytes)
             ? throw EtcdException.Of(GrpcStatus.FailedPrecondition, "a user or a role has a name of more than 32 KiB")
-            : (new KvRevisionReader(machine.State), users);
+            : (new KvRevisionReader(machine.State), users, machine.StateEnds);
     }
 
     private async Task SendAsync(SnapshotExport export, KvRevisionReader keys, Call call)
@@ -73,9 +75,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         var (chunk, used, sent) = (new byte[PagesPerResponse * store.Limits.SnapshotPageBytes], 0, 0L);
         while (!export.IsComplete)
         {
-            // When a snapshot has replaced the state, clients retry after "leader changed".
-            await store.ReadStateAsync(
-                () => keys.IsClosed ? throw Failures.LeaderChanged() : export.Step(), call.Cancellation);
+            await store.ReadStateAsync(export.Step, call.Cancellation);
             while (export.Output.TryDequeue(out var pages))
             {
                 for (int at = 0, bytes; at < pages.Length; at += bytes)

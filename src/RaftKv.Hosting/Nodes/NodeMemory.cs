@@ -10,8 +10,8 @@ internal static class NodeMemory
     /// <summary>The runtime knows the limits of a container and of <c>DOTNET_GCHeapHardLimit</c>.</summary>
     public static long LimitBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>The default quota of <c>serve</c>. A store of this size stays in memory.</summary>
-    public static long DefaultQuotaBytes => LimitBytes / 10 * 3;
+    /// <summary>The default quota of <c>serve</c>. It counts more for a key than the heap needs.</summary>
+    public static long DefaultQuotaBytes => LimitBytes / 4 * 3;
 
     /// <summary>Gives a server an account, and lowers the limits that are too high for it.</summary>
     /// <param name="server">The settings of the server.</param>
@@ -57,11 +57,11 @@ internal static class NodeMemory
         return new KvOptions { Memory = account, ValueMemory = values };
     }
 
-    /// <summary>A line for the log if the memory may be full before the quota is; otherwise null.</summary>
+    /// <summary>A line for the log if the quota is larger than the default; otherwise null.</summary>
     public static string? CapOf(KvOptions store)
     {
         var capBytes = MemoryAccount.StoreShareOf(LimitBytes);
-        return store.Limits.MaxStoreBytes <= capBytes
+        return store.Limits.MaxStoreBytes <= DefaultQuotaBytes
             ? null
             : $"the quota is {store.Limits.MaxStoreBytes >> 20} MiB and the heap may take {LimitBytes >> 20} MiB, so "
                 + "values of 1 KiB or more move to the disk when necessary. Keys, shorter values and the index of the "

@@ -148,7 +148,7 @@ internal sealed class NodeOptions : IValidatableObject
     public int MaxValueBytes { get; set; } = 1024 * 1024;
 
     [Description("Quota in MiB for keys, values and sessions; further writes are refused. The leader's setting "
-        + "applies. 0: 30 % of the memory that the process may use.")]
+        + "applies. 0: 75 % of the memory that the process may use.")]
     [Range(0, 1024 * 1024 * 1024)]
     public int MaxStoreMegabytes { get; set; }
 

@@ -14,7 +14,13 @@ internal static class MemoryCheck
     /// <summary>Checks a server as long as it runs.</summary>
     public static void Watch(KvServer server)
     {
-        server.StateMachine.Restored += () => Check(server);
+        var install = new InstallCheck(server);
+        install.Start();
+        server.StateMachine.Restored += () =>
+        {
+            install.CheckReaders();
+            Check(server);
+        };
         server.StateMachine.Applied += (index, _, _) =>
         {
             if (index.Value % EntriesBetweenCounts == 0)

@@ -39,6 +39,9 @@ internal sealed partial class StoreNode(
         if (shards > 0 && options.HasEtcdPort)
             throw new ForeignStorageException(
                 "EtcdPort", $"the store has {shards} shards, and etcd's API needs one group. Leave out EtcdPort.");
+        // A class needs the memory for two states anyway, because it loads each of its snapshots as a test.
+        var store = options.Server.KeyValue with { HoldsOneState = options.Server.KeyValue.Class is null };
+        options = options with { Server = options.Server with { KeyValue = store } };
         var ofServer = options.Server with { NodesReturn = shards > 0, KeepsLife = true };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;

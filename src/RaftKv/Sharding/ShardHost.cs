@@ -237,7 +237,7 @@ public sealed class ShardHost : IDisposable
     /// <summary>Writes the first map. All founders have all shards.</summary>
     private async Task CreateMapAsync(Raft raft)
     {
-        if (raft.Role != Role.Leader)
+        if (raft.Role != Role.Leader || _controller.StateMachine.IsDropped)
             return;
         ShardNode[] nodes =
             [.. raft.Configuration.Members.Select(member => new ShardNode(member.Id.Value, member.Address))];

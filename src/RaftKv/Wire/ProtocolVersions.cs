@@ -30,6 +30,9 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers read the optional parts of commands and snapshots.</summary>
     public const int WithParts = 6;
 
+    /// <summary>The first version whose nodes drop their state before they restore a snapshot.</summary>
+    public const int WithOneState = 6;
+
     /// <summary>The versions that this code supports.</summary>
     public static ProtocolVersions Supported { get; } = new(1, WithParts);
 

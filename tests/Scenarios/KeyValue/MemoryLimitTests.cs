@@ -147,9 +147,37 @@ public sealed class MemoryLimitTests
             await FillAsync(store);
 
             var share = decides ? _storeShare : 4 * _storeShare;
-            Assert.InRange(StoreBytes(store.Leader), share * 0.8, share + Sizes.Default.HistoryBlockBytes);
+            // The open block of the history has spare room for bytes, and for their index.
+            Assert.InRange(StoreBytes(store.Leader), share * 0.8, share + (2 * Sizes.Default.HistoryBlockBytes));
             Assert.Equal([new KvAlarm(KvAlarmKind.NoSpace, decides ? 3UL : 1UL)], store.State.Alarms.Raised);
         });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_older_member_keeps_room_for_two_stores_even_while_it_is_absent(bool isAbsent) => Run(
+        [WithMemory(Limit), WithMemory(Limit), options => WithMemory(Limit)(options with { Versions = new(1, 5) })],
+        async store =>
+        {
+            if (isAbsent)
+                store.Cluster.Servers[2].Node.Loop.Post(_ => store.Cluster.Servers[2].Dispose(), null);
+            await store.IdleAsync(1);
+
+            await FillAsync(store);
+
+            Assert.InRange(StoreBytes(store.Leader), Limit * 0.3, Limit * 0.4);
+        });
+
+    [Fact]
+    public void A_full_store_with_a_usual_log_has_room_for_a_backup()
+    {
+        var account = new MemoryAccount(Limit);
+        account.Add(MemoryUse.Keys, _storeShare);
+        account.Add(MemoryUse.Log, account.ShareOf(MemoryUse.Log) / 2);
+
+        Assert.True(account.TryAdd(MemoryUse.Answers, _storeShare / 10, isSmall: false));
+        Assert.False(account.TryAdd(MemoryUse.Answers, _storeShare / 10, isSmall: false));
+    }
 
     [Fact]
     public void A_history_of_small_changes_is_compacted_before_its_index_fills_the_memory() =>

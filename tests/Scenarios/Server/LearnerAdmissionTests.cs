@@ -81,6 +81,35 @@ public sealed class LearnerAdmissionTests
             Assert.Equal(alarms == 0, (await probe.HealthPageAsync("")).IsHealthy);
         });
 
+    [Theory]
+    [InlineData(20, 15)]
+    [InlineData(40, 20)]
+    public void A_shard_keeps_the_large_share_that_it_uses_and_then_refuses_an_older_learner(int used, int room) =>
+        Rig.Run(async rig =>
+        {
+            const int Percent = 1 << 20;
+            var cluster = new LabCluster(rig, 1)
+            {
+                Configure = options => LabCluster.WithTimeout(Joining(options), Rig.Ms(300)) with
+                {
+                    NodesReturn = true,
+                    KeyValue = new() { MaxHistoryBytes = 0, HoldsOneState = true, Memory = new(100 * Percent) },
+                },
+            };
+            using var leader = await KvServer.StartAsync(cluster.OptionsOf(1), cluster.PlatformOf(1));
+            await rig.SleepAsync(_while);
+            leader.Node.Memory.Add(RaftKv.KeyValue.MemoryUse.Keys, used * Percent);
+
+            await leader.Replica.ChangeMembershipAsync(
+                [new(MemberChangeKind.AddLearner, _learner, cluster.AddressOf(2))], force: true);
+            Assert.InRange(leader.Memory.RoomBytes, (room - 1) * Percent, room * Percent);
+            var older = cluster.OptionsOf(2) with { Versions = new(1, ProtocolVersions.WithAllKeys) };
+            using var learner = await KvServer.StartAsync(older, cluster.PlatformOf(2));
+            await rig.SleepAsync(_while);
+
+            Assert.Equal(used > 35, learner.Replica.Applied < leader.Replica.Applied);
+        });
+
     private static async Task<LabCluster> StartAsync(Rig rig, Func<KvServerOptions, KvServerOptions> configure)
     {
         var cluster = new LabCluster(rig, 1)

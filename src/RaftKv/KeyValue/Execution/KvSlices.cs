@@ -17,9 +17,6 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
 
     public bool IsPaused => _nextStep is not null;
 
-    /// <summary>Whether a snapshot has replaced the state, so that the request cannot go on.</summary>
-    public bool IsStateClosed => state.IsClosed;
-
     /// <summary>The position that is the present for the request, see <see cref="KvPast"/>.</summary>
     public long Position => _frozen?.Position ?? state.History.End;
 

@@ -80,7 +80,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
     public KvLeases Leases { get; } = new(work);
 
-    public KvAlarms Alarms { get; } = new();
+    public KvAlarms Alarms { get; init; } = new();
 
     public RecordedFormat Format { get; } = new();
 
@@ -371,7 +371,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private bool HasTooManyChanges()
     {
         var mostBytes = Math.Max(Sizes.FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
-        var mostRecords = MemoryAccount.StoreShareOf(_account.LimitBytes) / ChangedPart / HistoryBlock.IndexBytes;
+        var mostRecords = MemoryAccount.SmallStoreShareOf(_account.LimitBytes) / ChangedPart / HistoryBlock.IndexBytes;
         return History.BytesFrom(_firstChange) > mostBytes || History.CountFrom(_firstChange) > mostRecords;
     }
 

@@ -1,9 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 
 namespace RaftKv.KeyValue;
 
 /// <summary>The replicated key-value store. It applies commands in log order and each write exactly once.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<KvResult>
 {
     private readonly KvOptions _options;
@@ -11,6 +13,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     private KvState _state;
     private KvDispatch _dispatch;
     private KvSnapshotRestore? _restore;
+    private DroppedState? _dropped;
+    private CancellationTokenSource _stateEnds = new();
 
     // Runs reads, which must not disturb a command that is applied in part.
     private KvExecution _reads;
@@ -40,10 +44,10 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public event Action? Restored;
 
     /// <summary>The number of keys.</summary>
-    public int KeyCount => _state.Store.Count;
+    public int KeyCount => _dropped?.KeyCount ?? _state.Store.Count;
 
     /// <summary>The number of client sessions.</summary>
-    public int SessionCount => _state.Sessions.Count;
+    public int SessionCount => _dropped?.SessionCount ?? _state.Sessions.Count;
 
     /// <summary>
     /// A hash of all keys, values and sessions. Every command updates it. Replicas that have applied the same log have
@@ -66,10 +70,10 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// The approximate memory of keys, values and sessions. It is the same on all replicas, because
     /// <see cref="KvLimits.MaxStoreBytes"/> limits it.
     /// </summary>
-    public long MemoryBytes => _state.MemoryBytes;
+    public long MemoryBytes => _dropped?.MemoryBytes ?? _state.MemoryBytes;
 
     /// <inheritdoc/>
-    public long StateBytes => _state.MemoryBytes + HistoryBytes + _state.Class.SnapshotBytes;
+    public long StateBytes => MemoryBytes + HistoryBytes + _state.Class.SnapshotBytes;
 
     /// <summary>See <see cref="KvResult.Revision"/>.</summary>
     public long Revision => _state.Revision;
@@ -83,10 +87,10 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public long OldestRevision => _state.OldestRevision;
 
     /// <summary>The size of the history: the old values with their keys.</summary>
-    public long HistoryBytes => _state.HasHistory ? _state.History.Bytes : 0;
+    public long HistoryBytes => _dropped?.HistoryBytes ?? (_state.HasHistory ? _state.History.Bytes : 0);
 
     /// <summary>The number of leases.</summary>
-    public int LeaseCount => _state.Leases.Count;
+    public int LeaseCount => _dropped?.LeaseCount ?? _state.Leases.Count;
 
     /// <summary>
     /// When the next lease ends, in the time of the log; <see cref="long.MaxValue"/> if there is none.
@@ -100,6 +104,12 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     internal TurnBudget Turns { get; }
 
     internal KvState State => _state;
+
+    /// <summary>Whether <see cref="State"/> is only a <see cref="DroppedState.Placeholder"/>.</summary>
+    internal bool IsDropped => _dropped is not null;
+
+    /// <summary>Cancelled when the present state gives way to a snapshot. Its readers must let go of it then.</summary>
+    internal CancellationToken StateEnds => _stateEnds.Token;
 
     internal KvHistory History => _state.History;
 
@@ -225,6 +235,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// </param>
     internal KvResult BeginQuery(KvRequest request, out KvExecution? paused)
     {
+        if (IsDropped)
+            throw new InvariantViolationException("snapshot", "a client reads while the state is dropped");
         // Without history, the next command would destroy what the read needs.
         var result = Query(request, mayPause: HasHistory);
         paused = _reads.IsPaused ? _reads : null;
@@ -272,7 +284,15 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     /// <inheritdoc/>
     /// <remarks>Stale reads use the old state until the new one is complete.</remarks>
-    public ISnapshotRestore BeginRestore() => _restore = new KvSnapshotRestore(_options, Replace);
+    public ISnapshotRestore BeginRestore() =>
+        _restore = new KvSnapshotRestore(_options, IsDropped ? _state.Memory.HeldBytes : 0, Replace);
+
+    /// <summary>Frees the state before a restore. No cut may be open.</summary>
+    internal void Drop()
+    {
+        _dropped = new DroppedState(this, _options);
+        SwitchTo(_dropped.Placeholder);
+    }
 
     /// <summary>Whether the write of a caller is applied in part.</summary>
     internal bool IsApplying(KvViews views) => _applying is { } command && ViewsOf(command) == views;
@@ -328,12 +348,22 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     {
         state.Class.Replace(_state.Class);
         _restore = null;
+        _applying = null;
+        SwitchTo(state);
+        _dropped = null;
+        MeasureHistoryAgain();
+        Restored?.Invoke();
+    }
+
+    private void SwitchTo(KvState state)
+    {
         foreach (var reader in PausedEventReaders.ToArray())
             reader.Dispose();
         _state.Close();
         Enter(state);
-        MeasureHistoryAgain();
-        Restored?.Invoke();
+        var ended = _stateEnds;
+        _stateEnds = new CancellationTokenSource();
+        ended.Cancel();
     }
 
     [MemberNotNull(nameof(_state), nameof(_dispatch), nameof(_reads))]
@@ -343,7 +373,6 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         state.Work.Budget = Turns;
         _dispatch = new KvDispatch(this);
         _reads = new KvExecution(state);
-        _applying = null;
         state.RecordsReleased = () => RecordsReleased?.Invoke();
     }
 }

@@ -44,9 +44,6 @@ internal sealed class KvRevisionReader : IDisposable
     /// <summary>The approximate memory of the reader with its complete index.</summary>
     public long MemoryBytes { get; }
 
-    /// <summary>Whether a snapshot has replaced the state, so that nothing more can be read.</summary>
-    public bool IsClosed => _state.IsClosed;
-
     /// <summary>Counts the work on the store.</summary>
     public WorkMeter Work => _state.Work;
 

@@ -6,26 +6,35 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class KvView : IDisposable
 {
-    private readonly KvState _state;
     private readonly long _position;
+    private readonly CancellationTokenRegistration _onStateEnd;
+
+    // Both are null after the end, because a slow client may keep the view for long.
+    private KvState? _state;
     private RangeCursor? _keys;
 
     /// <param name="state">The state. It must have history.</param>
     /// <param name="range">The range. Its revision and its limit have no effect.</param>
     /// <param name="position">The place of the history, see <see cref="KvPast"/>.</param>
-    public KvView(KvState state, KvScan range, long position)
+    /// <param name="stateEnds">See <see cref="StateEnds"/>.</param>
+    public KvView(KvState state, KvScan range, long position, CancellationToken stateEnds = default)
     {
         _state = state;
         _position = position;
         _keys = new RangeCursor(state, range, position);
         state.Pin(position);
+        StateEnds = stateEnds;
+        _onStateEnd = stateEnds.Register(Dispose);
     }
+
+    /// <summary>Cancelled when the view's state gives way to a snapshot, which ends the view.</summary>
+    public CancellationToken StateEnds { get; }
 
     /// <summary>Reads the next keys, as far as the slice goes. There may be none yet.</summary>
     /// <returns><see langword="null"/> if a snapshot has replaced the state, or the view has ended.</returns>
     public List<KvItem>? Read(int mostItems, bool withValues = true)
     {
-        if (_keys is null || _state.IsClosed)
+        if (_keys is null || _state is not { IsClosed: false })
             return null;
         var items = new List<KvItem>();
         while (_keys.MoveNext())
@@ -43,8 +52,9 @@ internal sealed class KvView : IDisposable
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose()
     {
-        if (_keys is not null)
-            _state.Unpin(_position);
+        _onStateEnd.Unregister();
+        _state?.Unpin(_position);
+        _state = null;
         _keys = null;
     }
 }

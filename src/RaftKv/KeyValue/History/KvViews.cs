@@ -38,7 +38,7 @@ internal sealed class KvViews(KvStateMachine machine) : IDisposable
     {
         if (IsDisposed)
             return null;
-        (_views ??= []).Add(new KvView(state, range, position));
+        (_views ??= []).Add(new KvView(state, range, position, machine.StateEnds));
         return _views[^1];
     }
 

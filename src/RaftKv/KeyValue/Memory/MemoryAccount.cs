@@ -14,8 +14,8 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Work up to this size is refused last, so that a full node still serves reads and deletions.</summary>
     public const int SmallBytes = 64 * 1024;
 
-    /// <summary>A follower that restores a snapshot needs this share twice.</summary>
-    private const int StorePercent = 35;
+    private const int StorePercent = 60;
+    private const int SmallStorePercent = 35;
 
     /// <summary>Values fill what the other uses leave of this share.</summary>
     private const int ValuesUpToPercent = 45;
@@ -24,6 +24,13 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Work for clients is refused when all uses but values would exceed these shares.</summary>
     private const int LargeWorkUpToPercent = 65;
     private const int SmallWorkUpToPercent = 75;
+
+    /// <summary>
+    /// A store beyond this share raises those limits by its excess, up to a bound. Otherwise it would leave no room
+    /// beside the log for the lists, backups and deletions that a full store needs.
+    /// </summary>
+    private const int LargeStorePercent = 50;
+    private const int MostExcessPercent = 20;
 
     private readonly long[] _bytes = new long[Enum.GetValues<MemoryUse>().Length];
 
@@ -54,6 +61,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <param name="limitBytes">The <see cref="LimitBytes"/> of any node.</param>
     public static long StoreShareOf(long limitBytes) => PercentOf(limitBytes, StorePercent);
 
+    /// <summary>The share of a node that may hold two states: one before 0.4.0, or the host of a class.</summary>
+    public static long SmallStoreShareOf(long limitBytes) => PercentOf(limitBytes, SmallStorePercent);
+
     /// <summary>The present memory of a use.</summary>
     public long BytesOf(MemoryUse use) => _bytes[(int)use];
 
@@ -77,7 +87,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     {
         // Large work leaves a quarter of its share to small work.
         var share = isSmall ? ShareOf(use) : ShareOf(use) / 4 * 3;
-        var ceiling = Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent);
+        var storeBytes = BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History);
+        var excess = Math.Clamp(storeBytes - Share(LargeStorePercent), 0, Share(MostExcessPercent));
+        var ceiling = Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent) + excess;
         if (BytesOf(use) + bytes > share || UnmovableBytes + bytes > ceiling || (IsHeapFull && !isSmall))
             return false;
         Add(use, bytes);

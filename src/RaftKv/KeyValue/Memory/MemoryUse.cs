@@ -15,7 +15,7 @@ internal enum MemoryUse
     /// <summary>The entries of the log.</summary>
     Log,
 
-    /// <summary>The second state during a restore, and the entries that a snapshot in progress has saved.</summary>
+    /// <summary>The memory that a restore adds, and the entries that a snapshot in progress has saved.</summary>
     Snapshots,
 
     /// <summary>The buffers of connections.</summary>

@@ -27,6 +27,9 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         EntriesBytes + state.Store.ResidentBytes + state.Sessions.ResidentBytes + state.Leases.ResidentBytes
         + state.Class.MemoryBytes;
 
+    /// <summary>The memory for keys and history that the account has from this state.</summary>
+    public long HeldBytes => _keys.Bytes + _history.Bytes;
+
     private long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
 
     private long DeletedBytes => (DeletedEntryBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
@@ -54,7 +57,20 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     public void EndCut() => _snapshots.Resize(0);
 
     /// <summary>Updates the account for a state that is being read from a snapshot.</summary>
-    public void MeasureRestore() => _snapshots.Resize(KeysBytes + HistoryBytes);
+    /// <param name="reservedBytes">The part that the account has already, see <see cref="Reserve"/>.</param>
+    public void MeasureRestore(long reservedBytes)
+    {
+        _snapshots.Resize(Math.Max(0, KeysBytes + HistoryBytes - reservedBytes));
+        // The long values may all come before the other keys.
+        state.Scratch?.Memory.MakeRoom();
+    }
+
+    /// <summary>Keeps the room of a dropped state for its successor. Calls or other shards would take it.</summary>
+    public void Reserve(StateMemory dropped)
+    {
+        _keys.Resize(dropped._keys.Bytes);
+        _history.Resize(dropped._history.Bytes);
+    }
 
     /// <summary>Removes the state from the account.</summary>
     public void Dispose()

@@ -71,6 +71,12 @@ public sealed record KvOptions
     /// <summary>Whether a server uses the state. Only a tool may hold the state of a class that it lacks.</summary>
     internal bool IsServed { get; init; }
 
+    /// <summary>
+    /// Whether the server drops its state before it restores the leader's snapshot, which leaves more memory for keys.
+    /// A program that embeds a server may read the state at any time, so it keeps both.
+    /// </summary>
+    internal bool HoldsOneState { get; init; }
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the options.</summary>

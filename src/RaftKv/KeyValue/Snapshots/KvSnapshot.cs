@@ -217,7 +217,11 @@ internal static class KvSnapshot
         KvItem? item = null;
         if (kind == ChangedKey)
             item = ReadMetadata(ref reader, state, new KvItem(key, block[reader.Bytes("value")].ToArray()));
-        state.Set(key, item, (state.Store.Find(key) ?? state.Deleted.Find(key))?.LastRecord ?? 0);
+        var lastRecord = (state.Store.Find(key) ?? state.Deleted.Find(key))?.LastRecord ?? 0;
+        // If the deletion of a key is compacted, no record is left that would free its entry.
+        state.Set(key, item, lastRecord < state.History.Start ? 0 : lastRecord);
+        // The key may have taken the room of compacted records.
+        state.TidyHistory();
         return true;
     }
 

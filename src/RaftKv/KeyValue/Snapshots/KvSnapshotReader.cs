@@ -91,8 +91,6 @@ internal sealed class KvSnapshotReader
         }
 
         reader.End();
-        if (!_state.IsClosed)
-            _state.Memory.MeasureRestore();
     }
 
     /// <exception cref="InvalidDataException">Blocks are missing.</exception>

@@ -5,7 +5,11 @@ using RaftKv.Consensus;
 namespace RaftKv.KeyValue;
 
 /// <summary>Restores a state block by block. Only one block is in memory in addition to the restored state.</summary>
-internal sealed class KvSnapshotRestore(KvOptions options, Action<KvState> replace) : ISnapshotRestore
+/// <param name="options">The options of the store.</param>
+/// <param name="reservedBytes">The memory that the account holds for the new state already.</param>
+/// <param name="replace">Gets the complete state.</param>
+internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, Action<KvState> replace)
+    : ISnapshotRestore
 {
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
@@ -31,6 +35,8 @@ internal sealed class KvSnapshotRestore(KvOptions options, Action<KvState> repla
                 continue;
             _reader.ReadBlock(_block.WrittenSpan[sizeof(int)..]);
             _block.ResetWrittenCount();
+            if (!_reader.State.IsClosed)
+                _reader.State.Memory.MeasureRestore(reservedBytes);
         }
     }
 

@@ -40,6 +40,12 @@ public sealed class ValueMemory(
         Bytes += bytes;
         Account.Add(MemoryUse.Values, bytes);
         _inMemory.AddLast(added);
+        MakeRoom();
+    }
+
+    /// <summary>Moves values to the disk until the rest fits beside the other uses of the memory.</summary>
+    internal void MakeRoom()
+    {
         var spared = 0;
         var most = Math.Min(maxBytes, Account.RoomForValues);
         while (Bytes > most && _inMemory.First is { } next)

@@ -59,9 +59,11 @@ internal sealed class DiskReclaimer
     public async Task<bool> ForgetDeletedValuesAsync(CancellationToken cancellationToken)
     {
         DeletedValues? values = null;
-        while (await _server.Reader.WaitForRoomAsync(_server.Turns.LongReads))
+        var stateEnds = CancellationToken.None;
+        while (await _server.Reader.WaitForRoomAsync(_server.Turns.LongReads, cancellationToken: stateEnds))
         {
             cancellationToken.ThrowIfCancellationRequested();
+            stateEnds = _server.StateMachine.StateEnds;
             values ??= new DeletedValues(_server.StateMachine.State);
             if (_replica.Snapshots.IsSaving)
                 await _replica.NextTurn.WaitAsync();

@@ -48,13 +48,15 @@ internal sealed class KvReader(KvServer server, Referral referral)
     }
 
     /// <summary>Waits until a share has room, and the state is that of an applied entry. Then read at once.</summary>
-    /// <returns>False if the server has stopped.</returns>
-    public async ValueTask<bool> WaitForRoomAsync(TurnShare share, Queue<Action>? queue = null)
+    /// <returns>False if the server has stopped, or if the caller has cancelled the wait.</returns>
+    public async ValueTask<bool> WaitForRoomAsync(
+        TurnShare share, Queue<Action>? queue = null, CancellationToken cancellationToken = default)
     {
-        while (!server.Replica.IsStopped)
+        while (!server.Replica.IsStopped && !cancellationToken.IsCancellationRequested)
         {
+            // WhenAny does not throw when its task is cancelled.
             if (!server.Replica.Snapshots.IsStateWhole)
-                await server.Replica.ReadStaleAsync();
+                await Task.WhenAny(server.Replica.ReadStaleAsync().WaitAsync(cancellationToken));
             else if (!share.HasRoom)
                 await share.WaitAsync(queue);
             else
@@ -108,12 +110,16 @@ internal sealed class KvReader(KvServer server, Referral referral)
 
         try
         {
-            while (await WaitForRoomAsync(server.Turns.LongReads))
+            while (!server.Replica.IsStopped)
             {
+                if (!await WaitForRoomAsync(server.Turns.LongReads, cancellationToken: Machine.StateEnds))
+                {
+                    Abandon(ref paused);
+                    continue;
+                }
+
                 if (client is { IsUnwanted: true } || request.Views is { IsDisposed: true })
                     return _disconnected;
-                if (paused is { Slices.IsStateClosed: true })
-                    Abandon(ref paused);
                 using var slice = server.Turns.LongReads.BeginSlice();
                 var result = paused is null ? Machine.BeginQuery(request, out paused) : paused.Resume();
                 if (paused is not { IsPaused: true })

@@ -44,6 +44,7 @@ public sealed class KvServer : IDisposable
         Class = options.Class is { Newest.Number: > 0 } ? new ClassServer(this, options, _referral) : null;
         Disk = new DiskReclaimer(this);
         HistoryCleaner.Start(this);
+        replica.Snapshots.MakeRoom = options.HoldsOneState ? DropStateAsync : null;
         replica.CompleteStatus = Describe;
         ((IReplica)replica).Demands = new StoreDemands(this);
         _fullness = new FullStoreWatch(this);
@@ -299,6 +300,9 @@ public sealed class KvServer : IDisposable
             return Reader.ReadAsync(command, client);
         if (Replica.Raft.Role != Role.Leader)
             return ValueTask.FromResult(_referral.To(Replica.Raft.Leader));
+        // The checks of a command need the state.
+        if (StateMachine.IsDropped)
+            return ValueTask.FromResult(new KvReply(KvStatus.Busy, "the new leader still restores a snapshot"));
         if (WhyInvalid(command) is { } problem)
             return ValueTask.FromResult(new KvReply(problem.ToResult()));
         return null;
@@ -316,6 +320,15 @@ public sealed class KvServer : IDisposable
     {
         await Replica.NextLeader.WaitAsync();
         return await ExecuteAsync(command, client);
+    }
+
+    private async Task DropStateAsync()
+    {
+        // A save reads the old state. It gives up one step after the log on the disk refers to the newer snapshot.
+        while (Replica.Snapshots.IsSaving && !Replica.IsStopped)
+            await Replica.NextTurn.WaitAsync();
+        if (!Replica.IsStopped)
+            StateMachine.Drop();
     }
 
     private ServerStatus WithWarnings(ServerStatus status) =>

@@ -124,7 +124,7 @@ internal sealed class LeaderChores : IDisposable
 
     private void DoNext()
     {
-        if (_isBusy || _server.Replica.Raft.Role != Role.Leader)
+        if (_isBusy || _server.Replica.Raft.Role != Role.Leader || _server.StateMachine.IsDropped)
             return;
         var machine = _server.StateMachine;
         // Ask for the time even if nothing is due: the leader's clock begins to run with the first question.

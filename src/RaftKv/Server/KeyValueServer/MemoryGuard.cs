@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -14,16 +15,16 @@ namespace RaftKv.Server;
 internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 {
     /// <summary>
-    /// A history that the leader compacts by itself gets a seventh of the store's memory. That part is always kept
+    /// A history that the leader compacts by itself gets a twentieth of the heap. That part is always kept
     /// free, so that the room for keys does not depend on the time since the last compaction.
     /// </summary>
-    private const int HistoryPart = 7;
+    private const int HistoryPart = 20;
 
     /// <summary>
     /// Slow readers keep compacted records, which no operator can free. They must not raise an alarm at once, so the
-    /// store may reach this multiple of its share with them. Beyond it, they would crowd out the work for clients.
+    /// store may exceed its share by a tenth of the heap. Beyond that, they would crowd out the work for clients.
     /// </summary>
-    private const double OverdraftForReaders = 1.5;
+    private const int OverdraftPart = 10;
 
     /// <summary>The status warns from here on, which leaves an operator time before writes are refused.</summary>
     private const int WarningPercent = 80;
@@ -38,11 +39,12 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     public long PendingBytes { get; set; }
 
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
-    public bool IsHistoryTooLarge => !HistoryCounts
-        && State.CompactableBytes > MemoryAccount.StoreShareOf(Smallest().Bytes) / HistoryPart / Groups;
+    public bool IsHistoryTooLarge =>
+        !HistoryCounts && Smallest().Bytes is > 0 and var limit
+        && State.CompactableBytes > limit / HistoryPart / Groups;
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
-    public long RoomBytes => RoomIn(Smallest().Bytes);
+    public long RoomBytes => RoomIn(Smallest().Bytes, HasLargeShare);
 
     /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
     private int WriteBytes => KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes
@@ -50,19 +52,30 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 
     private bool HistoryCounts => options.MaxHistoryBytes == 0;
 
+    /// <summary>
+    /// Whether no member needs room for two states. Shards have no record of their members' release, and a leader does
+    /// not know that of an absent member. But keys beyond the small share show that all were upgraded.
+    /// </summary>
+    private bool HasLargeShare => options.HoldsOneState
+        && (server.Versions.AllHoldOneState || (AreShardsLarge && !server.Versions.HasVoterWithTwoStates));
+
+    private bool AreShardsLarge => server.Node.Options.NodesReturn
+        && _account.BytesOf(MemoryUse.Keys) > MemoryAccount.SmallStoreShareOf(Smallest().Bytes);
+
     private int Groups => Math.Max(1, server.Node.GroupCount);
 
     private StateMemory State => server.StateMachine.State.Memory;
 
     /// <inheritdoc cref="IMemberDemands.WhyTooSmall"/>
-    public string? WhyTooSmall(long memoryBytes)
+    public string? WhyTooSmall(Hello learner)
     {
+        var isLarge = options.HoldsOneState && learner.Versions.Newest >= ProtocolVersions.WithOneState;
+        var share = ShareOf(learner.MemoryBytes, isLarge);
+        var room = RoomIn(learner.MemoryBytes, isLarge);
         // A full store must be able to replace a voter by an equal one.
-        var ofVoters = Smallest().Bytes;
-        if ((ofVoters > 0 && memoryBytes >= ofVoters) || RoomIn(memoryBytes) >= 0)
+        if (room >= 0 || share >= ShareOf(Smallest().Bytes, HasLargeShare))
             return null;
-        var share = MemoryAccount.StoreShareOf(memoryBytes);
-        var needed = share - RoomIn(memoryBytes);
+        var needed = share - room;
         return $"it has {share >> 20} MiB of memory for keys and short values, and the store needs "
             + $"{(needed >> 20) + 1} MiB; restart it with more memory, or remove it";
     }
@@ -84,7 +97,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         if (status.Role != Role.Leader)
             return status;
         var (member, bytes) = Smallest();
-        var share = MemoryAccount.StoreShareOf(bytes);
+        var share = ShareOf(bytes, HasLargeShare);
         var usedPercent = bytes == 0 ? 0 : 100 * (share - RoomBytes) / Math.Max(1, share);
         if (usedPercent < WarningPercent)
             return status;
@@ -101,7 +114,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     {
         var (member, bytes) = Smallest();
         if (TakeLog() is { } log)
-            LogFull(log, MemoryAccount.StoreShareOf(bytes) >> 20, member);
+            LogFull(log, ShareOf(bytes, HasLargeShare) >> 20, member);
         return member;
     }
 
@@ -112,14 +125,17 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
             LogRefusal(log, refusal);
     }
 
+    private static long ShareOf(long limitBytes, bool isLarge) =>
+        isLarge ? MemoryAccount.StoreShareOf(limitBytes) : MemoryAccount.SmallStoreShareOf(limitBytes);
+
     /// <summary>The memory that the store would leave to a node with this limit.</summary>
-    private long RoomIn(long limitBytes)
+    private long RoomIn(long limitBytes, bool isLarge)
     {
-        var share = MemoryAccount.StoreShareOf(limitBytes);
+        var share = ShareOf(limitBytes, isLarge);
         var keys = _account.BytesOf(MemoryUse.Keys);
-        var counted = keys + (HistoryCounts ? State.CompactableBytes : share / HistoryPart);
+        var counted = keys + (HistoryCounts ? State.CompactableBytes : limitBytes / HistoryPart);
         var withCompactedRecords = keys + _account.BytesOf(MemoryUse.History);
-        return share - Math.Max(counted, (long)(withCompactedRecords / OverdraftForReaders));
+        return share - Math.Max(counted, withCompactedRecords - (limitBytes / OverdraftPart));
     }
 
     private bool TakesMemory(KvRequest part) => CostOf(part) > 0

@@ -7,5 +7,5 @@ internal sealed class StoreDemands(KvServer server) : IMemberDemands
 
     public void RecordFormat() => server.Chores.BeginHistory();
 
-    public string? WhyTooSmall(long memoryBytes) => server.Memory.WhyTooSmall(memoryBytes);
+    public string? WhyTooSmall(Wire.Hello learner) => server.Memory.WhyTooSmall(learner);
 }

@@ -32,6 +32,25 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft, int recorded)
     /// <summary>Whether commands may have <see cref="KeyValue.CommandParts"/>.</summary>
     public bool AllowParts => AllHave(ProtocolVersions.WithParts);
 
+    /// <summary>Whether a voter is known to hold two states while it restores a snapshot.</summary>
+    public bool HasVoterWithTwoStates
+    {
+        get
+        {
+            foreach (var member in raft.Configuration.Members)
+            {
+                var isOlder = VersionOf(member.Id) is > 0 and < ProtocolVersions.WithOneState;
+                if (isOlder && member.Role != MemberRole.Learner)
+                    return true;
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>Whether all members are known to hold one state at a time.</summary>
+    public bool AllHoldOneState => AllHave(ProtocolVersions.WithOneState);
+
     /// <summary>Whether a configuration may have notes. All members have read those that it has already.</summary>
     public bool AllowNotes => raft.Configuration.HasNotes || AllHave(ProtocolVersions.WithNotes);
 

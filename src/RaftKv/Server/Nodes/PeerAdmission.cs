@@ -26,7 +26,7 @@ internal sealed class PeerAdmission(RaftNodeOptions options, IEnumerable<IReplic
     {
         if (replica.Raft.Role != Role.Leader || RoleOf(peer.From, replica) != MemberRole.Learner)
             return null;
-        if (replica.Demands?.WhyTooSmall(peer.MemoryBytes) is not { } lack || VotesAnywhere(peer.From))
+        if (replica.Demands?.WhyTooSmall(peer) is not { } lack || VotesAnywhere(peer.From))
             return null;
         return $"the learner {peer.From.Name} gets no data: {lack}";
     }

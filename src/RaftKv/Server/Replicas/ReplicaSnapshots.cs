@@ -34,7 +34,10 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether a snapshot is replacing the state. Meanwhile, nothing may be applied or read.</summary>
     public bool IsRestoring { get; private set; }
 
-    /// <summary>No restore ends before this task. The simulator sets it.</summary>
+    /// <summary>Frees the old state before a restore. The snapshot is whole, verified and durable by then.</summary>
+    public Func<Task>? MakeRoom { get; set; }
+
+    /// <summary>A restore neither reads nor ends before this task. The simulator sets it.</summary>
     public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
 
     /// <summary>The state machine, if it applies long commands in several turns.</summary>
@@ -220,6 +223,11 @@ internal sealed class ReplicaSnapshots<TResult>(
         Moments.Reach(Moment.SnapshotRestores);
         try
         {
+            if (MakeRoom is not null)
+                await MakeRoom();
+            await Delay();
+            if (replica.IsStopped)
+                return;
             var restore = new ReplicaRestore(machine.BeginRestore());
             await persister.RestoreSnapshotAsync(snapshot, restore);
             await Delay();
