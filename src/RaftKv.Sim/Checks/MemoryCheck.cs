@@ -37,7 +37,7 @@ internal static class MemoryCheck
     {
         foreach (var entry in EntriesOf(server, server.StateMachine.State.Store))
         {
-            var bytes = entry.ResidentBytes - KvEntry.ObjectsBytes - entry.Key.Length;
+            var bytes = entry.ContentBytes - entry.Key.Length;
             var isRight = entry.Length >= memory?.SmallestBytes
                 ? bytes == MovableBytes.ObjectBytes
                 : bytes >= entry.Length && bytes <= 2 * (entry.Length + sizeof(long));

@@ -13,8 +13,8 @@ internal sealed class KvDeletion(KvState state, KvSlices slices)
         do
         {
             // After each deletion, the enumeration would have to search its place again.
-            var entries = state.Store.InKeyOrder(range.First).TakeWhile(entry => range.Reaches(entry.Key));
-            batch = [.. entries.Where(entry => !range.Hides(entry.Key)).Take(most)];
+            var entries = state.Store.InKeyOrder(range.First).TakeWhile(entry => range.Reaches(entry.KeyBytes));
+            batch = [.. entries.Where(entry => !range.Hides(entry.KeyBytes)).Take(most)];
             foreach (var entry in batch)
             {
                 await slices.PauseIfDue();

@@ -17,7 +17,7 @@ internal sealed class KvLeases(WorkMeter work)
 
     private const long SlotBytes = 28;
     private const long LeaseObjectsBytes = 208;
-    private const long KeyNodeBytes = 48;
+    private const long KeyNodeBytes = 72;
 
     /// <summary>The work of a change in a sorted set.</summary>
     private const int TreeWork = 4;
@@ -106,7 +106,7 @@ internal sealed class KvLeases(WorkMeter work)
         work.Visit(TreeWork);
         var found = keys.IndexOf(range.First);
         var first = found < 0 ? ~found : found;
-        return first < keys.Count && range.Reaches(keys[first]);
+        return first < keys.Count && range.Reaches(keys[first].Span);
     }
 
     /// <summary>Moves a key from one lease to another; 0: none.</summary>

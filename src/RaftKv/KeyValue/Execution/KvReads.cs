@@ -66,10 +66,10 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
         var items = new List<KvItem>();
         foreach (var entry in state.Store.InKeyOrder(range.First))
         {
-            if (run.IsRefused || !range.Reaches(entry.Key))
+            if (run.IsRefused || !range.Reaches(entry.KeyBytes))
                 break;
             await slices.PauseIfDue();
-            if (range.Hides(entry.Key))
+            if (range.Hides(entry.KeyBytes))
                 continue;
             _readBytes += entry.Key.Length + entry.Length + ItemBytes;
             if (count > 1)

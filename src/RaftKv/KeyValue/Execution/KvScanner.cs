@@ -134,7 +134,7 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
         {
             if (!version.Exists)
                 return true;
-            _bytes += version.Key.Length + (range.KeysOnly ? 0 : version.ValueLength);
+            _bytes += version.KeyLength + (range.KeysOnly ? 0 : version.ValueLength);
             if (Items.Count == _mostItems || (Items.Count > 0 && _bytes > mostBytes))
                 return false;
             Items.Add(version.Read(withValue: !range.KeysOnly));

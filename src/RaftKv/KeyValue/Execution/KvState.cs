@@ -193,16 +193,17 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>Deletes a key, as a part of the next revision.</summary>
     public void Delete(KvEntry entry)
     {
-        _cut?.BeforeWrite(entry.Key, entry);
+        var key = entry.Key;
+        _cut?.BeforeWrite(key, entry);
         Changes++;
         Exclude(entry);
         var coldValue = entry.TakeColdValue();
-        var record = History.Add(Revision + 1, entry.Key, entry, entry.LastRecord, KvChange.Delete, coldValue);
+        var record = History.Add(Revision + 1, key, entry, entry.LastRecord, KvChange.Delete, coldValue);
         entry.Drop();
-        Store.Remove(entry.Key);
+        Store.Remove(key);
         if (!HasHistory)
             return;
-        Leases.Move(entry.Key, entry.Lease, 0);
+        Leases.Move(key, entry.Lease, 0);
         // With a new entry for each key, a large deletion would spend a third of its time on getting memory.
         entry.Clear();
         entry.LastRecord = record;

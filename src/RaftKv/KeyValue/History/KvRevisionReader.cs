@@ -20,7 +20,7 @@ internal sealed class KvRevisionReader : IDisposable
     private readonly long _records;
 
     // Each step sorts its own keys, so that none takes long.
-    private readonly List<(long Revision, KvKey Key)[]> _runs = [];
+    private readonly List<IndexEntry[]> _runs = [];
 
     /// <param name="state">The state. It must have history.</param>
     public KvRevisionReader(KvState state)
@@ -52,12 +52,12 @@ internal sealed class KvRevisionReader : IDisposable
     public IEnumerable<int> Index()
     {
         var keys = new RangeCursor(_state, new KvScan(), _first);
-        var run = new List<(long Revision, KvKey Key)>();
+        var run = new List<IndexEntry>();
         while (keys.MoveNext())
         {
             Work.Visit(SortWork);
             if (keys.Version is { Exists: true } version)
-                run.Add((version.Metadata.ModRevision, version.Key));
+                run.Add(new IndexEntry(version.Metadata.ModRevision, version.Key.SharedBytes));
             if (Work.IsSliceOver)
                 yield return EndRun(run);
         }
@@ -76,7 +76,7 @@ internal sealed class KvRevisionReader : IDisposable
             if (place + 1 < run.Length)
                 next.Enqueue(place + 1, (run[place + 1].Revision, lowest.Run));
             Work.Visit(SortWork);
-            yield return _state.Past.Find(run[place].Key, _first).Read();
+            yield return _state.Past.Find(KvKey.Sharing(run[place].Key), _first).Read();
         }
 
         for (long read = 0, number = _first; read < _records; read++)
@@ -89,7 +89,7 @@ internal sealed class KvRevisionReader : IDisposable
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose() => _state.Unpin(_first);
 
-    private int EndRun(List<(long Revision, KvKey Key)> run)
+    private int EndRun(List<IndexEntry> run)
     {
         var count = run.Count;
         run.Sort();
@@ -97,5 +97,12 @@ internal sealed class KvRevisionReader : IDisposable
             _runs.Add([.. run]);
         run.Clear();
         return count;
+    }
+
+    /// <summary>Shares the bytes of the key with the store. A key object would more than double the index.</summary>
+    private readonly record struct IndexEntry(long Revision, byte[] Key) : IComparable<IndexEntry>
+    {
+        public int CompareTo(IndexEntry other) =>
+            Revision != other.Revision ? Revision.CompareTo(other.Revision) : Key.AsSpan().SequenceCompareTo(other.Key);
     }
 }

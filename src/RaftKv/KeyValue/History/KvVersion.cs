@@ -17,6 +17,8 @@ internal readonly struct KvVersion(KvState state, KvEntry entry, bool isDeleted,
 
     public KvKey Key => entry.Key;
 
+    public int KeyLength => entry.KeyBytes.Length;
+
     public int ValueLength => change == 0 ? entry.Length : OldState.ValueLength;
 
     /// <summary>The key without its value.</summary>
@@ -31,7 +33,7 @@ internal readonly struct KvVersion(KvState state, KvEntry entry, bool isDeleted,
             : change == 0 ? Metadata with { Value = entry.Value }
             : state.Complete(state.History.Before(change, Key, entry)!.Value);
         state.Work.Visit(ItemWork);
-        state.Work.Copy(Key.Length + item.Value.Length);
+        state.Work.Copy(KeyLength + item.Value.Length);
         return item;
     }
 

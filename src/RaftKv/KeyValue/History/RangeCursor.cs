@@ -26,7 +26,7 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
     public bool IsDeleted { get; private set; }
 
     /// <summary>The key at the position. A key that the range hides does not exist.</summary>
-    public KvVersion Version => range.Hides(Entry.Key) ? default : state.Past.At(Entry, IsDeleted, position);
+    public KvVersion Version => range.Hides(Entry.KeyBytes) ? default : state.Past.At(Entry, IsDeleted, position);
 
     private bool NeedsDeleted => VisitsDeleted || position < state.History.End;
 
@@ -38,14 +38,15 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
         // A change may have moved a key between the present and the deleted ones.
         if (_changes != state.Changes)
             Seek(_entry?.Key.Next ?? range.First);
-        IsDeleted = _deleted is not null && (_present is null || _deleted.Current.Key < _present.Current.Key);
+        IsDeleted = _deleted is not null
+            && (_present is null || _deleted.Current.KeyBytes.SequenceCompareTo(_present.Current.KeyBytes) < 0);
         ref var source = ref IsDeleted ? ref _deleted : ref _present;
         if (source is null)
             return false;
         _entry = source.Current;
         if (!source.MoveNext())
             source = null;
-        return range.Reaches(_entry.Key);
+        return range.Reaches(_entry.KeyBytes);
     }
 
     private static IEnumerator<KvEntry>? Begin(IKvStore store, KvKey from)

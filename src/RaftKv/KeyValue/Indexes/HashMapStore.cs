@@ -49,12 +49,13 @@ internal sealed class HashMapStore : IKvStore
     /// <inheritdoc/>
     public void Add(KvEntry entry)
     {
-        entry.BucketHash = entry.Key.SeededHash;
-        if (Find(entry.Key, entry.BucketHash) is not null)
+        var key = entry.Key;
+        entry.BucketHash = key.SeededHash;
+        if (Find(key, entry.BucketHash) is not null)
             throw new ArgumentException("The key is in the store already.", nameof(entry));
         var number = _entries.Add(entry);
         Link(number);
-        _sorted.Add(number);
+        _sorted.Add(key, number);
         if (++Count > _buckets)
             SplitBucket();
     }
@@ -88,7 +89,7 @@ internal sealed class HashMapStore : IKvStore
         for (var number = Bucket(IndexOf(hash)); number != 0; number = _entries.Next(number))
         {
             var entry = _entries[number];
-            if (entry.BucketHash == hash && entry.Key == key)
+            if (entry.BucketHash == hash && entry.HasKey(key))
                 return entry;
         }
 

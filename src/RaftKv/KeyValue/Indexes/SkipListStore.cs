@@ -8,8 +8,8 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class SkipListStore(WorkMeter work) : IKvStore
 {
-    /// <summary>A node with its two arrays. The heights do not depend on the keys, so their mean is exact.</summary>
-    public const int NodeBytes = 107;
+    /// <summary>A node with its links. The heights do not depend on the keys, so their mean is exact.</summary>
+    public const int NodeBytes = 60;
 
     private const int MaxHeight = 16;
 
@@ -30,30 +30,31 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
     /// <inheritdoc/>
     public KvEntry? Find(KvKey key)
     {
-        var candidate = Descend(key, remember: false);
-        return candidate?.Entry?.Key == key ? candidate.Entry : null;
+        var candidate = Descend(key, remember: false)?.Entry;
+        return candidate is not null && candidate.HasKey(key) ? candidate : null;
     }
 
     /// <inheritdoc/>
     public void Add(KvEntry entry)
     {
-        if (Descend(entry.Key, remember: true)?.Entry?.Key == entry.Key)
+        var key = entry.Key;
+        if (Descend(key, remember: true) is { } next && next.Entry!.HasKey(key))
             throw new ArgumentException("The key is in the store already.", nameof(entry));
         var node = new Node(entry, NextHeight());
-        for (; _height < node.Next.Length; _height++)
+        for (; _height < node.Height; _height++)
             (_path[_height], _places[_height]) = (_head, 0);
         for (var level = 0; level < _height; level++)
         {
-            var before = _path[level];
-            if (level >= node.Next.Length)
+            ref var before = ref _path[level][level];
+            if (level >= node.Height)
             {
-                before.Widths[level]++;
+                before.Width++;
                 continue;
             }
 
             var width = _places[0] - _places[level] + 1;
-            (node.Next[level], node.Widths[level]) = (before.Next[level], before.Widths[level] + 1 - width);
-            (before.Next[level], before.Widths[level]) = (node, width);
+            node[level] = new Link(before.Next, before.Width + 1 - width);
+            before = new Link(node, width);
         }
 
         Count++;
@@ -62,13 +63,14 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
     /// <inheritdoc/>
     public KvEntry? Remove(KvKey key)
     {
-        if (Descend(key, remember: true) is not { } node || node.Entry!.Key != key)
+        if (Descend(key, remember: true) is not { } node || !node.Entry!.HasKey(key))
             return null;
         for (var level = 0; level < _height; level++)
         {
-            _path[level].Widths[level] += level < node.Next.Length ? node.Widths[level] - 1 : -1;
-            if (level < node.Next.Length)
-                _path[level].Next[level] = node.Next[level];
+            ref var before = ref _path[level][level];
+            if (level < node.Height)
+                before = new Link(node[level].Next, before.Width + node[level].Width);
+            before.Width--;
         }
 
         Count--;
@@ -88,7 +90,7 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
     /// </remarks>
     public IEnumerable<KvEntry> InKeyOrder(KvKey? from = null)
     {
-        for (var node = Descend(from ?? KvKey.Empty, remember: false); node is not null; node = node.Next[0])
+        for (var node = Descend(from ?? KvKey.Empty, remember: false); node is not null; node = node[0].Next)
         {
             work.Visit();
             yield return node.Entry!;
@@ -102,17 +104,17 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
         var (node, place) = (_head, 0);
         for (var level = _height - 1; level >= 0; level--)
         {
-            for (; node.Next[level] is { } next && next.Entry!.Key < key; node = next)
+            for (; node[level].Next is { } next && next.Entry!.CompareKeyTo(key) < 0; node = next)
             {
                 work.Visit();
-                place += node.Widths[level];
+                place += node[level].Width;
             }
 
             if (remember)
                 (_path[level], _places[level]) = (node, place);
         }
 
-        return node.Next[0];
+        return node[0].Next;
     }
 
     private int NextHeight()
@@ -123,12 +125,19 @@ internal sealed class SkipListStore(WorkMeter work) : IKvStore
         return 1 + (BitOperations.TrailingZeroCount(_random | 1UL << 2 * (MaxHeight - 1)) / 2);
     }
 
+    /// <summary>The next node on a level, and how many entries further it is.</summary>
+    private record struct Link(Node? Next, int Width);
+
     private sealed class Node(KvEntry? entry, int height)
     {
-        public readonly KvEntry? Entry = entry;
-        public readonly Node?[] Next = new Node?[height];
+        // Three of four nodes have one level, and need no array of their own.
+        private readonly Link[] _higher = height > 1 ? new Link[height - 1] : [];
+        private Link _lowest;
 
-        // How many entries further each next node is.
-        public readonly int[] Widths = new int[height];
+        public KvEntry? Entry => entry;
+
+        public int Height => 1 + _higher.Length;
+
+        public ref Link this[int level] => ref level == 0 ? ref _lowest : ref _higher[level - 1];
     }
 }

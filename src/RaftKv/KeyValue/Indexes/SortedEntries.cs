@@ -21,12 +21,12 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
     public long ResidentBytes => (long)sizeof(int) * runLength * Math.Max(0, _runs.Count - 1);
 
     /// <summary>Adds an entry. Its key must be absent.</summary>
-    public void Add(int number)
+    public void Add(KvKey key, int number)
     {
         _changes++;
         if (_runs.Count == 0)
             _runs.Add(new Run());
-        var (index, slot) = PositionOf(entries[number].Key);
+        var (index, slot) = PositionOf(key);
         var run = _runs[index];
         if (run.Count == runLength)
         {
@@ -48,7 +48,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
         if (_runs.Count == 0)
             return 0;
         var (index, slot) = PositionOf(key);
-        return slot < _runs[index].Count && entries[_runs[index][slot]].Key == key ? _runs[index][slot] : 0;
+        return slot < _runs[index].Count && entries[_runs[index][slot]].HasKey(key) ? _runs[index][slot] : 0;
     }
 
     /// <summary>Removes the entry of a key.</summary>
@@ -59,7 +59,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
             return 0;
         var (index, slot) = PositionOf(key);
         var run = _runs[index];
-        if (slot == run.Count || entries[run[slot]].Key != key)
+        if (slot == run.Count || !entries[run[slot]].HasKey(key))
             return 0;
         _changes++;
         var number = run[slot];
@@ -119,7 +119,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
             if (_runs.Count == 0)
                 yield break;
             (index, slot) = PositionOf(entry.Key);
-            if (slot < _runs[index].Count && entries[_runs[index][slot]].Key == entry.Key)
+            if (slot < _runs[index].Count && entries[_runs[index][slot]].HasKey(entry.Key))
                 slot++;
         }
     }
@@ -132,15 +132,15 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
         work.Visit();
         var (low, high) = (0, _runs.Count - 1);
         // A deletion of a range takes the first key of a run again and again, and adds it behind the last deleted one.
-        if (_recent <= high && _runs[_recent].Count > 0 && entries[_runs[_recent][0]].Key == key)
+        if (_recent <= high && _runs[_recent].Count > 0 && entries[_runs[_recent][0]].HasKey(key))
             return (_recent, 0);
-        if (_recent == high && _runs[high] is { Count: > 0 } last && entries[last[last.Count - 1]].Key < key)
+        if (_recent == high && _runs[high] is { Count: > 0 } last && entries[last[^1]].CompareKeyTo(key) < 0)
             return (high, last.Count);
         while (low < high)
         {
             work.Visit();
             var middle = high - ((high - low) / 2);
-            if (entries[_runs[middle][0]].Key <= key)
+            if (entries[_runs[middle][0]].CompareKeyTo(key) <= 0)
                 low = middle;
             else
                 high = middle - 1;
@@ -156,7 +156,7 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
         {
             work.Visit();
             var middle = (low + high) / 2;
-            if (entries[run[middle]].Key < key)
+            if (entries[run[middle]].CompareKeyTo(key) < 0)
                 low = middle + 1;
             else
                 high = middle;

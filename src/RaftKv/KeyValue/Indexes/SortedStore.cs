@@ -32,11 +32,12 @@ internal sealed class SortedStore : IKvStore
     /// <inheritdoc/>
     public void Add(KvEntry entry)
     {
-        if (_sorted.Find(entry.Key) != 0)
+        var key = entry.Key;
+        if (_sorted.Find(key) != 0)
             throw new ArgumentException("The key is in the store already.", nameof(entry));
-        _sorted.Add(_entries.Add(entry));
+        _sorted.Add(key, _entries.Add(entry));
         Count++;
-        KeyBytes += entry.Key.Length;
+        KeyBytes += key.Length;
     }
 
     /// <inheritdoc/>

@@ -3,9 +3,6 @@ namespace RaftKv.KeyValue;
 /// <summary>Measures the memory of a state that cannot move to the disk, and enters it in the node's account.</summary>
 internal sealed class StateMemory(KvState state, MemoryAccount account) : IDisposable
 {
-    /// <summary>The entry of a deleted key has no array for a value.</summary>
-    private const long DeletedEntryBytes = KvEntry.ObjectsBytes - 24;
-
     private readonly MemoryHold _keys = new(account, MemoryUse.Keys);
     private readonly MemoryHold _history = new(account, MemoryUse.History);
     private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
@@ -32,7 +29,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
 
     private long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
 
-    private long DeletedBytes => (DeletedEntryBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
+    private long DeletedBytes => ((long)KvEntry.EmptyObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 
     /// <summary>Updates the account for a state in service.</summary>
     public void Measure()

@@ -21,36 +21,35 @@ internal sealed class KvEntry
     /// <summary>The runtime rounds the length of an array up to this.</summary>
     private const int ArrayAlignment = 8;
 
-    /// <summary>
-    /// The memory of an entry without the bytes of its key and value: this object, the key object, both arrays, and the
-    /// places in the store.
-    /// </summary>
+    /// <summary>The quota counts this for an entry besides its key and value. All releases must agree on it.</summary>
     private const int OverheadBytes = 160;
 
-    private readonly ulong _keyHash;
-    private byte[] _buffer = [];
+    private static readonly ulong _emptyHash = HashOfBlocks([], from: 0);
 
-    // Has the value instead of the buffer if it may move to the disk.
-    private MovableBytes? _movable;
+    // Each field costs megabytes in a large store. So the key has no object, and the value has one field for both of
+    // its forms: a byte[], or MovableBytes if it may move to the disk.
+    private readonly byte[] _key;
+    private object _value = Array.Empty<byte>();
     private int _length;
-    private ulong _fullBlocksHash;
+    private ulong _valueHash = _emptyHash;
 
-    /// <summary>The additional memory of an entry with the fields that only a store with history needs.</summary>
+    /// <summary>The quota adds this for each entry of a store with history.</summary>
     public const int MetadataBytes = 40;
 
     /// <summary>The memory that the objects of an entry really take, without the bytes of its key and value.</summary>
-    public const int ObjectsBytes = 188;
+    public const int ObjectsBytes = 136;
+
+    /// <summary>The same for an empty value or a deleted key, which have no array for the value.</summary>
+    public const int EmptyObjectsBytes = ObjectsBytes - 24;
 
     /// <summary>Creates an entry with an empty value.</summary>
-    public KvEntry(KvKey key)
-    {
-        Key = key;
-        _keyHash = XxHash3.HashToUInt64(key.Span);
-        Rehash(from: 0);
-    }
+    public KvEntry(KvKey key) => _key = key.SharedBytes;
 
-    /// <summary>The key.</summary>
-    public KvKey Key { get; }
+    /// <summary>The key, as a new object. A search uses <see cref="CompareKeyTo"/>, which allocates nothing.</summary>
+    public KvKey Key => KvKey.Sharing(_key);
+
+    /// <summary>The bytes of the key.</summary>
+    public ReadOnlySpan<byte> KeyBytes => _key;
 
     /// <summary>The key's hash in a <see cref="HashMapStore"/>.</summary>
     public uint BucketHash { get; set; }
@@ -88,7 +87,7 @@ internal sealed class KvEntry
         Buffer is { Length: > SmallBytes } large ? large.AsMemory(0, _length) : LiveValue.ToArray();
 
     /// <summary>A hash of key and value. It does not depend on how the value was written.</summary>
-    public ulong Digest { get; private set; }
+    public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(_key), (ulong)_length), _valueHash);
 
     /// <summary>A hash of the whole entry. Without revisions, it is that of older releases.</summary>
     public ulong StateDigest => ModRevision == 0 ? Digest : HashMixer.Mix(
@@ -99,17 +98,19 @@ internal sealed class KvEntry
     /// <summary>
     /// The approximate memory of the entry. Quotas use it, so it must depend on key and value only.
     /// </summary>
-    public long MemoryBytes => OverheadBytes + (long)Key.Length + _length;
+    public long MemoryBytes => OverheadBytes + (long)_key.Length + _length;
 
     /// <summary>The memory of the entry that cannot move to the disk. It differs between replicas.</summary>
-    public long ResidentBytes =>
-        ObjectsBytes + (long)Key.Length + (_movable is null ? _buffer.Length : MovableBytes.ObjectBytes);
+    public long ResidentBytes => (_length == 0 ? EmptyObjectsBytes : ObjectsBytes) + RoundedUp(ContentBytes);
+
+    /// <summary>The part of <see cref="ResidentBytes"/> that the key and the value take.</summary>
+    public int ContentBytes => _key.Length + (Movable is null ? Buffer.Length : MovableBytes.ObjectBytes);
 
     /// <summary>
     /// The entry for a snapshot. The value is valid until the entry is written again. If it is on the disk, it stays
     /// there.
     /// </summary>
-    public KvItem LiveItem => Metadata with { Value = (_movable?.Peek() ?? _buffer).AsMemory(0, _length) };
+    public KvItem LiveItem => Metadata with { Value = (Movable?.Peek() ?? Buffer).AsMemory(0, _length) };
 
     /// <summary>The entry without its value.</summary>
     public KvItem Metadata => new(Key, default)
@@ -120,7 +121,15 @@ internal sealed class KvEntry
         Lease = Lease,
     };
 
-    private byte[] Buffer => _movable is null ? _buffer : _movable.Read();
+    private MovableBytes? Movable => _value as MovableBytes;
+
+    private byte[] Buffer => Movable?.Read() ?? (byte[])_value;
+
+    /// <summary>Whether this is the entry of a key.</summary>
+    public bool HasKey(KvKey key) => KeyBytes.SequenceEqual(key.Span);
+
+    /// <summary>Compares the entry's key with another, like <see cref="KvKey.CompareTo"/>.</summary>
+    public int CompareKeyTo(KvKey key) => KeyBytes.SequenceCompareTo(key.Span);
 
     /// <summary>Sets the revisions, the version and the lease.</summary>
     public void SetMetadata(in KvItem item) =>
@@ -131,38 +140,34 @@ internal sealed class KvEntry
     public void Put(ReadOnlySpan<byte> value)
     {
         Drop();
-        if (!Fits(value.Length))
-            _buffer = new byte[RoundedUp(value.Length)];
-        value.CopyTo(_buffer);
+        if (!Fits(Buffer, value.Length))
+            _value = value.IsEmpty ? [] : new byte[RoundedUp(value.Length)];
+        value.CopyTo(Buffer);
         _length = value.Length;
-        _fullBlocksHash = 0;
-        Rehash(from: 0);
+        _valueHash = HashOfBlocks(value, from: 0);
     }
 
     /// <summary>Appends a copy of <paramref name="value"/> to the value.</summary>
     public void Append(ReadOnlySpan<byte> value)
     {
-        if (_movable is not null)
-            (_buffer, _movable) = (_movable.Take(), null);
-        var hashed = _length - (_length % BlockBytes);
+        var buffer = Movable?.Take() ?? Buffer;
         var length = checked(_length + value.Length);
-        if (length > _buffer.Length)
-        {
-            var grown = new byte[(int)Math.Min(Math.Max(length, 2L * _buffer.Length), Array.MaxLength)];
-            _buffer.AsSpan(0, _length).CopyTo(grown);
-            _buffer = grown;
-        }
+        if (length > buffer.Length)
+            Array.Resize(ref buffer, (int)Math.Min(Math.Max(length, 2L * buffer.Length), Array.MaxLength));
+        value.CopyTo(buffer.AsSpan(_length));
 
-        value.CopyTo(_buffer.AsSpan(_length));
+        var lastBlock = _length - (_length % BlockBytes);
+        _valueHash -= HashOfBlocks(buffer.AsSpan(0, _length), lastBlock);
+        _valueHash += HashOfBlocks(buffer.AsSpan(0, length), lastBlock);
+        _value = buffer;
         _length = length;
-        Rehash(hashed);
     }
 
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
         if (space is not null && _length >= space.Memory.SmallestBytes)
-            (_movable, _buffer) = (new MovableBytes(space, _buffer, _length), []);
+            _value = new MovableBytes(space, Buffer, _length);
     }
 
     /// <summary>Copies the entry, so that this one can change.</summary>
@@ -170,8 +175,7 @@ internal sealed class KvEntry
     public KvEntry Copy(ScratchSpace? space)
     {
         var copy = (KvEntry)MemberwiseClone();
-        copy._movable = null;
-        copy._buffer = Buffer is { Length: > SmallBytes } large ? large : LiveValue.ToArray();
+        copy._value = Buffer is { Length: > SmallBytes } large ? large : LiveValue.ToArray();
         copy.LetMove(space);
         return copy;
     }
@@ -179,39 +183,41 @@ internal sealed class KvEntry
     /// <summary>Frees the value's place on the disk. The entry must be written before it is read again.</summary>
     public void Drop()
     {
-        _movable?.Drop();
-        _movable = null;
+        if (Movable is not { } movable)
+            return;
+        movable.Drop();
+        _value = Array.Empty<byte>();
     }
 
     /// <summary>Gives the value away if it is on the disk only, like <see cref="Drop"/>.</summary>
     public MovableBytes? TakeColdValue()
     {
-        if (_movable is not { IsCold: true } cold)
+        if (Movable is not { IsCold: true } cold)
             return null;
-        _movable = null;
+        _value = Array.Empty<byte>();
         return cold;
     }
 
     /// <summary>Forgets the value and the metadata of a deleted key.</summary>
     public void Clear()
     {
-        (_buffer, _length, _fullBlocksHash) = ([], 0, 0);
+        (_value, _length, _valueHash) = (Array.Empty<byte>(), 0, _emptyHash);
         SetMetadata(default);
-        Rehash(from: 0);
     }
 
     /// <summary>Whether the buffer may be overwritten with a value, and is not much too large for it.</summary>
-    private bool Fits(int length) => _buffer.Length <= SmallBytes && length <= _buffer.Length
-        && RoundedUp(length) >= _buffer.Length - (_buffer.Length / 4);
+    private static bool Fits(byte[] buffer, int length) => buffer.Length <= SmallBytes && length <= buffer.Length
+        && RoundedUp(length) >= buffer.Length - (buffer.Length / 4);
 
     private static int RoundedUp(int length) =>
         length > SmallBytes ? length : (length + ArrayAlignment - 1) & -ArrayAlignment;
 
-    private void Rehash(int from)
+    /// <summary>Sums the hashes of a value's blocks from an offset on. The last block is never full.</summary>
+    private static ulong HashOfBlocks(ReadOnlySpan<byte> value, int from)
     {
-        for (; _length - from >= BlockBytes; from += BlockBytes)
-            _fullBlocksHash += XxHash3.HashToUInt64(_buffer.AsSpan(from, BlockBytes), from + 1L);
-        var tail = XxHash3.HashToUInt64(_buffer.AsSpan(from, _length - from), from + 1L);
-        Digest = HashMixer.Mix(HashMixer.Mix(_keyHash, (ulong)_length), _fullBlocksHash + tail);
+        ulong sum = 0;
+        for (; value.Length - from >= BlockBytes; from += BlockBytes)
+            sum += XxHash3.HashToUInt64(value.Slice(from, BlockBytes), from + 1L);
+        return sum + XxHash3.HashToUInt64(value[from..], from + 1L);
     }
 }

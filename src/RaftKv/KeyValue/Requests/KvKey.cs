@@ -42,6 +42,9 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
 
     internal ReadOnlySpan<byte> Span => _bytes;
 
+    /// <summary>The key's own array, for <see cref="Sharing"/>. Never change it.</summary>
+    internal byte[] SharedBytes => _bytes;
+
     /// <summary>Whether the key belongs to the cluster itself.</summary>
     internal bool IsInternal => Span.StartsWith(InternalPrefix);
 
@@ -103,6 +106,9 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
 
     /// <summary>The key as text. Bytes that are not UTF-8 become replacement characters.</summary>
     public override string ToString() => Encoding.UTF8.GetString(_bytes);
+
+    /// <summary>Creates a key from the <see cref="SharedBytes"/> of another, without a copy.</summary>
+    internal static KvKey Sharing(byte[] bytes) => new(bytes);
 
     /// <summary>Quotes the key for a message. A long key is shortened, and control characters are escaped.</summary>
     internal string Quoted(int longest = LongestQuoted)

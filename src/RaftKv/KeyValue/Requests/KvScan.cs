@@ -61,16 +61,15 @@ public sealed record KvScan
     internal KvScan WithoutInternalKeys() => CoversInternalKeys ? this with { HidesInternalKeys = true } : this;
 
     /// <summary>Whether the range passes over a key between its bounds.</summary>
-    internal bool Hides(KvKey key) => HidesInternalKeys && key.IsInternal;
+    internal bool Hides(ReadOnlySpan<byte> key) => HidesInternalKeys && key.StartsWith(KvKey.InternalPrefix);
 
     /// <summary>Whether a key is within the bounds. The key must not be less than <see cref="First"/>.</summary>
-    internal bool Reaches(KvKey key) => key.StartsWith(Prefix) && (To is null || key < To);
+    internal bool Reaches(ReadOnlySpan<byte> key) =>
+        key.StartsWith(Prefix.Span) && (To is null || key.SequenceCompareTo(To.Span) < 0);
 
     /// <summary>Whether a key is in the range.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) =>
-        key.StartsWith(Prefix.Span) && key.SequenceCompareTo(From.Span) >= 0
-        && (To is null || key.SequenceCompareTo(To.Span) < 0)
-        && !(HidesInternalKeys && key.StartsWith(KvKey.InternalPrefix));
+        Reaches(key) && key.SequenceCompareTo(From.Span) >= 0 && !Hides(key);
 
     /// <inheritdoc/>
     public override string ToString() =>

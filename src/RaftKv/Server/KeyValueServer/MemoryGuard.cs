@@ -140,7 +140,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
 
     private bool TakesMemory(KvRequest part) => CostOf(part) > 0
         && (part.Operation == KvOperation.Append || server.StateMachine.State.Store.Find(part.Key) is not { } old
-            || CostOf(part) - WriteBytes + KvEntry.ObjectsBytes > old.ResidentBytes);
+            || CostOf(part) - WriteBytes > old.ContentBytes);
 
     private bool MayRemoveLongValue(KvRequest part) => part.Operation == KvOperation.DeleteRange
         || (!part.IsReadOnly && server.StateMachine.State.Store.Find(part.Key)?.Length >= _movableFrom);
