@@ -278,10 +278,27 @@ public sealed class MemoryLimitTests
     }
 
     [Fact]
+    public void A_snapshot_makes_no_copy_of_a_store_that_is_deleted_and_compacted_meanwhile()
+    {
+        var account = new MemoryAccount(Limit);
+        var rig = KvRig.WithHistory(new KvOptions { Memory = account });
+        rig.Execute(Puts("k", 100, 100));
+        var expected = rig.Snapshot;
+        var cut = rig.Machine.Cut();
+
+        rig.Execute(KvRequest.DeleteRange(new KvScan()));
+        var later = rig.Execute(Puts("k", 10, 5));
+        rig.Execute(KvRequest.Compact(later.Revision));
+
+        Assert.Equal(0, account.BytesOf(MemoryUse.Snapshots));
+        Assert.Equal(expected, KvRig.Write(cut));
+    }
+
+    [Fact]
     public void A_finished_snapshot_leaves_nothing_in_the_account_of_an_idle_store()
     {
         var account = new MemoryAccount(Limit);
-        var rig = new KvRig(new KvOptions { Memory = account }, clients: 1, KvCommands.Of(KvRequest.BeginHistory));
+        var rig = new KvRig(new KvOptions { Memory = account }, clients: 1);
         rig.Apply(KvCommands.Of(Puts("k", 10, 100)));
         var cut = rig.Machine.Cut();
         rig.Apply(KvCommands.Of(Puts("k", 10, 200), number: 2));

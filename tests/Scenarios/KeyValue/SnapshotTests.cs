@@ -195,11 +195,14 @@ public sealed class SnapshotTests
     }
 
     [Property(MaxTest = 500)]
-    public void A_snapshot_is_consistent_despite_concurrent_writes(KvCommand[] before, KvCommand[] during, byte pace)
+    public void A_snapshot_is_consistent_despite_concurrent_writes(
+        KvCommand[] before, KvCommand[] during, byte pace, bool hasHistory)
     {
         foreach (var kind in Enum.GetValues<KvStoreKind>())
         {
             var state = new KvState(KvRig.OnDisk(new KvOptions { Store = kind }));
+            if (hasHistory)
+                state.BeginHistory();
             var execution = new KvExecution(state);
             foreach (var command in before.Where(IsOnKeys))
                 execution.Run(command.Request, KvLimits.Default);

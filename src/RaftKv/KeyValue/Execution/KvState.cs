@@ -24,8 +24,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private const int DroppedPerWrite = 3;
 
     private readonly MemoryAccount _account = options.Memory ?? new MemoryAccount();
-    private FrozenEntries? _cut;
-    private ChangedEntries? _changes;
+    private IEntriesCut? _cut;
     private long _recordsToDrop;
     private long _entriesBytes;
 
@@ -69,7 +68,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>The state's part in the account of the node.</summary>
     public StateMemory Memory => field ??= new StateMemory(this, _account);
 
-    /// <summary>See <see cref="FrozenEntries.SavedBytes"/>.</summary>
+    /// <summary>See <see cref="IEntriesCut.SavedBytes"/>.</summary>
     public long SavedBytes => _cut?.SavedBytes ?? 0;
 
     public KvHistory History { get; } = new(options.Sizes, space, work);
@@ -156,18 +155,12 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <param name="lease">The lease with which the key ends; 0: none.</param>
     public void Write(KvKey key, KvEntry? entry, ReadOnlySpan<byte> value, KvChange change, long lease)
     {
-        _cut?.BeforeWrite(key, entry);
+        _cut?.BeforeWrite(key, entry, change);
         _recordsToDrop += DroppedPerWrite;
         Changes++;
         Work.Copy(value.Length);
         var last = entry is not null ? entry.LastRecord : Deleted.Count > 0 ? Deleted.Remove(key)?.LastRecord ?? 0 : 0;
-        var old = entry;
-        if (change == KvChange.Overwrite && entry is not null)
-        {
-            _changes?.Keep(entry);
-            old = InternalHistory.WithoutValue(entry);
-        }
-
+        var old = change == KvChange.Overwrite && entry is not null ? InternalHistory.WithoutValue(entry) : entry;
         var record = History.Add(Revision + 1, key, old, last, change);
         var (created, version) = entry is null ? (Revision + 1, 1)
             : entry.ModRevision == 0 ? (BeganAt, 2)
@@ -194,7 +187,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     public void Delete(KvEntry entry)
     {
         var key = entry.Key;
-        _cut?.BeforeWrite(key, entry);
+        _cut?.BeforeWrite(key, entry, KvChange.Delete);
         Changes++;
         Exclude(entry);
         var coldValue = entry.TakeColdValue();
@@ -323,13 +316,13 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     }
 
     /// <summary>Starts a consistent view of the entries.</summary>
-    public FrozenEntries BeginCut()
+    public IEntriesCut BeginCut()
     {
         if (_cut is not null)
             throw new InvalidOperationException("One cut at a time.");
         _firstInCut = History.Start;
         BeginChanges();
-        return _cut = new FrozenEntries(Store, space);
+        return _cut = HasHistory ? new PastEntries(this, _firstChange) : new FrozenEntries(Store, space);
     }
 
     /// <summary>Starts a consistent view of what has changed since the last snapshot.</summary>
@@ -337,14 +330,15 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     {
         _firstInCut = _firstChange;
         BeginChanges();
-        return _changes = new ChangedEntries(this, _firstInCut, _firstChange);
+        var changes = new ChangedEntries(this, _firstInCut, _firstChange);
+        _cut = changes;
+        return changes;
     }
 
     public void EndCut()
     {
         _cut?.Drop();
         _cut = null;
-        _changes = null;
         Memory.EndCut();
         _firstInCut = long.MaxValue;
         MarkChanges(_firstChange);

@@ -19,10 +19,10 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
     public KvItem Current { get; private set; }
 
     /// <summary>Keeps an entry that is about to change, if the history will lack its value.</summary>
-    public void Keep(KvEntry entry)
+    public void BeforeWrite(KvKey key, KvEntry? entry, KvChange change)
     {
-        if (entry.LastRecord < end)
-            _kept[entry.Key] = entry.Metadata with { Value = entry.Value };
+        if (change == KvChange.Overwrite && entry?.LastRecord < end)
+            _kept[key] = entry.Metadata with { Value = entry.Value };
     }
 
     /// <inheritdoc/>

@@ -1,12 +1,14 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// A consistent view of the entries in key order, for a reader that takes its time. It copies nothing in advance.
-/// Before the store changes an entry that has not been read yet, it saves the old value here (copy on write). So the
-/// cut needs memory only for values that were overwritten.
+/// A consistent view of the entries in key order, in a store without history. It copies nothing in advance. Before the
+/// store changes an entry that has not been read yet, it saves the old value here (copy on write).
 /// </summary>
 internal sealed class FrozenEntries : IEntriesCut
 {
+    /// <summary>The memory of a node of the dictionary, and of its key object.</summary>
+    private const int NodeBytes = 80;
+
     private readonly SortedDictionary<KvKey, KvEntry?> _saved = [];
     private readonly ScratchSpace? _space;
     private readonly IEnumerator<KvEntry> _walk;
@@ -20,20 +22,20 @@ internal sealed class FrozenEntries : IEntriesCut
     /// <inheritdoc/>
     public KvItem Current { get; private set; }
 
-    /// <summary>The memory of the saved entries that cannot move to the disk.</summary>
+    /// <inheritdoc/>
     public long SavedBytes { get; private set; }
 
-    /// <summary>Saves the old entry before a key is changed, added or removed; null if the key was absent.</summary>
-    public void BeforeWrite(KvKey key, KvEntry? entry)
+    /// <inheritdoc/>
+    public void BeforeWrite(KvKey key, KvEntry? entry, KvChange change)
     {
         if ((_last is not null && key <= _last) || _saved.ContainsKey(key))
             return;
         var copy = entry?.Copy(_space);
         _saved.Add(key, copy);
-        SavedBytes += copy?.ResidentBytes ?? 0;
+        SavedBytes += NodeBytes + (copy?.ResidentBytes ?? 0);
     }
 
-    /// <summary>Frees what was not read.</summary>
+    /// <inheritdoc/>
     public void Drop()
     {
         foreach (var entry in _saved.Values)
@@ -66,7 +68,7 @@ internal sealed class FrozenEntries : IEntriesCut
 
         var (key, entry) = saved.Current;
         _saved.Remove(key);
-        SavedBytes -= entry?.ResidentBytes ?? 0;
+        SavedBytes -= NodeBytes + (entry?.ResidentBytes ?? 0);
         Current = entry?.LiveItem ?? default;
         entry?.Drop();
         _last = key;

@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 
 /// <summary>
 /// Writes a state as it was when this object was created, or what had changed since the last one, block by block (see
-/// <see cref="KvSnapshot"/>). Entries are copied on write. The small parts of sessions are copied at once.
+/// <see cref="KvSnapshot"/>). Only the small parts of sessions are copied at once.
 /// </summary>
 internal sealed class KvSnapshotCut : ISnapshotCut
 {
