@@ -138,6 +138,7 @@ internal sealed class EtcdServices : IDisposable
     public void Dispose()
     {
         Stop();
+        _users.Dispose();
         _others.Dispose();
         _store.Reads.Dispose();
         _store.Clerk.Dispose();

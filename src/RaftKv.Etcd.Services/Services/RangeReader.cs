@@ -188,7 +188,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
                 await CompleteAsync(operations[i].RequestTxn, nested, part);
             if (part.Page is not { Rest: not null } page)
                 continue;
-            var (keys, more) = await SelectAsync(operations[i].RequestRange ?? _everything, page);
+            var (keys, more) = await SelectAsync(operations[i].RequestRange ?? _everything, page, keepsMessages: true);
             if (answer.ResponsePut is { } put)
             {
                 put.PrevKv = keys.Single();
@@ -205,9 +205,9 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>Reads, filters and sorts a range.</summary>
     /// <exception cref="EtcdException">Other large ranges use the memory that this one needs.</exception>
     private async ValueTask<(IEnumerable<Protocol.KeyValue> Keys, bool More)> SelectAsync(
-        RangeRequest request, KvPage page)
+        RangeRequest request, KvPage page, bool keepsMessages = false)
     {
-        var selection = new RangeSelection(request);
+        var selection = new RangeSelection(request, keepsMessages);
         if (page.Rest is not { } view)
         {
             selection.Add(page.Items);
@@ -228,6 +228,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
 
         view.Dispose();
         await store.ForEachAsync(Enumerable.Range(0, selection.Unsorted), _ => selection.SortNext(), call.Cancellation);
+        Reserve(reserved, selection.Bytes);
         return selection.Finish();
     }
 

@@ -9,10 +9,15 @@ namespace RaftKv.Etcd.Services;
 /// Filters, sorts and limits a range while it is read. With a limit, it keeps only keys that can still be in the
 /// response.
 /// </summary>
-internal sealed class RangeSelection(RangeRequest request)
+/// <param name="request">The range.</param>
+/// <param name="keepsMessages">Whether the caller keeps all keys as messages, instead of sending one by one.</param>
+internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = false)
 {
-    /// <summary>The approximate memory of an item without its key and value.</summary>
-    private const int ItemBytes = 160;
+    // The objects of a key as an item or as a message, the array of a value, and a place in the queue for sorting.
+    private const int ItemBytes = 108;
+    private const int MessageBytes = 188;
+    private const int ArrayBytes = 28;
+    private const long QueueSlotBytes = 64;
 
     /// <summary>One list for a million items would hold up the loop each time that it doubles.</summary>
     private const int ChunkItems = 1_024;
@@ -20,13 +25,14 @@ internal sealed class RangeSelection(RangeRequest request)
     private readonly int _limit = LimitOf(request);
     private readonly List<List<KvItem>> _chunks = [];
     private int _count;
+    private long _keysBytes;
 
     // The keys that are not sorted yet, the last one of the response first. Null if the store's order is the right one.
     private readonly PriorityQueue<bool, KvItem>? _unsorted =
         Order(request) == SortOrder.None ? null : new(LastFirst(request));
 
     /// <summary>The approximate memory of the selected keys.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes => _keysBytes + (QueueSlotBytes * (_unsorted?.Capacity ?? 0));
 
     /// <summary>The number of keys that wait for <see cref="SortNext"/>.</summary>
     public int Unsorted => _unsorted?.Count ?? 0;
@@ -60,14 +66,14 @@ internal sealed class RangeSelection(RangeRequest request)
                 || !IsWithin(item.CreateRevision, request.MinCreateRevision, request.MaxCreateRevision))
                 continue;
             var kept = needsValues ? item : item with { Value = default };
-            Bytes += BytesOf(kept);
+            _keysBytes += BytesOf(kept);
             if (_unsorted is null)
                 Keep(kept);
             else
                 _unsorted.Enqueue(true, kept);
             // One key more than the limit tells that there are more.
             if (_unsorted?.Count - 1 > _limit && _unsorted!.TryDequeue(out _, out var last))
-                Bytes -= BytesOf(last);
+                _keysBytes -= BytesOf(last);
         }
     }
 
@@ -76,6 +82,8 @@ internal sealed class RangeSelection(RangeRequest request)
     {
         _unsorted!.TryDequeue(out _, out var item);
         Keep(item);
+        if (_unsorted.Count == 0)
+            _unsorted.TrimExcess();
     }
 
     /// <summary>Ends the selection.</summary>
@@ -102,7 +110,8 @@ internal sealed class RangeSelection(RangeRequest request)
     private static int LimitOf(RangeRequest request) =>
         request.Limit is > 0 and < int.MaxValue ? (int)request.Limit : int.MaxValue - 1;
 
-    private static long BytesOf(KvItem item) => ItemBytes + item.Key.Length + item.Value.Length;
+    private long BytesOf(KvItem item) => (keepsMessages ? MessageBytes : ItemBytes) + item.Key.Length
+        + (item.Value.IsEmpty ? 0 : ArrayBytes + item.Value.Length);
 
     /// <summary>The order that must be made here: the store returns keys in ascending order.</summary>
     private static SortOrder Order(RangeRequest request) => request switch

@@ -10,7 +10,7 @@ namespace RaftKv.Etcd.Users;
 /// The permissions of one user. Both protocols convert a call to a <see cref="KvRequest"/> and ask here, so they decide
 /// alike. Each <c>Require</c> throws an <see cref="EtcdException"/> if the permissions are not enough.
 /// </summary>
-internal sealed class Access(UserStore store, User user)
+internal sealed class Access(UserStore store, User user, MemoryHold? memory = null)
 {
     /// <summary>The role that may do everything, and the user that must have it.</summary>
     public const string Root = "root";
@@ -167,8 +167,18 @@ internal sealed class Access(UserStore store, User user)
     }
 
     private KvScan[] Granted(PermissionType needed) => needed == PermissionType.Read
-        ? _readable ??= [.. FindRanges(needed)]
-        : _writable ??= [.. FindRanges(needed)];
+        ? _readable ??= ListRanges(needed)
+        : _writable ??= ListRanges(needed);
+
+    /// <summary>Each user has a copy of the ranges of its roles, until the users change.</summary>
+    private KvScan[] ListRanges(PermissionType needed)
+    {
+        KvScan[] ranges = [.. FindRanges(needed)];
+        // The hold of a server that has stopped stays empty.
+        if (memory is { Bytes: > 0 })
+            memory.Resize(memory.Bytes + UserMemory.Of(ranges));
+        return ranges;
+    }
 
     private IEnumerable<KvScan> FindRanges(PermissionType needed) => store.Roles
         .Where(role => user.Roles.Contains(role.Name))

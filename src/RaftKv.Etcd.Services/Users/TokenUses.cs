@@ -14,6 +14,9 @@ internal sealed class TokenUses(TimeSpan ttl)
     private readonly LinkedList<(string Token, DateTimeOffset Until)> _byUse = [];
     private readonly Dictionary<string, LinkedListNode<(string Token, DateTimeOffset Until)>> _byToken = [];
 
+    /// <summary>The memory of the tokens.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>Whether a use has kept a token alive until now.</summary>
     public bool IsAlive(string token, DateTimeOffset now) =>
         _byToken.TryGetValue(token, out var use) && use.Value.Until > now;
@@ -23,10 +26,14 @@ internal sealed class TokenUses(TimeSpan ttl)
     {
         if (_byToken.Remove(token, out var use))
             _byUse.Remove(use);
+        else
+            Bytes += UserMemory.OfToken(token);
         _byToken[token] = _byUse.AddLast((token, now + ttl));
         while (_byUse.Count > MostTokens || _byUse.First!.Value.Until <= now)
         {
-            _byToken.Remove(_byUse.First!.Value.Token);
+            var oldest = _byUse.First!.Value.Token;
+            Bytes -= UserMemory.OfToken(oldest);
+            _byToken.Remove(oldest);
             _byUse.RemoveFirst();
         }
     }

@@ -8,17 +8,19 @@ namespace RaftKv.Etcd.Users;
 /// <summary>
 /// Finds out who a caller is, and changes the users and roles.
 /// </summary>
-internal sealed class UserDirectory
+internal sealed class UserDirectory : IDisposable
 {
     private readonly UserRules _rules;
     private readonly Store _store;
     private readonly OtherMembers _members;
     private readonly TokenUses _uses;
+    private MemoryHold? _usesMemory;
 
     public UserDirectory(UserRules rules, Store store, OtherMembers members)
     {
         (_rules, _store, _members) = (rules, store, members);
         _uses = new TokenUses(store.Limits.TokenTtl);
+        _usesMemory = new MemoryHold(store.Server.Node.Memory, MemoryUse.Users);
     }
 
     /// <summary>The users and roles as this member knows them. Do not change them.</summary>
@@ -59,7 +61,15 @@ internal sealed class UserDirectory
         var user = Tokens.Find(users, token, isAlive ? null : now) ?? throw Tokens.Invalid();
         call.HasShownToken = true;
         _uses.Add(token, now);
+        _usesMemory?.Resize(_uses.Bytes);
         return _rules.AccessOf(user.Name) ?? throw Tokens.Invalid();
+    }
+
+    /// <summary>Removes the tokens from the account of memory.</summary>
+    public void Dispose()
+    {
+        _usesMemory?.Dispose();
+        _usesMemory = null;
     }
 
     /// <summary>Changes the users. Completes when all members that respond know the change.</summary>

@@ -99,8 +99,10 @@ internal sealed partial class UserRules
         if (before is { Enabled: true } && _current.Enabled && before.Secret != _current.Secret)
             EndTokens();
         _byName.Clear();
+        var memory = _server.Memory.Users;
+        memory.Resize(_bytes.Length + UserMemory.Of(_current));
         foreach (var user in _current.Users)
-            _byName.TryAdd(user.Name, new Access(_current, user));
+            _byName.TryAdd(user.Name, new Access(_current, user, memory));
         TellListeners();
     }
 

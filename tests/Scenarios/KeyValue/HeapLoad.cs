@@ -24,7 +24,8 @@ internal sealed class HeapLoad
             Account = account,
         };
         var kind = Any(KvStoreKind.HashMap, KvStoreKind.SkipList);
-        Store = new(new KvOptions { Store = kind, Memory = account, ValueMemory = Any(values, values, null) });
+        Options = new KvOptions { Store = kind, Memory = account, ValueMemory = Any(values, values, null) };
+        Store = new(Options);
         Apply(KvRequest.BeginHistory);
         for (var sessions = Any(1, 1, 3_000); sessions > 0; sessions--)
             _clients.Add(Apply(KvRequest.OpenSession).Session!.Client);
@@ -39,21 +40,25 @@ internal sealed class HeapLoad
             Store.DropCompacted();
     }
 
+    public KvOptions Options { get; }
+
     public KvStateMachine Store { get; }
 
     private Action DrawBeat(int number)
     {
         var keys = Any(1, 100, 1_000_000, 1_000_000);
-        var keyBytes = Any(8, 40, 500);
+        var keyBytes = Any(8, 17, 40, 500);
         var value = new byte[Any(0, 1, 200, 1_000, 1_100, 5_000, 70_000)];
         var isLong = value.Length > 2_000;
         var repeats = isLong ? Any(1, 7) : Any(1, 7, 70);
         var parts = isLong ? 1 : Any(1, 10);
+        var commonLease = NewLease();
         var request = Any<Func<KvRequest>>(
             () => KvRequest.Put(Key(), value),
             () => KvRequest.Put(Key(), value.AsMemory(_random.Next(value.Length))),
             () => KvRequest.Put(Key(), value) with { ReturnPrevious = true },
             () => KvRequest.Put(Key(), value) with { Lease = NewLease() },
+            () => KvRequest.Put(Key(), value) with { Lease = commonLease },
             () => KvRequest.Append(Key(), value),
             () => Any(KvRequest.Put(Key(), value), KvRequest.Delete(Key())));
         return () =>

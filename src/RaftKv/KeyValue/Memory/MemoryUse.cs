@@ -32,4 +32,7 @@ internal enum MemoryUse
 
     /// <summary>Changes that watchers have not read yet.</summary>
     Events,
+
+    /// <summary>The decoded users and roles, and the tokens in use.</summary>
+    Users,
 }

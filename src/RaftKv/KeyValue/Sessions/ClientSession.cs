@@ -17,7 +17,7 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     private const long SlotBytes = 88;
     private const long PartBytes = 64;
     private const long PageBytes = 72;
-    private const long ItemBytes = 88;
+    private const long ItemBytes = 136;
 
     /// <summary>A larger empty list is released, because the next request needs only a small one.</summary>
     private const int RetainedResults = 4;

@@ -253,6 +253,7 @@ public sealed class KvServer : IDisposable
         Class?.Dispose();
         Watches.WakeAll();
         StateMachine.Close();
+        Memory.Users.Dispose();
         if (_isAlone)
             Node.Dispose();
     }

@@ -35,6 +35,9 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     private readonly int _movableFrom = options.ValueMemory?.SmallestBytes ?? int.MaxValue;
     private long? _warnedAt;
 
+    /// <summary>The memory of the decoded users. It ends with the server.</summary>
+    public MemoryHold Users { get; } = new(server.Node.Memory, MemoryUse.Users);
+
     /// <summary>The cost of the writes that are proposed and not applied yet.</summary>
     public long PendingBytes { get; set; }
 
