@@ -12,6 +12,8 @@ const string Usage = """
            class-state [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
            start PROGRAM...   from the start of three node processes to the first put, for several builds in turns
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
+           full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
+                                     The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
            traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
@@ -19,6 +21,7 @@ const string Usage = """
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
                                      CASE: renewals, watchers, ranges or delete
            etcd gets OLD NEW         the CPU time and bytes for gets and puts through the etcd API of two builds
+           etcd store OLD NEW        the CPU time of two builds for puts, gets, lists and restarts with 200,000 keys
            etcd pauses KEYS PROGRAM...  the longest pause of a small get beside each heavy request
     """;
 
@@ -31,6 +34,18 @@ if (args is ["start", _, ..])
 if (args is ["etcd", "gets", var oldProgram, var newProgram])
 {
     await EtcdGetBench.RunAsync(oldProgram, newProgram);
+    return 0;
+}
+
+if (args is ["etcd", "store", _, _])
+{
+    await StoreCostBench.RunAsync(args[2], args[3]);
+    return 0;
+}
+
+if (args is ["full", _, "serve" or "etcd", ..])
+{
+    await FullStoreBench.RunAsync(args[1], isEtcd: args[2] == "etcd", rows: args[3..]);
     return 0;
 }
 

@@ -63,6 +63,14 @@ internal sealed class EtcdServers : IDisposable
             }, TxnResponse.Parser));
     }
 
+    /// <summary>Kills the members, starts them again, and waits for a leader.</summary>
+    public Task RestartAsync()
+    {
+        Leader.Dispose();
+        Processes.Restart();
+        return FindLeaderAsync();
+    }
+
     public void Dispose()
     {
         Leader.Dispose();

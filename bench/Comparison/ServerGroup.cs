@@ -9,12 +9,14 @@ namespace RaftKv.Bench.Comparison;
 internal sealed class ServerGroup : IDisposable
 {
     private readonly List<Process> _processes = [];
+    private TimeSpan _cpuBeforeRestarts;
 
     /// <summary>The directory of their data and logs.</summary>
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftkv-compare-").FullName;
 
     /// <summary>The CPU time that the servers have used.</summary>
-    public TimeSpan Cpu => TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
+    public TimeSpan Cpu =>
+        _cpuBeforeRestarts + TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
 
     public IEnumerable<int> ProcessIds => _processes.Select(process => process.Id);
 
@@ -32,10 +34,41 @@ internal sealed class ServerGroup : IDisposable
     }
 
     /// <summary>Starts a server. Its output goes to a file.</summary>
-    public void Start(string program, params IEnumerable<string> arguments)
+    /// <returns>Its number.</returns>
+    public int Start(string program, params IEnumerable<string> arguments)
     {
         var process = Run(program, arguments);
         _processes.Add(process);
+        return _processes.Count - 1;
+    }
+
+    /// <summary>Kills the running servers, and starts them again with new numbers.</summary>
+    public void Restart()
+    {
+        _cpuBeforeRestarts = Cpu;
+        foreach (var process in Running().ToList())
+        {
+            process.Kill();
+            process.WaitForExit();
+            Start(process.StartInfo.FileName, process.StartInfo.ArgumentList);
+        }
+    }
+
+    /// <summary>The largest resident memory that a running server has had.</summary>
+    public long PeakBytesOf(int number)
+    {
+        var process = _processes[number];
+        process.Refresh();
+        return process.HasExited
+            ? throw new InvalidOperationException($"A server has ended with {process.ExitCode}.")
+            : process.PeakWorkingSet64;
+    }
+
+    /// <summary>The output of a server so far.</summary>
+    public string[] LogOf(int number)
+    {
+        lock (_processes)
+            return File.Exists(LogPathOf(number)) ? File.ReadAllLines(LogPathOf(number)) : [];
     }
 
     /// <summary>Runs a program to its end.</summary>
@@ -49,6 +82,9 @@ internal sealed class ServerGroup : IDisposable
 
     /// <summary>Kills one server.</summary>
     public void Kill(int number) => _processes[number].Kill();
+
+    /// <summary>Waits until a killed server has released its files and ports.</summary>
+    public void WaitForExit(int number) => _processes[number].WaitForExit();
 
     /// <summary>Sends a signal, such as STOP, to one server.</summary>
     public void Signal(int number, string signal)
@@ -72,9 +108,12 @@ internal sealed class ServerGroup : IDisposable
             System.IO.Directory.Delete(Directory, recursive: true);
     }
 
+    private string LogPathOf(int number) =>
+        Path.Combine(Directory, string.Create(CultureInfo.InvariantCulture, $"{number}.log"));
+
     private Process Run(string program, IEnumerable<string> arguments)
     {
-        var log = Path.Combine(Directory, string.Create(CultureInfo.InvariantCulture, $"{_processes.Count}.log"));
+        var log = LogPathOf(_processes.Count);
         var start = new ProcessStartInfo(program, arguments)
         {
             RedirectStandardOutput = true,
