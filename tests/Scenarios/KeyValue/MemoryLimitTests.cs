@@ -34,8 +34,9 @@ public sealed class MemoryLimitTests
         Run([WithMemory(Limit, historyCounts)], async store =>
         {
             Assert.Equal(reason, (await FillAsync(store)).Refusal?.Reason);
-            // The spare room of the history's open block does not grow with the store.
-            Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare + Sizes.Default.HistoryBlockBytes);
+            // The spare room of the history's open block, for bytes and for their index, does not grow with the store.
+            var spare = 2 * Sizes.Default.HistoryBlockBytes;
+            Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare + spare);
 
             var deletion = await store.ExecuteAsync(KvRequest.DeleteRange(new KvScan()));
             await store.ExecuteAsync(KvRequest.Compact(deletion.Revision));
