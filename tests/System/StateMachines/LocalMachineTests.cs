@@ -2,7 +2,6 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Replicas;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
