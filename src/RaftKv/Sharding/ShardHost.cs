@@ -46,6 +46,8 @@ public sealed class ShardHost : IDisposable
         });
         // The map can be longer than the values that clients may write.
         controller.Limits = new KvLimits();
+        // Moving a shard away is the remedy for a full node.
+        controller.Memory.IsExempt = true;
         controller.WhyForbidden = WhyForbidden;
         Node.Rpc.Register(new Route(ServiceId.KeyValue, controller.Group), new MapService(this));
         controller.ServeAs(ShardMap.ControllerOf(controller.Group));
@@ -113,9 +115,12 @@ public sealed class ShardHost : IDisposable
         _ = _clerk.DisposeAsync().AsTask();
     }
 
-    /// <summary>Creates a Clerk for a shard.</summary>
-    internal Clerk ClerkOf(int shard) =>
-        _clerk.For(ShardMap.GroupOf(_controller.Group, shard), [.. Map!.Addresses]);
+    /// <summary>Asks the leader of a shard for its members.</summary>
+    internal async Task<Configuration> MembersOfAsync(int shard)
+    {
+        await using var clerk = _clerk.For(GroupOf(shard), [.. Map!.Addresses]);
+        return await RetryAsync(async () => await clerk.GetSettledMembersAsync(CancellationToken.None));
+    }
 
     /// <summary>The group of a shard.</summary>
     internal GroupId GroupOf(int shard) => ShardMap.GroupOf(_controller.Group, shard);
@@ -246,7 +251,28 @@ public sealed class ShardHost : IDisposable
         var version = Math.Max(1, _controller.StateMachine.Revision);
         var map = new ShardMap(version, nodes, [.. Enumerable.Repeat(ids, _options.Shards)]);
         await using var controller = _clerk.For(ShardMap.ControllerOf(_controller.Group));
-        await controller.CompareAndSwapAsync(ShardMap.Key, null, map.Encode());
+        await RetryAsync(() => controller.CompareAndSwapAsync(ShardMap.Key, null, map.Encode()));
+    }
+
+    /// <summary>
+    /// Repeats the call of a new Clerk while the map stays the same. Its connections may take longer to open than one
+    /// call waits, and the next Clerk would begin them again.
+    /// </summary>
+    private async Task<T> RetryAsync<T>(Func<ValueTask<T>> call)
+    {
+        const int MostCalls = 8;
+        var version = Map?.Version;
+        for (var calls = 1; ; calls++)
+        {
+            try
+            {
+                return await call();
+            }
+            catch (ClerkUnavailableException) when (calls < MostCalls && !_isStopped && Map?.Version == version)
+            {
+                // The Clerk has paused between its attempts.
+            }
+        }
     }
 
     /// <summary>Answers every request with the map.</summary>

@@ -77,9 +77,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
 
     private async Task CheckMembershipAsync(bool isWanted)
     {
-        Configuration members;
-        await using (var clerk = host.ClerkOf(shard))
-            members = await clerk.GetSettledMembersAsync(CancellationToken.None);
+        var members = await host.MembersOfAsync(shard);
         var own = members.Members.FirstOrDefault(
             member => ReplicaId.NodeOf(member.Id) == host.Node.Options.Id).Id;
         _isVoter = members.IsVoter(own);

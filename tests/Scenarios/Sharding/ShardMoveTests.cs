@@ -44,6 +44,33 @@ public sealed class ShardMoveTests
     });
 
     [Fact]
+    public void A_node_whose_memory_is_full_can_give_a_shard_away() => Run(async (_, _, administrator) =>
+    {
+        var memory = _founder.Node.Memory;
+        memory.Add(MemoryUse.Keys, memory.LimitBytes);
+
+        await administrator.JoinAsync([new(2, "host:2")]);
+
+        Assert.Single(_second.Shards);
+    });
+
+    [Fact]
+    public void Shards_begin_and_move_although_connections_open_slowly() => Run(
+        async (rig, _, _) =>
+        {
+            await rig.UntilAsync(() => _founder.Map is not null, _timeout * 30);
+            var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] };
+            await using var patient = new Clerk(rig.Platform, options with { OperationTimeout = _timeout * 60 });
+            await using var administrator = new ShardAdministrator(patient);
+
+            var joining = administrator.JoinAsync([new(2, "host:2")]);
+
+            await rig.UntilAsync(() => joining.IsCompletedSuccessfully, _timeout * 200);
+            Assert.Single(_second.Shards);
+        },
+        delay: _timeout * 5);
+
+    [Fact]
     public void The_shards_of_a_node_share_its_quota() => Run(async (rig, clerk, _) =>
     {
         await clerk.PutAsync("k", "v");
@@ -115,7 +142,7 @@ public sealed class ShardMoveTests
         var server = LabCluster.WithTimeout(lab.OptionsOf(id), _timeout);
         server = server with
         {
-            KeyValue = new() { Limits = new() { MaxStoreBytes = Quota, MaxValueBytes = 20 } },
+            KeyValue = new() { Limits = new() { MaxStoreBytes = Quota, MaxValueBytes = 20 }, Memory = new(1 << 30) },
             Replica = id == 1 ? server.Replica : server.Replica with { FirstStart = FirstStart.Joins },
         };
         var options = new StoreNodeOptions(server, "data", fault => Assert.Fail($"{fault}"))
@@ -126,8 +153,9 @@ public sealed class ShardMoveTests
         return (await StoreNode.StartAsync(options, lab.PlatformOf(id))).Shards!;
     }
 
-    private void Run(Func<Rig, Clerk, ShardAdministrator, Task> test) => Rig.Run(async rig =>
+    private void Run(Func<Rig, Clerk, ShardAdministrator, Task> test, TimeSpan delay = default) => Rig.Run(async rig =>
     {
+        rig.World.Network.ConnectDelay = delay;
         var lab = new LabCluster(rig, 1);
         _founder = await StartAsync(lab, 1);
         _second = await StartAsync(lab, 2);

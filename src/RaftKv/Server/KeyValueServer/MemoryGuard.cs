@@ -41,6 +41,9 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     /// <summary>The cost of the writes that are proposed and not applied yet.</summary>
     public long PendingBytes { get; set; }
 
+    /// <summary>Whether the store is small, and must accept writes when other groups have filled the node.</summary>
+    public bool IsExempt { get; set; }
+
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
     public bool IsHistoryTooLarge =>
         !HistoryCounts && Smallest().Bytes is > 0 and var limit
@@ -84,7 +87,7 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     }
 
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>
-    public long CostOf(KvRequest request) => KvAlarms.CostOf(request, WriteBytes, _movableFrom);
+    public long CostOf(KvRequest request) => IsExempt ? 0 : KvAlarms.CostOf(request, WriteBytes, _movableFrom);
 
     /// <summary>
     /// Whether a request may take memory for the room of a long value that it, or a write in progress, removes. The
