@@ -18,7 +18,7 @@ internal sealed partial class UserRules
     /// <summary>The key.</summary>
     public static readonly KvKey Key = new("\0raftkv/users"u8);
 
-    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _repairPause = TimeSpan.FromSeconds(1);
 
     private readonly KvServer _server;
@@ -81,9 +81,12 @@ internal sealed partial class UserRules
 
     private async void BeginAsync(KvServer server, TimeProvider time)
     {
+        // A node may wait for hours to be added.
+        var heartbeat = server.Replica.Raft.Options.HeartbeatInterval;
+        var pause = new TimeSpan(Math.Max(_shortestPause.Ticks, heartbeat.Ticks / 5));
         while (!server.Replica.IsStopped
             && (!server.Replica.Raft.ExpectsLeader || (await server.Replica.ReadAsync()).Status != ReadStatus.Ready))
-            await Task.Delay(_pause, time);
+            await Task.Delay(pause, time);
         if (!server.Replica.IsStopped)
             Read(server.StateMachine);
     }
