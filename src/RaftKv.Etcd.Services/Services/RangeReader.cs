@@ -18,6 +18,9 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     private bool _hasWritten;
     private CancellationTokenRegistration? _onStateEnd;
 
+    /// <summary>The memory that the result has in the node's account.</summary>
+    public long ReservedBytes => _reservedBytes;
+
     /// <inheritdoc cref="Store.ExecuteAsync"/>
     public ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
     {

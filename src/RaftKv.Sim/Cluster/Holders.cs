@@ -1,6 +1,9 @@
-using RaftKv.Etcd.Protocol;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Cluster;
@@ -9,11 +12,15 @@ namespace RaftKv.Sim.Cluster;
 /// Compares what one part of a node keeps for another with its living owners, throughout a run. At rest, a restart may
 /// long have freed what was leaked.
 /// </summary>
-internal sealed class Holders(SimWorld world, SimCluster cluster)
+internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
 {
     public const string Property = "whatever is held has an owner";
 
-    private const int TurnsPerLook = 100;
+    /// <summary>A prime, so that the looks meet each node of a cluster whose turns have a fixed order.</summary>
+    private const int TurnsPerLook = 47;
+
+    private static readonly Type _longRead = FrameOf(typeof(KvReader), nameof(KvReader.FinishAsync));
+    private static readonly Type _sendingEvents = FrameOf(typeof(EventMemory), nameof(EventMemory.FlushAsync));
 
     private int _turns;
     private bool _isStopped;
@@ -25,25 +32,33 @@ internal sealed class Holders(SimWorld world, SimCluster cluster)
 
     private void CountTurn(SimLoop loop)
     {
-        // An event of the world waits for all posted work, so nothing is on its way to its next owner then.
         if (++_turns % TurnsPerLook == 0)
-            world.After(TimeSpan.Zero, Look);
+            LookSoon(loop);
     }
 
-    private void Look()
+    /// <summary>An event of the world waits for all posted work, so nothing is on its way to its next owner.</summary>
+    private void LookSoon(SimLoop loop)
     {
-        if (_isStopped)
+        foreach (var (host, machine) in cluster.Machines.Index().Where(each => each.Item.Host.Index == loop.Index))
+            world.After(TimeSpan.Zero, () => Look(host, machine));
+    }
+
+    private void Look(int host, Machine machine)
+    {
+        if (_isStopped || machine.Host.IsPaused || machine.IsExiting
+            || machine.Server is not { Replica.IsStopped: false } first)
             return;
-        foreach (var (host, machine) in cluster.Machines.Index())
-        {
-            if (machine.Host.IsPaused || machine.IsExiting || machine.Server is not { Replica.IsStopped: false } first)
-                continue;
-            var found = InPort(first.Node, machine) ?? InQueues(first.Turns);
-            foreach (var server in cluster.ServersOn(host).Where(each => !each.Replica.IsStopped))
-                found ??= InReplica(server.Replica) ?? ForWrites(server) ?? ForReads(server, [.. machine.OpenCalls]);
-            if (found is not null)
-                world.Fail(Property, $"{machine.Address} holds {found}");
-        }
+        KvServer[] servers = [.. cluster.ServersOn(host).Where(each => !each.Replica.IsStopped)];
+        var waitingReads = servers.Select(server => server.Replica.PendingReads);
+        var calls = new LivingCalls(machine.OpenCalls.Concat<object>(waitingReads).Append(first.Turns.LongReads));
+        var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls);
+        foreach (var server in servers)
+            found ??= InReplica(server.Replica) ?? ForWrites(server) ?? ForReads(server, calls);
+        var slots = servers.Sum(server => server.Reader.LongReads);
+        if (slots != 0)
+            found ??= Excess(slots, "slots for long reads", calls.Inside(_longRead), "reads that have paused");
+        if (found is not null)
+            world.Fail(Property, $"{machine.Address} holds {found}");
     }
 
     private static string? InReplica(Replica<KvResult> replica)
@@ -55,54 +70,104 @@ internal sealed class Holders(SimWorld world, SimCluster cluster)
                 return $"a proposal for entry {index}, but is a {raft.Role} that has applied {replica.Applied}";
         }
 
-        if (replica.Snapshots.IsStateWhole && replica.FirstReadIndex <= replica.Applied)
-            return $"a read for entry {replica.FirstReadIndex}, which it has applied";
+        if (replica.Snapshots.IsStateWhole && replica.PendingReads.FirstIndex <= replica.Applied)
+            return $"a read for entry {replica.PendingReads.FirstIndex}, which it has applied";
         return Excess(replica.NextLeader.Count, "requests", raft.IsReplacingLeader, "a failover");
     }
 
+    /// <summary>The owners are the entries for which callers wait.</summary>
     private static string? ForWrites(KvServer server)
     {
-        var proposals = server.Replica.Proposals.Count;
-        return Excess(server.RequestsInProgress, "requests in progress", proposals, "proposals")
-            ?? Excess(server.Memory.PendingBytes, "reserved bytes", proposals > 0, "a proposal");
+        var replica = server.Replica;
+        // A proposal gets its entry in the next turn, which may begin a moment later.
+        if (replica.Proposals.Count > replica.Proposals.Indexes.Count())
+            return null;
+        var commands = replica.Proposals.Indexes.Select(index => replica.Raft.Log[index])
+            .Where(entry => entry.Kind == Consensus.EntryKind.Command)
+            .Select(entry => KvCommandCodec.Decode(entry.Data)).ToList();
+        foreach (var (client, number) in server.RequestsInProgress)
+        {
+            if (!commands.Exists(command => (command.ClientId, command.RequestId) == (client, number)))
+                return $"request {number} of client {client} as in progress, but waits for no entry of it";
+        }
+
+        // For older members, a refusal takes the place of a write that lacks space. It does not tell the write's size.
+        if (commands.Exists(command => command.Limits.MaxStoreBytes == OlderRefusals.NoRoomQuota))
+            return null;
+        var cost = commands.Sum(command => server.Memory.CostOf(command.Request));
+        return Difference(server.Memory.PendingBytes, "reserved bytes", cost, "its proposals");
     }
 
-    private static string? ForReads(KvServer server, object[] calls)
+    private static string? ForReads(KvServer server, LivingCalls calls)
     {
         var store = server.StateMachine;
-        var memory = server.Node.Memory;
-        var hasWatcher = calls.Any(call => call is WatchRequest);
-        var hasViewer = calls.Any(call => call is not (WatchRequest or LeaseKeepAliveRequest or PutRequest));
-        var polls = server.Watches.All.Count(watch => watch.NeedsLeader);
+        var watches = server.Watches.Count == 0 ? [] : server.Watches.All.ToArray();
         // The etcd API's own Clerk needs no connection.
-        var pollers = server.HasEtcdApi ? polls : server.Node.Rpc.Accepted.All.Sum(each => each.LongPolls);
-        var pins = store.State.Pins.Count;
-        var longReads = server.Reader.LongReads;
-        var pausedReads = server.Turns.LongReads.Waiting + server.Replica.WaitingReads;
-        return Excess(pins, "pins of its history", hasViewer ? pins : longReads, "readers")
-            ?? Excess(longReads, "slots for long reads", pausedReads, "reads that wait")
-            ?? Excess(store.Awaited.Count, "views of writes", calls.Length, "calls")
-            ?? Excess(polls, "watches of Clerks", pollers, "requests on open connections")
-            ?? Excess(server.Watches.Count - polls, "subscriptions", calls.Length > 0, "a call")
-            ?? Excess(memory.BytesOf(MemoryUse.Watches), "bytes for watches", hasWatcher, "a stream");
+        var polls = watches.Where(watch => watch.NeedsLeader && !server.HasEtcdApi);
+        var connections = server.Node.Rpc.Accepted.All.Where(connection => connection.LongPolls > 0);
+        var abandoned = polls.Count(poll => !connections.Any(each => each.Closing == poll.OnDisconnect.Token));
+        return Orphans(store.State.Pins.Select(pin => pin.Owner), "pins of its history")
+            ?? Orphans(store.Awaited.Values, "views of writes")
+            ?? Orphans(store.PausedEventReaders, "readers of events")
+            ?? Orphans(watches.Where(watch => !watch.NeedsLeader), "subscriptions")
+            ?? Excess(abandoned, "watches of Clerks", hasOwner: false, "a request on an open connection");
+
+        string? Orphans(IEnumerable<object> held, string things) =>
+            Excess(held.Count(each => !calls.Own(each)), things, hasOwner: false, "a call that could release them");
     }
 
-    private static string? InQueues(TurnBudget turns)
+    private string? InAccount(MemoryAccount account, LivingCalls calls)
     {
-        TurnShare[] shares = [turns.Applying, turns.Reads, turns.LongReads, turns.Watches];
-        return shares.Select(share => Excess(share.Waiting, "callers in a queue", !share.HasRoom, "a full turn"))
-            .FirstOrDefault(found => found is not null);
+        var events = account.BytesOf(MemoryUse.Events) - (configuration.Etcd?.EventsOfOthers(account) ?? 0);
+        if (events == 0 && account.BytesOf(MemoryUse.Watches) == 0 && account.BytesOf(MemoryUse.Answers) == 0)
+            return null;
+        var streams = calls.All<Dictionary<long, Watch>>();
+        var watches = streams.SelectMany(byId => byId.Values).Sum(watch => watch.MemoryBytes);
+        var answers = calls.All<MemoryHold>().Where(hold => hold.Use == MemoryUse.Answers).Sum(hold => hold.Bytes)
+            + calls.All<RangeReader>().Sum(reader => reader.ReservedBytes)
+            + calls.All<KvRevisionReader>().Sum(reader => reader.MemoryBytes);
+        return Difference(account.BytesOf(MemoryUse.Watches), "bytes for watches", watches, "its streams")
+            ?? Difference(account.BytesOf(MemoryUse.Answers), "bytes for answers", answers, "its calls")
+            ?? Excess(events, "bytes for events", calls.Inside(_sendingEvents) > 0, "a stream that sends");
+    }
+
+    /// <summary>All posted turns have run, except those of long reads that the seed delays.</summary>
+    private string? InTurns(TurnBudget turns)
+    {
+        foreach (var share in (TurnShare[])[turns.Applying, turns.Reads, turns.LongReads, turns.Watches])
+        {
+            var isDelayed = share == turns.LongReads && configuration.Etcd?.TurnTime > TimeSpan.Zero;
+            if (share.HasRoom ? share.Waiting != 0 : !isDelayed)
+                return $"{share.Waiting} callers for a turn that does not come";
+        }
+
+        return null;
     }
 
     private static string? InPort(RaftNode node, Machine machine)
     {
-        var accepted = node.Rpc.Accepted;
-        var slots = accepted.All.Sum(connection => connection.Unanswered);
-        var requests = machine.Monitor?.Connections.Sum(tap => tap.Unanswered) ?? slots;
-        return Excess(accepted.Count, "slots of its port", machine.Host.Connections.Count, "connections")
-            ?? Excess(slots, "slots of its connections", requests, "requests")
-            ?? Excess(accepted.All.Sum(connection => connection.LongPolls), "long polls", requests, "requests");
+        string? found = null;
+        var connections = machine.Host.Connections;
+        foreach (var ofHost in node.Rpc.Accepted.All.GroupBy(connection => connection.RemoteAddress))
+        {
+            var open = connections.Count(connection => connection.RemoteAddress == ofHost.Key);
+            var slots = ofHost.Sum(connection => connection.Unanswered);
+            var taps = machine.Monitor?.Connections.Where(tap => tap.Remote == ofHost.Key);
+            var requests = taps?.Sum(tap => tap.Unanswered) ?? slots;
+            found ??= Excess(ofHost.Count(), "slots of its port", open, "connections of one host")
+                ?? Excess(slots, "slots of its connections", requests, "requests of one host")
+                ?? Excess(ofHost.Sum(each => each.LongPolls), "long polls", requests, "requests of one host");
+        }
+
+        return found;
     }
+
+    private static Type FrameOf(Type type, string method) =>
+        type.GetMethod(method)!.GetCustomAttribute<AsyncStateMachineAttribute>()!.StateMachineType;
+
+    /// <summary>For things whose amount follows from their owners.</summary>
+    private static string? Difference(long held, string things, long needed, string owners) =>
+        held != needed ? $"{held} {things}, but {owners} need {needed}" : null;
 
     /// <summary>For things of which an owner has at most one.</summary>
     private static string? Excess(long held, string things, int living, string owners) =>

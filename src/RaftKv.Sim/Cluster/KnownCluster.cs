@@ -120,7 +120,8 @@ internal sealed class KnownCluster
     }
 
     /// <summary>The members can read a new entry, whatever release they run.</summary>
-    public void RequireReadable(string replica, in LogEntry entry, Configuration readers)
+    /// <remarks>A member that is older than the recorded protocol has joined later, and is refused.</remarks>
+    public void RequireReadable(string replica, in LogEntry entry, Configuration readers, int recorded)
     {
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
             && members.HasNotes && Nodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
@@ -130,6 +131,8 @@ internal sealed class KnownCluster
         var version = entry.Data.Span[0];
         // Since etcd's rules, each version of the protocol has brought one version of commands.
         var needed = ProtocolVersions.WithEtcdRules + version - EtcdCommand;
+        if (version >= EtcdCommand && needed <= recorded)
+            return;
         if (version >= EtcdCommand
             ? Nodes.Exists(node => node.Protocol < needed && readers.Members.Any(each => Runs(node, each)))
             : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)

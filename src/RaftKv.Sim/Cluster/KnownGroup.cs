@@ -17,6 +17,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
     private readonly Dictionary<LogIndex, TimeSpan> _appliedAt = [];
     private readonly HashSet<(Term, NodeId)> _candidates = [];
     private readonly Dictionary<NodeId, Watch> _replicas = [];
+    private int _recordedProtocol;
     private readonly RequestResults _results = new(situations);
     private readonly Scheduler _scheduler = world.Scheduler;
     private LogStep? _origin;
@@ -128,6 +129,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
+        _recordedProtocol = Math.Max(_recordedProtocol, command.Parts.Protocol);
         _results.Applied(index, command, result);
         CommandApplied?.Invoke(index, command, result);
     }
@@ -155,7 +157,7 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
                     $"{name} has entry {entry.Index} of term {entry.Term}, which no leader of {cluster} has made");
             }
 
-            cluster.RequireReadable(name, entry, raft.ConfigurationAt(entry.Index));
+            cluster.RequireReadable(name, entry, raft.ConfigurationAt(entry.Index), _recordedProtocol);
             var copy = entry with { Data = entry.Data.ToArray() };
             var step = new LogStep(StepAt(index, log.TermAt(index)), copy) { Class = Class?.Invoke() };
             _steps.Add((entry.Index, entry.Term), step);

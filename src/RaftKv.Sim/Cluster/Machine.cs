@@ -106,8 +106,8 @@ internal sealed class Machine
     /// <summary>The etcd API of the node, which stops before it; null: it has none.</summary>
     public IDisposable? Services { get; set; }
 
-    /// <summary>The first requests of the calls on which those services work.</summary>
-    public IEnumerable<object> OpenCalls { get; set; } = [];
+    /// <summary>The work of those services on each open call.</summary>
+    public IEnumerable<Task> OpenCalls { get; set; } = [];
 
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;

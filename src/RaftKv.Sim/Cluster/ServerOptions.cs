@@ -49,8 +49,12 @@ internal static class ServerOptions
                 Sizes = configuration.Sizes,
             },
             Rpc = new RpcOptions { Sizes = configuration.Sizes },
-            KeyValue = configuration.Storage.OptionsOf(member.Id)
-            with
-            { ValueMemory = memory, Sizes = configuration.Sizes },
+            KeyValue = configuration.Storage.OptionsOf(member.Id) with
+            {
+                ValueMemory = memory,
+                Sizes = configuration.Sizes,
+                // Only a heap with a limit can be full.
+                Memory = configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero ? new MemoryAccount(1 << 30) : null,
+            },
         };
 }

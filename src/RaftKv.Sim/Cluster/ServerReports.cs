@@ -51,11 +51,11 @@ internal sealed class ServerReports
             return $"all is well, but the last that the leader has logged of {blamed.Id} is {blamed.Condition}";
 
         var members = cluster.Groups.Where(group => group.Id == server.Group).SelectMany(cluster.ServersOf)
-            .Where(other => status.Configuration.Find(other.Replica.Raft.Id) is not null);
+            .Where(other => status.Configuration.IsVoter(other.Replica.Raft.Id));
         var share = MemoryAccount.StoreShareOf(members.Min(member => member.Node.Memory.LimitBytes));
         var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys);
         return share > 0 && server.Memory.RoomBytes > room
-            ? $"{status.Id} sees room for {server.Memory.RoomBytes} bytes, but its smallest member has {room}"
+            ? $"{status.Id} sees room for {server.Memory.RoomBytes} bytes, but its smallest voter has {room}"
             : null;
     }
 

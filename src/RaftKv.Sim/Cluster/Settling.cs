@@ -119,7 +119,8 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     private long CompactedRevisions() => cluster.Groups.Sum(
         group => cluster.ServersOf(group).Select(server => server.StateMachine.OldestRevision).DefaultIfEmpty().Max());
 
-    private void Require(string property, TimeSpan time, string since, Func<string?> findProblem)
+    /// <summary>Runs the world until a problem is gone, and fails it if that takes too long.</summary>
+    public void Require(string property, TimeSpan time, string since, Func<string?> findProblem)
     {
         var limit = Aftermath + time;
         var end = world.Now + limit;

@@ -63,6 +63,9 @@ internal sealed class SimCluster
     /// <summary>Occurs on a host's loop when its server has started. Gives its position among the hosts.</summary>
     public event Action<int, KvServer, KvServerOptions, NodePlatform>? ServerStarted;
 
+    /// <summary>Occurs before a machine of <see cref="AddServer"/> starts.</summary>
+    public event Action<Machine>? MachineAdded;
+
     /// <summary>Occurs when a server begins to lead the first group.</summary>
     public event Action<Machine>? Elected;
 
@@ -170,6 +173,7 @@ internal sealed class SimCluster
         var machine = AddMachine();
         Current.Nodes.Add(machine);
         Install(machine, FirstStart.Joins);
+        MachineAdded?.Invoke(machine);
         machine.Host.Start();
         return machine.Member with { Role = MemberRole.Learner };
     }

@@ -29,7 +29,7 @@ internal static class BenchCommand
         };
         command.SetAction(parsed => Run(
             parsed.GetValue(count), parsed.GetValue(rounds),
-            parsed.GetValue(harsh) ? SeedConfiguration.HarshBenchmark : SeedConfiguration.Benchmark));
+            parsed.GetValue(harsh) ? Benchmarks.Harsh : Benchmarks.Plain));
         return command;
     }
 

@@ -84,8 +84,7 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
         if (configuration.ClusterFaults.LosesLeaderWithDisk)
             victim.Serving += (_, _) => Later(TimeSpan.Zero, RestartLeader);
         victim.Host.Start();
-        if (cluster.AddServer() is { } successor)
-            Replace(victim.Member.Id, successor);
+        Replace(victim.Member.Id, cluster.AddServer());
     }
 
     /// <summary>Causes an election, in which the server without data gets asked for its vote.</summary>
@@ -98,7 +97,7 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
     }
 
     /// <summary>Takes the next step, also after the faults have ended, because this is a repair.</summary>
-    private void Replace(NodeId lost, Member successor)
+    private void Replace(NodeId lost, Member? successor)
     {
         if (cluster.Leader(Choose) is { Server.Replica.Raft: var raft } leader)
         {
@@ -111,12 +110,13 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
         EvenLater(configuration.ElectionTimeout * 2, () => Replace(lost, successor));
     }
 
-    private static MemberChange? NextStep(Raft raft, NodeId lost, Member successor)
+    private static MemberChange? NextStep(Raft raft, NodeId lost, Member? successor)
     {
-        if (raft.Configuration.Find(successor.Id) is not { } member)
-            return new(MemberChangeKind.AddLearner, successor.Id, successor.Address);
-        if (member.Role == MemberRole.Learner)
-            return new(MemberChangeKind.Promote, successor.Id);
+        // Other changes of the members may have used up the hosts, or the successor's id.
+        if (successor is { } added && added.Id > raft.Configuration.HighestId)
+            return new(MemberChangeKind.AddLearner, added.Id, added.Address);
+        if (raft.Configuration.Find(successor?.Id ?? NodeId.None) is { Role: MemberRole.Learner } learner)
+            return new(MemberChangeKind.Promote, learner.Id);
         return raft.Configuration.Find(lost) is null ? null : new(MemberChangeKind.Remove, lost);
     }
 }

@@ -19,11 +19,20 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
             return;
         var raft = leader.Server!.Replica.Raft;
         var changes = Draw(choose, raft.Id, raft.Configuration.Members);
-        if (changes.Count > 0)
+        if (changes.Count > 0 && SurvivesLostDisk(raft.Configuration, changes))
             cluster.ChangeMembership(leader, changes);
     }
 
     protected override void Strike() => Change(Choose);
+
+    /// <summary>A seed that loses a disk needs three voters at all times.</summary>
+    private bool SurvivesLostDisk(Configuration members, List<MemberChange> changes)
+    {
+        var leaving = changes.Count(change => members.IsVoter(change.Id));
+        var joining = changes.Count(change => change.Kind == MemberChangeKind.Promote);
+        return configuration.ClusterFaults.DiskLossAfter == TimeSpan.Zero || leaving == 0
+            || members.Voters.Count - leaving + joining >= 3;
+    }
 
     private List<MemberChange> Draw(IDecisions choose, NodeId leader, IReadOnlyList<Member> members)
     {

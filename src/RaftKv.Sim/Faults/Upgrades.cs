@@ -6,8 +6,8 @@ using RaftKv.Wire;
 namespace RaftKv.Sim.Faults;
 
 /// <summary>
-/// Gives each founder a release of its own, and upgrades it at any time, whatever else happens. A machine that is
-/// added has the newest release, because the log may need it by then.
+/// Gives each machine a release of its own, and upgrades it at any time, whatever else happens. The cluster may have to
+/// refuse an added machine until then.
 /// </summary>
 internal sealed class Upgrades : FaultInjector
 {
@@ -23,19 +23,28 @@ internal sealed class Upgrades : FaultInjector
         var oldest = configuration.ClusterFaults.UpgradesFrom;
         if (oldest == 0 || oldest >= _newest)
             return;
-        foreach (var machine in cluster.Machines)
+        _older.AddRange(cluster.Machines.Where(InstallOlder));
+        cluster.MachineAdded += machine =>
+        {
+            if (World.Now < configuration.Faults.Duration && InstallOlder(machine))
+                UpgradeLater(machine);
+        };
+
+        bool InstallOlder(Machine machine)
+        {
             machine.Protocol = oldest + Choose.Choose("release", _newest - oldest + 1);
-        _older.AddRange(cluster.Machines.Where(machine => machine.Protocol < _newest));
+            return machine.Protocol < _newest;
+        }
     }
 
+    public override void Start() => _older.ForEach(UpgradeLater);
+
     /// <summary>An upgrade is no incident that a reduction could remove: some calls wait for the last one.</summary>
-    public override void Start()
+    private void UpgradeLater(Machine machine)
     {
-        foreach (var machine in _older)
-        {
-            var downtime = Choose.Exponential("downtime", _configuration.ElectionTimeout / 2);
-            Later(Choose.Between("time", default, _configuration.Faults.Duration), () => Upgrade(machine, downtime));
-        }
+        var downtime = Choose.Exponential("downtime", _configuration.ElectionTimeout / 2);
+        var delay = Choose.Between("time", default, _configuration.Faults.Duration - World.Now);
+        Later(delay, () => Upgrade(machine, downtime));
     }
 
     private void Upgrade(Machine machine, TimeSpan downtime)

@@ -52,7 +52,7 @@ internal sealed class Simulation
         {
             run.NoteCheck("beliefs and bounds");
             ServerBeliefs.Watch(_world, _cluster, configuration.Inspects);
-            _holders = new Holders(_world, _cluster);
+            _holders = new Holders(_world, _cluster, configuration);
             _holders.Start();
             _settling = new Settling(_world, _cluster, configuration);
         }
@@ -72,11 +72,18 @@ internal sealed class Simulation
     public void RunDrills()
     {
         _holders?.Stop();
+        var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
+            && !_configuration.ClusterFaults.ConnectsSlowly;
+        if (!_configuration.Inspects)
+        {
+            if (isPlain && new ShrinkDrill(_world, _cluster, _configuration) is { IsPossible: true } shrinking)
+                _run.Check("the disk of deleted data", shrinking.Run);
+            return;
+        }
+
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
             _run.Check("a damaged copy", new DamageDrill(_world, machine, machine.Server).Run);
-        var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
-            && !_configuration.ClusterFaults.ConnectsSlowly;
         if (isPlain && new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).TryRun())
             _run.NoteCheck("latency without faults");
         _run.Check("an orderly stop", new OrderlyStop(_world, _cluster, _configuration).Run);
@@ -111,7 +118,8 @@ internal sealed class Simulation
         if (_configuration.ClusterFaults.LosesLinksForGood)
         {
             var ledTerms = _cluster.Checks.LedTerms;
-            LastingPartition.Begin(_world, _cluster.Hosts);
+            var voters = _cluster.Machines.Where(each => _cluster.Current.Groups[0].Members!.IsVoter(each.Member.Id));
+            LastingPartition.Begin(_world, [.. voters.Select(voter => voter.Host)]);
             Visit("visitor", patience);
             if (_cluster.Checks.LedTerms > ledTerms)
                 _cluster.Situations.Reach(Situation.ElectedInLastingPartition);

@@ -1,5 +1,4 @@
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 using static RaftKv.Sim.Settings.Swarm;
 
 namespace RaftKv.Sim.Settings;
@@ -7,9 +6,6 @@ namespace RaftKv.Sim.Settings;
 /// <summary>What happens to the sweep's own class.</summary>
 internal sealed record ClassSettings
 {
-    /// <summary>One in this many seeds that could host the class does so.</summary>
-    private const int SeedsPerClass = 6;
-
     /// <summary>The version of the first servers' code; 0: it declares none.</summary>
     public int FirstRelease { get; init; }
 
@@ -19,39 +15,17 @@ internal sealed record ClassSettings
     /// <summary>The length of a snapshot at which the state fills the memory; 0: there is no limit.</summary>
     public int RoomBytes { get; init; }
 
-    /// <summary>Lets some seeds with plain Clerks host the class instead.</summary>
-    public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
+    /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
+    public static ClassSettings? Draw(
+        IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode)
     {
-        var isOperated = drawn is { Shards: 0, Etcd: null, Operator: { UsesEtcdFlags: false } acts }
-            && acts.FirstProtocol == ProtocolVersions.Supported.Newest && drawn.Operations is null;
-        var hostsClass = isOperated
-            ? Often(choose, "class")
-            : drawn.Kind >= SeedKind.General && choose.Choose("class", SeedsPerClass) == 0;
-        if (!hostsClass)
-            return drawn;
-        // Release 0.3.0 has brought classes, but no versions for them.
-        if (drawn.ClusterFaults.UpgradesFrom > 0)
+        // Other kinds count on calm servers.
+        var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members;
+        return faults.UpgradesFrom > 0 ? null : new ClassSettings
         {
-            var faults = drawn.ClusterFaults with { UpgradesFrom = ProtocolVersions.WithAllKeys };
-            return drawn with { HostsClass = true, ClusterFaults = faults };
-        }
-
-        // Other kinds count on calm servers. A server that waits to be added with old code would have to stop.
-        var deploys = drawn is { Kind: SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals }
-            && drawn.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
-        return WithoutOlderServers(drawn) with
-        {
-            HostsClass = true,
-            Class = new ClassSettings
-            {
-                FirstRelease = Pick(choose, "release", 0, 1, 1, 2),
-                DeployEvery = deploys ? drawn.Faults.Duration / (3 * drawn.Nodes) : default,
-                RoomBytes = Pick(choose, "room", 0, 0, 300, 800),
-            },
+            FirstRelease = Pick(choose, "release", 0, 1, 1, 2),
+            DeployEvery = deploys ? timePerNode / 3 : default,
+            RoomBytes = Pick(choose, "room", 0, 0, 300, 800),
         };
     }
-
-    /// <summary>No older release can host a class with a version.</summary>
-    public static SeedConfiguration WithoutOlderServers(SeedConfiguration drawn) =>
-        drawn with { Raft = drawn.Raft with { OlderServers = 0 } };
 }

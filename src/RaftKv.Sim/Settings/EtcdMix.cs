@@ -33,7 +33,14 @@ internal sealed record EtcdMix
     /// <summary>The percentage of operations after which the caller reads at once, from any member.</summary>
     public int ReadBackPercent { get; init; }
 
-    public static EtcdMix Draw(IDecisions choose) => new()
+    /// <summary>Ranges that take many turns, while other clients change and compact their keys.</summary>
+    public static EtcdMix LongReads { get; } =
+        new() { Ranges = 15, Puts = 30, Deletes = 3, Transactions = 8, Compactions = 20, Snapshots = 2 };
+
+    /// <summary>Locks and watches that wait while the history is compacted and the leader is lost.</summary>
+    public static EtcdMix LongWaits { get; } = new() { Puts = 25, Compactions = 15, Watches = 4, Locks = 12 };
+
+    public static EtcdMix Draw(IDecisions choose, OperatorSettings? acts = null) => new()
     {
         Ranges = Pick(choose, "ranges", 10, 25),
         Puts = Pick(choose, "puts", 10, 25),
@@ -43,8 +50,9 @@ internal sealed record EtcdMix
         Leases = Pick(choose, "leases", 0, 5, 15),
         Watches = Pick(choose, "watches", 0, 4, 8),
         Locks = Pick(choose, "locks", 0, 0, 5, 12),
-        Users = Pick(choose, "users", 0, 0, 0, 15),
-        Members = Pick(choose, "members", 0, 0, 8),
+        // With etcd's flags, the operator calls the members without a login.
+        Users = acts is { UsesEtcdFlags: true } ? 0 : Pick(choose, "users", 0, 0, 15),
+        Members = acts is null ? Pick(choose, "members", 0, 0, 8) : 0,
         Snapshots = Pick(choose, "snapshots", 0, 1, 2),
         ReadBackPercent = Pick(choose, "read back", 0, 10, 30),
     };

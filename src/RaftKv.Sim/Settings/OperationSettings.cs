@@ -63,75 +63,74 @@ internal sealed record OperationSettings
     /// <summary>Like <see cref="UnreadableKeys"/>, with reading and writing exchanged.</summary>
     public int UnwritableKeys { get; init; }
 
-    /// <summary>Adds these clients to the settings of a cluster. The run is short and dense.</summary>
-    public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
+    /// <summary>Draws these clients, and returns the choices for their seed. It is short and dense.</summary>
+    public static SeedChoices Choices(SeedChoices general, IDecisions choose)
     {
-        var (election, isFaultFree) = (cluster.ElectionTimeout, choose.Choose("calm", 4) == 3);
+        var isFaultFree = choose.Choose("calm", 5) == 0;
         var others = choose.Choose("other groups", 10);
-        var (nodes, keys) = (Pick(choose, "nodes", 3, 3, 3, 3, 3, 2, 1, 4, 5), Pick(choose, "keys", 3, 13, 13, 40));
         var hasShards = others < 3;
-        var faults = DrawFaults(cluster.ClusterFaults, choose, mayLoseDisk: nodes >= 3 && others > 5);
-        // With shards, the first group is the controller, whose members the other nodes must find.
-        if (hasShards)
-            faults = faults with { MembershipEvery = default };
-        var drawn = cluster with
-        {
-            Nodes = nodes,
-            Shards = hasShards ? Pick(choose, "shards", 1, 2, 3) : 0,
-            SideGroups = others is 3 or 4 ? Pick(choose, "side groups", 1, 1, 2) : 0,
-            Faults = DrawFaults(cluster.Faults with { Duration = election * 15 }, choose, isFaultFree),
-            ClusterFaults = isFaultFree ? new() : faults,
-            // A node that has left a group must not disturb it.
-            Raft = cluster.Raft with { PreVoters = -1, QuorumCheckers = -1, SnapshotBytesPerSecond = 0 },
-            Workload = cluster.Workload with { Clerks = 2 + choose.Choose("clients", 2), ReadProbeEvery = default },
-            Storage = DrawLimits(cluster.Storage, choose),
-            Sizes = SmallSizes.DrawLimits(cluster.Sizes, choose),
-        };
-        drawn = drawn with
+        var isOneGroup = others > 5;
+        var hasManyKeys = isOneGroup && choose.Choose("many keys", 12) == 11;
+        // Users belong to a node with one store.
+        var hasUsers = isOneGroup && !hasManyKeys && Often(choose, "users");
+        var hasQuota = !hasManyKeys && choose.Choose("quota", 3) == 0;
+        var hasLittleMemory = hasQuota && Often(choose, "little memory");
+        var keys = hasManyKeys ? ManyKeys : hasUsers ? KeysOfUsers : Pick(choose, "keys", 3, 13, 13, 40);
+        var seed = general with
         {
             Operations = new OperationSettings
             {
                 Keys = keys,
-                Interval = election / Pick(choose, "operations per time-out", 2, 4),
+                Interval = general.ElectionTimeout / (hasManyKeys ? 1 : Pick(choose, "operations per time-out", 2, 4)),
                 Past = Pick(choose, "past", 0, 1, 4),
-                Watches = Pick(choose, "watches", 0, 2, 5),
-                Leases = Pick(choose, "leases", 0, 3, 8),
+                // Little memory has no room for the events of a large revision.
+                Watches = hasLittleMemory ? 0 : Pick(choose, "watches", 0, 2, 5),
+                Leases = Pick(choose, "leases", hasUsers ? 3 : 0, 3, 8),
                 Locks = Pick(choose, "locks", 0, 1, 3),
                 Administration = Pick(choose, "administration", 0, 1, 1),
                 IsFaultFree = isFaultFree,
-                ChangesMembers = !isFaultFree && !hasShards
-                    && drawn.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 }
-                    && Often(choose, "members"),
+                ChangesMembers = !isFaultFree && !hasShards && choose.Choose("members", 3) == 0,
                 ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
                 HasTally = others == 5,
                 HasTightServers = !isFaultFree && choose.Choose("tight servers", 4) == 3,
+                // Memory is full before the quota is.
+                MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
             },
+            Nodes = [3, 3, 3, 3, 3, 2, 1, 4, 5],
+            Shards = hasShards ? Pick(choose, "shards", 1, 2, 3) : 0,
+            SideGroups = others is 3 or 4 ? [1, 1, 2] : [0],
+            Duration = [15],
+            Faults = isFaultFree ? new() : Fewer(general.Faults, hasShards, isOneGroup, hasLittleMemory),
+            SnapshotRate = OneIn(3, 100_000),
+            Mix = WorkloadMix.Unused,
+            Clerks = [2, 3],
+            ReadProbeEvery = [0],
+            HistoryBytes = [1 << 26, 1 << 26, 200, 2_000],
+            Limits = Small(general.Limits) with { StoreBytes = hasQuota ? [4_000, 8_000] : [0] },
+            Sizes = SmallSizes.DrawLimits(general.Sizes, choose),
         };
-        var hasManyKeys = others > 5 && choose.Choose("many keys", 12) == 11;
         if (isFaultFree || hasManyKeys)
-            drawn = WithoutBottlenecks(drawn);
+            seed = WithoutBottlenecks(seed);
         if (hasManyKeys)
-            return WithManyKeys(drawn);
-        if (others > 5 && Often(choose, "users"))
-            return WithUsers(drawn, choose);
-        return others > 4 && drawn.Storage.Limits.MaxStoreBytes > 0 ? WithLittleMemory(drawn, choose) : drawn;
+            return WithManyKeys(seed);
+        return hasUsers ? WithUsers(seed, choose) : seed;
     }
 
     /// <summary>Draws the limits and sizes of a store without a cluster.</summary>
     public static SeedConfiguration DrawDrill(SeedConfiguration seed, IDecisions choose)
     {
-        var limits = DrawLimits(seed.Storage, choose).Limits with
+        var limits = Small(new()) with
         {
-            MaxKeyBytes = 32,
-            MaxValueBytes = Pick(choose, "value bytes", 15, 30, 1_500),
-            MaxTransactionOperations = 100,
-            MaxTransactionBytes = Pick(choose, "transaction bytes", 15, 40, 5_000),
-            MaxStoreBytes = Pick(choose, "quota", 0, 0, 4_500, 6_000),
-            MaxSessions = Pick(choose, "sessions", 2, 100, 100, 100, 100),
-            SessionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "session time-out", 4, 1_000, 1_000)),
+            KeyBytes = [32],
+            ValueBytes = [15, 30, 1_500],
+            TransactionOperations = [100],
+            TransactionBytes = [15, 40, 5_000],
+            StoreBytes = [0, 0, 4_500, 6_000],
+            Sessions = [2, 100, 100, 100, 100],
+            SessionSeconds = [0.004, 1, 1],
         };
         var sizes = SmallSizes.DrawLimits(seed.Sizes, choose);
-        var storage = seed.Storage with { Limits = limits, UnlikeServers = 0 };
+        var storage = seed.Storage with { Limits = limits.Draw(choose), UnlikeServers = 0 };
         return seed with { Operations = null, Operator = null, Sizes = sizes, Storage = storage };
     }
 
@@ -144,13 +143,6 @@ internal sealed record OperationSettings
         var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
         return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
     }
-
-    /// <summary>Memory is full before the quota is. It has no room for the events of a large revision.</summary>
-    private static SeedConfiguration WithLittleMemory(SeedConfiguration drawn, IDecisions choose) => drawn with
-    {
-        Operations = drawn.Operations! with { MemoryBytes = Pick(choose, "memory", 0, 8_000, 16_000), Watches = 0 },
-        ClusterFaults = drawn.ClusterFaults with { FullHeapEvery = drawn.Faults.Duration / 3 },
-    };
 
     private static KvServerOptions Tighten(KvServerOptions old) => old with
     {
@@ -170,79 +162,61 @@ internal sealed record OperationSettings
     };
 
     /// <summary>Keeps half of the faults. With all of them, few operations would succeed.</summary>
-    private static FaultSettings DrawFaults(FaultSettings old, IDecisions choose, bool isFaultFree) => isFaultFree
-        ? new FaultSettings { Duration = old.Duration, TimeScale = old.TimeScale }
-        : old with
+    private static FaultChoices Fewer(FaultChoices all, bool hasShards, bool isOneGroup, bool hasLittleMemory) =>
+        all with
         {
-            Drop = Often(choose, "keep") ? old.Drop : Ratio.Zero,
-            PartitionEvery = Often(choose, "keep") ? old.PartitionEvery : default,
-            PauseEvery = Often(choose, "keep") ? old.PauseEvery : default,
-            DiskErrorEvery = Often(choose, "keep") ? old.DiskErrorEvery : default,
-            DiskHangEvery = Often(choose, "keep") ? old.DiskHangEvery : default,
+            DropPercent = OneIn(2, all.DropPercent),
+            PartitionEvery = OneIn(2, all.PartitionEvery),
+            PauseEvery = OneIn(2, all.PauseEvery),
+            DiskErrorEvery = OneIn(2, all.DiskErrorEvery),
+            DiskHangEvery = OneIn(2, all.DiskHangEvery),
+            LeaderFaultPercent = OneIn(4, 25, 45),
+            StandsStill = OneIn(2, all.StandsStill),
+            RivalPercent = OneIn(16, 10),
+            FullHeapEvery = hasLittleMemory ? [0, 5] : all.FullHeapEvery,
+            // With shards, the first group is the controller, whose members the other nodes must find.
+            MembershipEvery = hasShards ? [0] : OneIn(2, all.MembershipEvery),
+            // These could cost another group its quorum.
+            DiskLossAfter = isOneGroup ? OneIn(3, 4.0, 12) : [0],
+            LosesLinksForGood = isOneGroup ? all.LosesLinksForGood : [false],
         };
 
-    private static ClusterFaultSettings DrawFaults(ClusterFaultSettings old, IDecisions choose, bool mayLoseDisk) =>
-        old with
-        {
-            LeaderFaultPercent = Often(choose, "keep") ? old.LeaderFaultPercent / 2 : 0,
-            MembershipEvery = choose.Choose("keep", 4) == 3 ? old.MembershipEvery : default,
-            // A lost disk could cost another group its quorum.
-            DiskLossAfter = mayLoseDisk ? old.DiskLossAfter : default,
-            StandsStill = false,
-            LosesLinksForGood = false,
-        };
-
-    private static StorageSettings DrawLimits(StorageSettings old, IDecisions choose) => old with
+    private static LimitChoices Small(LimitChoices general) => general with
     {
-        MaxHistoryBytes = Pick(choose, "history bytes", 1 << 26, 1 << 26, 200, 2_000),
-        Limits = old.Limits with
-        {
-            MaxKeyBytes = Pick(choose, "key bytes", 32, 1024),
-            MaxValueBytes = Pick(choose, "value bytes", 30, 1_500, 1 << 20),
-            MaxScanItems = Pick(choose, "page size", 1, 2, 5, 1_000),
-            MaxScanBytes = Pick(choose, "page bytes", 1, 40, 1 << 20, 1 << 20),
-            MaxTransactionOperations = Pick(choose, "operations", 5, 128, 128),
-            MaxTransactionBytes = Pick(choose, "transaction bytes", 80, 1 << 20),
-            MaxStoreBytes = Pick(choose, "quota", 0, 0, 0, 0, 0, 4_000, 8_000),
-            MaxPendingPerSession = Pick(choose, "pending requests", 2, 1024, 1024),
-        },
+        KeyBytes = [32, 1024],
+        ValueBytes = [30, 1_500, 1 << 20],
+        ScanItems = [1, 2, 5, 1_000],
+        ScanBytes = [1, 40, 1 << 20, 1 << 20],
+        TransactionOperations = [5, 128, 128],
+        TransactionBytes = [80, 1 << 20],
+        PendingPerSession = [2, 1024, 1024],
     };
 
-    private static SeedConfiguration WithoutBottlenecks(SeedConfiguration old) => old with
+    private static SeedChoices WithoutBottlenecks(SeedChoices seed) => seed with
     {
-        Raft = old.Raft with
-        {
-            LowPriority = 0,
-            MaxAppendBytes = 64 * 1024,
-            MaxInflightAppends = 64,
-            MaxInflightBytes = 1 << 20,
-            MaxUncommittedBytes = 1 << 20,
-        },
-        Storage = old.Storage with
-        {
-            Limits = old.Storage.Limits with { MaxSessions = 10_000, SessionTimeout = TimeSpan.FromMinutes(10) },
-        },
+        LowPriority = [0],
+        PreVoters = [AllServers],
+        QuorumCheckers = [AllServers],
+        AppendBytes = [64 * 1024],
+        InflightAppends = [64],
+        InflightBytes = [1 << 20],
+        UncommittedBytes = [1 << 20],
+        SnapshotRate = [0],
+        Limits = seed.Limits with { SessionSeconds = [600] },
     };
 
     /// <summary>The users are one value, which needs room. The model's pages do not count it.</summary>
-    public static SeedConfiguration WithUsers(SeedConfiguration old, IDecisions choose) => old with
+    public static SeedChoices WithUsers(SeedChoices seed, IDecisions choose) => seed with
     {
-        Operations = DrawGaps(old.Operations!, choose) with
+        Operations = DrawGaps(seed.Operations!, choose) with
         {
             HasUsers = true,
-            UsersChangeEvery = old.ElectionTimeout * Pick(choose, "changes of users", 0, 2, 5),
+            UsersChangeEvery = seed.ElectionTimeout * Pick(choose, "changes of users", 0, 2, 5),
             HasRuleBreaker = true,
-            Keys = KeysOfUsers,
-            Leases = Math.Max(3, old.Operations!.Leases),
-            ChangesMembers = false,
         },
-        Workload = old.Workload with { Clerks = 3 },
-        ClusterFaults = old.ClusterFaults with { MembershipEvery = default, DiskLossAfter = default },
-        Storage = old.Storage with
-        {
-            UnlikeServers = 0,
-            Limits = KvLimits.Default with { SessionTimeout = old.Storage.Limits.SessionTimeout },
-        },
+        Clerks = [3],
+        UnlikeServers = [0],
+        Limits = new() { SessionSeconds = seed.Limits.SessionSeconds, StoreBytes = seed.Limits.StoreBytes },
     };
 
     private static OperationSettings DrawGaps(OperationSettings old, IDecisions choose)
@@ -253,17 +227,13 @@ internal sealed record OperationSettings
     }
 
     /// <summary>Exceeds the default pages and nodes. Few operations and snapshots keep the run cheap.</summary>
-    private static SeedConfiguration WithManyKeys(SeedConfiguration old) => old with
+    private static SeedChoices WithManyKeys(SeedChoices seed) => seed with
     {
-        Operations = old.Operations! with { Keys = ManyKeys, Interval = old.ElectionTimeout },
-        Storage = old.Storage with
-        {
-            SnapshotEveryEntries = 40,
-            SnapshotChunkBytes = 8 * 1024,
-            SegmentBytes = 64 * 1024,
-            UnlikeServers = 0,
-            ValuesOnDisk = 0,
-            Limits = new KvLimits { MaxTransactionOperations = ManyKeys },
-        },
+        SnapshotEveryEntries = [40],
+        ChunkBytes = [8 * 1024],
+        SegmentKilobytes = [64],
+        UnlikeServers = [0],
+        ValuesOnDisk = [0],
+        Limits = new() { TransactionOperations = [ManyKeys] },
     };
 }

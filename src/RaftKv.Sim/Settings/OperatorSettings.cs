@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using RaftKv.KeyValue;
 using RaftKv.Sim.Acts;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
@@ -32,13 +31,13 @@ internal sealed record OperatorSettings
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
 
-    /// <summary>Adds an operator to the settings of a cluster.</summary>
-    public static SeedConfiguration Draw(SeedConfiguration cluster, IDecisions choose)
+    /// <summary>Draws an operator and its clients, and returns the choices for their seed.</summary>
+    public static SeedChoices Choices(IDecisions choose)
     {
         var shards = Pick(choose, "shards", 0, 0, 0, 0, 1, 2, 3);
         var usesEtcdFlags = shards == 0 && choose.Choose("etcd's flags", 4) == 3;
         // Neither etcd's clients nor users work with shards.
-        var hasEtcdClients = shards == 0 && choose.Choose("etcd's clients", 4) == 3;
+        var hasEtcdClients = shards == 0 && choose.Choose("etcd's clients", 3) == 2;
         var hasUsers = shards == 0 && !hasEtcdClients && !usesEtcdFlags && choose.Choose("users", 3) == 2;
         var hasEveryOperation = hasUsers || (!hasEtcdClients && Often(choose, "every operation"));
         var newest = ProtocolVersions.Supported.Newest;
@@ -48,7 +47,8 @@ internal sealed record OperatorSettings
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isFaultFree = Often(choose, "calm");
-        var drawn = cluster with
+        var mayHostClass = shards == 0 && !(usesEtcdFlags || hasEtcdClients || hasEveryOperation || beginsOlder);
+        var seed = new SeedChoices(electionTimeout)
         {
             Operator = new OperatorSettings
             {
@@ -60,49 +60,42 @@ internal sealed record OperatorSettings
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
             },
             // kubeadm begins with one member.
-            Nodes = usesEtcdFlags
-                ? Pick(choose, "founders", 3, 3, 2, 1)
-                : Pick(choose, "nodes", 3, 3, 3, 3, 3, 2, 1),
+            Nodes = usesEtcdFlags ? [3, 3, 2, 1] : [3, 3, 3, 3, 3, 2, 1],
             Shards = shards,
-            SideGroups = 0,
-            ClusterFaults = isFaultFree ? new() : DrawFaults(electionTimeout, choose),
+            HostsClass = mayHostClass && choose.Choose("class", 4) > 0,
             Operations = hasEveryOperation ? DrawOperations(electionTimeout, choose) : null,
-            Faults = DrawFaults(cluster.Faults, isFaultFree, choose) with { TimeScale = electionTimeout },
-            Workload = cluster.Workload with
+            Duration = [8, 16],
+            Faults = (isFaultFree ? new() : Faults) with
             {
-                Clerks = 2,
-                CallersPerClerk = 2,
-                Mix = cluster.Workload.Mix with { Past = 10, Locks = 5 },
-                AttemptTimeout = electionTimeout * 2,
-                LongValuePercent = 10,
-                ReadProbeEvery = electionTimeout * Pick(choose, "read probes", 0, 1),
-                Keys = Pick(choose, "keys", 3, 8),
-                ThinkTime = TimeSpan.FromMilliseconds(Pick(choose, "think time", 100, 200)),
+                Delivery = FaultChoices.Links.Delivery,
+                LatencyMs = [0.3, 1, 3],
+                FlushMs = [0.1, 0.5, 2],
             },
-            Raft = cluster.Raft with
-            {
-                HeartbeatInterval = electionTimeout / 3,
-                // Without these two, a removed node disturbs the others.
-                PreVoters = -1,
-                QuorumCheckers = -1,
-                MaxAppendBytes = Math.Max(cluster.Raft.MaxAppendBytes, 1024),
-                MaxInflightBytes = 1 << 20,
-                MaxUncommittedBytes = 1 << 20,
-                SnapshotBytesPerSecond = 0,
-            },
-            Storage = cluster.Storage with
-            {
-                SnapshotEveryEntries = Pick(choose, "snapshot interval", 10, 40, 1_000_000),
-                SnapshotChunkBytes = Pick(choose, "chunk bytes", 500, 2000, 64 * 1024),
-                SegmentBytes = Pick(choose, "segment bytes", 4, 8, 16) * 1024,
-                Limits = new KvLimits(),
-                UnlikeServers = 0,
-                ValuesOnDisk = 0,
-            },
+            Clerks = [2],
+            Callers = [2],
+            Mix = hasEveryOperation ? WorkloadMix.Unused : null,
+            PastPercent = [10],
+            LeasePercent = [5],
+            AttemptTimeout = [2],
+            LongValuePercent = [10],
+            ReadProbeEvery = [0, 1],
+            Keys = [3, 8],
+            ThinkTime = [0.4, 0.8],
+            Heartbeats = [3],
+            AppendBytes = [1024, 1024, 64 * 1024],
+            InflightBytes = [1 << 20],
+            UncommittedBytes = [1 << 20],
+            SnapshotRate = OneIn(4, 100_000),
+            SnapshotEveryEntries = [10, 40, 1_000_000],
+            ChunkBytes = [500, 2000, 64 * 1024],
+            SegmentKilobytes = [4, 8, 16],
+            Limits = new() { SessionSeconds = [600, 600, 3] },
+            UnlikeServers = [0],
+            ValuesOnDisk = OneIn(3, SomeServers),
         };
         if (hasEtcdClients)
-            return EtcdSettings.DrawForOperator(drawn, choose);
-        return hasUsers ? OperationSettings.WithUsers(drawn, choose) : drawn;
+            return EtcdSettings.ChoicesForOperator(seed, choose);
+        return hasUsers ? OperationSettings.WithUsers(seed, choose) : seed;
     }
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
@@ -115,39 +108,24 @@ internal sealed record OperatorSettings
         Leases = Pick(choose, "leases", 3, 8),
         Locks = Pick(choose, "locks", 0, 1),
         Administration = 0,
+        HasTightServers = choose.Choose("tight servers", 6) == 0,
     };
 
-    private static ClusterFaultSettings DrawFaults(TimeSpan electionTimeout, IDecisions choose) => new()
+    /// <summary>The operator changes the members, replaces disks and upgrades, so no fault does.</summary>
+    private static FaultChoices Faults => FaultChoices.Background with
     {
-        AimedAt = DrawMoments(choose),
-        LeaderFaultPercent = Pick(choose, "leader faults", 0, 0, 0, 25),
-        SlowLinkEvery = electionTimeout * Pick(choose, "slow links", 0, 0, 0, 4),
-        TransferEvery = electionTimeout * Pick(choose, "transfers", 0, 0, 0, 3),
+        Upgrades = [false],
+        DropPercent = OneIn(6, 1),
+        PartitionEvery = OneIn(2, 1.6, 4),
+        CrashEvery = OneIn(2, 1.6, 4),
+        PowerLossPercent = [50, 100],
+        PauseEvery = OneIn(2, 1.6, 4),
+        DiskErrorEvery = OneIn(2, 1.6, 4),
+        DiskHangEvery = OneIn(5, 8.0),
+        LeaderFaultPercent = OneIn(4, 25),
+        SlowLinkEvery = OneIn(4, 4.0),
+        TransferEvery = OneIn(4, 3.0),
+        WaitsPerFault = FaultChoices.All.WaitsPerFault,
+        AimsAtMoments = FaultChoices.All.AimsAtMoments,
     };
-
-    private static FaultSettings DrawFaults(FaultSettings drawn, bool isFaultFree, IDecisions choose)
-    {
-        var quiet = new FaultSettings
-        {
-            Duration = TimeSpan.FromSeconds(Pick(choose, "duration", 2, 4)),
-            Delivery = drawn.Delivery,
-            Latency = TimeSpan.FromMicroseconds(Pick(choose, "latency", 300, 1000, 3000)),
-            FlushLatency = TimeSpan.FromMicroseconds(Pick(choose, "flush latency", 100, 500, 2000)),
-        };
-        return isFaultFree ? quiet : quiet with
-        {
-            Duplicate = drawn.Duplicate,
-            Reorder = drawn.Reorder,
-            Break = drawn.Break,
-            PartitionEvery = Every("partitions"),
-            CrashEvery = Every("crashes"),
-            PowerLossPercent = Pick(choose, "power losses", 50, 100),
-            PauseEvery = Every("pauses"),
-            DiskErrorEvery = Every("disk errors"),
-            FailsFlushes = true,
-            ClockFaults = drawn.ClockFaults,
-        };
-
-        TimeSpan Every(string fault) => TimeSpan.FromMilliseconds(Pick(choose, fault, 0, 0, 400, 1000));
-    }
 }

@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Settings;
 /// class of faults is switched off in about half of the seeds, because many faults in some seeds find more bugs than a
 /// few faults in every seed.
 /// </summary>
-internal sealed partial record SeedConfiguration : ScenarioSettings
+internal sealed record SeedConfiguration : ScenarioSettings
 {
     /// <summary>The kind that has given the other settings their ranges; null: no sweep has drawn them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

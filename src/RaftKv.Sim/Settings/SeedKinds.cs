@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Settings.Swarm;
@@ -11,214 +10,218 @@ namespace RaftKv.Sim.Settings;
 /// </summary>
 internal static class SeedKinds
 {
+    /// <summary>One in this many seeds of the plain kinds hosts the sweep's own class.</summary>
+    private const int SeedsPerClass = 5;
+
     /// <summary>The kinds that suit any state machine, each with its percentage of a sweep's seeds.</summary>
-    private static readonly (int Percent, Kind Kind)[] _plain =
+    private static readonly (int Percent, SeedKind Kind)[] _plain =
     [
-        (4, new(SeedKind.General, WithLongTurns)),
-        (8, new(SeedKind.Snapshots, (general, choose) => WithLongTurns(Snapshots(general, choose), choose))),
-        (5, new(SeedKind.ReadLeases, ReadLeases)),
-        (6, new(SeedKind.Members, Members)),
-        (6, new(SeedKind.Rivals, Rivals)),
-        (2, new(SeedKind.HeldReplies, (general, _) => Alone(general, nodes: 5).WithHeldReplies())),
-        (2, new(SeedKind.HangingDisk, HangingDisk)),
-        (1, new(SeedKind.Hours, (general, _) => Alone(general, nodes: 3).WithHours())),
-        (3, new(SeedKind.Refusals, Refusals)),
-        (2, new(SeedKind.SlowConnects, (general, _) => SlowConnects(general))),
+        (5, SeedKind.General), (8, SeedKind.Snapshots), (5, SeedKind.ReadLeases), (6, SeedKind.Members),
+        (6, SeedKind.Rivals), (2, SeedKind.HeldReplies), (2, SeedKind.HangingDisk), (1, SeedKind.Hours),
+        (3, SeedKind.Refusals), (1, SeedKind.SlowConnects),
     ];
 
-    private static readonly (int Percent, Kind Kind)[] _all =
-    [
-        (21, new(SeedKind.Etcd, EtcdSettings.Draw)),
-        (25, new(SeedKind.Operations, OperationSettings.Draw)),
-        (15, new(SeedKind.Operator, OperatorSettings.Draw)),
-        .. _plain,
-    ];
+    private static readonly (int Percent, SeedKind Kind)[] _all =
+        [(21, SeedKind.Etcd), (25, SeedKind.Operations), (15, SeedKind.Operator), .. _plain];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
-    public static SeedConfiguration Draw(IDecisions choose) =>
-        ClassSettings.Draw(CommonConditions.Draw(Draw(Weighted(choose, "kind", _all), choose), choose), choose);
+    public static SeedConfiguration Draw(IDecisions choose)
+    {
+        var kind = Weighted(choose, "kind", _all);
+        var choices = ChoicesOf(kind, choose);
+        var hostsClass = kind >= SeedKind.General ? choose.Choose("class", SeedsPerClass) == 0 : choices.HostsClass;
+        return (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
+    }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
-    public static SeedConfiguration DrawForClass(IDecisions choose) =>
-        ClassSettings.WithoutOlderServers(Draw(Weighted(choose, "kind", _plain), choose)) with { HostsClass = true };
-
-    private static SeedConfiguration Draw(Kind kind, IDecisions choose)
+    public static SeedConfiguration DrawForClass(IDecisions choose)
     {
-        var general = SeedConfiguration.Draw(choose) with
-        {
-            Kind = kind.Name,
-            GivesUpSoon = kind.Name != SeedKind.Hours && choose.Choose("gives up soon", 5) > 0,
-            Sizes = SmallSizes.Draw(Sizes.Default, choose),
-        };
-        return kind.Narrow(Short(general), choose);
+        var kind = Weighted(choose, "kind", _plain);
+        var choices = ChoicesOf(kind, choose);
+        return (choices with { Kind = kind, HostsClass = true, Faults = choices.Faults.WithoutBackground() })
+            .Draw(choose);
     }
 
-    private static SeedConfiguration SlowConnects(SeedConfiguration drawn) =>
-        drawn with { ClusterFaults = drawn.ClusterFaults with { ConnectsSlowly = true } };
-
-    /// <summary>One hang, and the time to check that the cluster goes on.</summary>
-    private static SeedConfiguration HangingDisk(SeedConfiguration drawn, IDecisions choose)
+    /// <summary>Draws the features of a seed of some kind, and returns the choices for its other settings.</summary>
+    public static SeedChoices ChoicesOf(SeedKind kind, IDecisions choose) => kind switch
     {
-        var hanging = Alone(drawn, Pick(choose, "nodes", 3, 3, 5)).WithHangingDisksOnly();
-        return hanging with { Faults = hanging.Faults with { Duration = hanging.ElectionTimeout * 34 } };
-    }
-
-    private static SeedConfiguration WithLongTurns(SeedConfiguration drawn, IDecisions choose) =>
-        choose.Choose("long turns", 3) < 2
-            ? drawn
-            : drawn with { ClusterFaults = drawn.ClusterFaults with { LongTurnsEvery = drawn.ElectionTimeout * 4 } };
-
-    /// <summary>
-    /// Limits the work of a seed. Two short runs with different settings find more than one that is twice as long.
-    /// </summary>
-    private static SeedConfiguration Short(SeedConfiguration drawn) => drawn with
-    {
-        Faults = drawn.Faults with { Duration = drawn.Faults.Duration * (drawn.Nodes > 5 ? 0.25 : 0.35) },
-        Workload = drawn.Workload with
-        {
-            CallersPerClerk = Math.Min(drawn.Workload.CallersPerClerk, 8 / drawn.Workload.Clerks),
-        },
-    };
-
-    /// <summary>One group on a given number of servers, without faults that last.</summary>
-    private static SeedConfiguration Alone(SeedConfiguration drawn, int nodes) => drawn with
-    {
-        Nodes = nodes,
-        ClusterFaults = drawn.ClusterFaults with { StandsStill = false, LosesLinksForGood = false },
+        SeedKind.Etcd => EtcdSettings.Choices(SeedChoices.General(choose), choose),
+        SeedKind.Operations => OperationSettings.Choices(SeedChoices.General(choose), choose),
+        SeedKind.Operator => OperatorSettings.Choices(choose),
+        SeedKind.Snapshots => Snapshots(SeedChoices.General(choose)),
+        SeedKind.ReadLeases => ReadLeases(SeedChoices.General(choose), transfers: Often(choose, "transfers")),
+        SeedKind.Members => Members(SeedChoices.General(choose)),
+        SeedKind.Rivals => Rivals(SeedChoices.General(choose)),
+        SeedKind.HeldReplies => HeldReplies(SeedChoices.General(choose)),
+        SeedKind.HangingDisk => HangingDisk(SeedChoices.General(choose)),
+        SeedKind.Hours => Hours(TimeSpan.FromSeconds(Pick(choose, "election time-out", 9, 12, 18))),
+        SeedKind.Refusals => Refusals(SeedChoices.General(choose), stepMs: Pick(choose, "step", 0.1, 1)),
+        SeedKind.SlowConnects =>
+            SeedChoices.General(choose) with { Faults = FaultChoices.All with { ConnectsSlowly = [true] } },
+        _ => SeedChoices.General(choose),
     };
 
     /// <summary>
     /// Small files, and a snapshot after every few entries. Each fault leaves a follower behind the leader's log, and
     /// newer snapshots overtake the one that it receives.
     /// </summary>
-    private static SeedConfiguration Snapshots(SeedConfiguration drawn, IDecisions choose)
+    private static SeedChoices Snapshots(SeedChoices general) => general with
     {
-        var timeout = drawn.ElectionTimeout;
-        return Alone(drawn, Pick(choose, "nodes", 3, 3, 3, 2, 5)) with
+        Nodes = [3, 3, 3, 2, 5],
+        Duration = [16],
+        SnapshotEveryEntries = [2, 3, 5, 8],
+        SnapshotLogPercent = [0],
+        TrailingEntries = OneIn(4, 2),
+        SegmentKilobytes = [4],
+        ChunkBytes = [100, 300, 1000],
+        HistoryBytes = [500, 3000],
+        UncommittedBytes = [1 << 20],
+        InflightAppends = [64],
+        InflightBytes = [1 << 20],
+        Clerks = [2],
+        Callers = [2],
+        ThinkTime = [1.0 / 16],
+        AttemptTimeout = [1],
+        ReadProbeEvery = [0],
+        LongValuePercent = [0, 40],
+        Faults = FaultChoices.Background with
         {
-            Storage = drawn.Storage with
+            CrashEvery = OneIn(3, 6.0),
+            PartitionEvery = OneIn(3, 6.0),
+            TransferEvery = [0, 2],
+            SlowLinkEvery = [0, 3],
+            MembershipEvery = OneIn(6, 4.0),
+            LongTurnsEvery = OneIn(3, 4.0),
+            WaitsPerFault = general.Faults.WaitsPerFault,
+            AimsAtMoments = general.Faults.AimsAtMoments,
+            Always = new()
             {
-                SnapshotEveryEntries = Pick(choose, "snapshot interval", 2, 3, 5, 8),
-                SnapshotLogPercent = 0,
-                TrailingEntries = Pick(choose, "trailing entries", 0, 0, 0, 2),
-                SegmentBytes = 4096,
-                SnapshotChunkBytes = Pick(choose, "chunk bytes", 100, 300, 1000),
-                MaxHistoryBytes = Pick(choose, "history bytes", 500, 3000),
+                AimedAt = Moment.SnapshotSaved | Moment.SnapshotChunkStored | Moment.SegmentRolls
+                    | Moment.SegmentDeleted,
             },
-            Raft = drawn.Raft with
-            {
-                MaxUncommittedBytes = 1 << 20,
-                MaxInflightAppends = 64,
-                MaxInflightBytes = 1 << 20,
-            },
-            Workload = drawn.Workload with
-            {
-                Clerks = 2,
-                CallersPerClerk = 2,
-                ThinkTime = timeout / 16,
-                AttemptTimeout = timeout,
-                ReadProbeEvery = default,
-                LongValuePercent = Pick(choose, "long values", 0, 40),
-            },
-            Faults = drawn.Faults with
-            {
-                Duration = timeout * 16,
-                CrashEvery = timeout * Pick(choose, "crashes", 0, 0, 6),
-                PartitionEvery = timeout * Pick(choose, "partitions", 0, 0, 6),
-                PauseEvery = default,
-                DiskHangEvery = default,
-                DiskErrorEvery = default,
-            },
-            ClusterFaults = new()
-            {
-                TransferEvery = timeout * Pick(choose, "transfers", 0, 2),
-                SlowLinkEvery = timeout * Pick(choose, "slow links", 0, 3),
-                AimedAt = drawn.ClusterFaults.AimedAt | Moment.SnapshotSaved | Moment.SnapshotChunkStored
-                    | Moment.SegmentRolls | Moment.SegmentDeleted,
-            },
-        };
-    }
+        },
+    };
 
     /// <summary>Leaders that answer reads by their lease, and lose their followers, while the clocks drift.</summary>
-    private static SeedConfiguration ReadLeases(SeedConfiguration drawn, IDecisions choose)
+    private static SeedChoices ReadLeases(SeedChoices general, bool transfers) => general with
     {
-        var (timeout, transfers) = (drawn.ElectionTimeout, Often(choose, "transfers"));
-        return Alone(drawn, Pick(choose, "nodes", 3, 3, 5)) with
+        Nodes = [3, 3, 5],
+        Duration = [30],
+        LeaseReads = [true],
+        ClockDriftPercent = [0, 20, 50, 50],
+        Clerks = [1],
+        Callers = [1],
+        ReadProbeEvery = [1.0 / 12],
+        Faults = FaultChoices.Background with
         {
-            Raft = drawn.Raft with
-            {
-                LeaseReads = true,
-                QuorumCheckers = -1,
-                ClockDriftPercent = Pick(choose, "clock drift", 0, 20, 50, 50),
-            },
-            Workload = drawn.Workload with { Clerks = 1, CallersPerClerk = 1, ReadProbeEvery = timeout / 12 },
-            Faults = drawn.Faults with
-            {
-                Duration = timeout * 30,
-                ClockFaults = true,
-                CrashEvery = timeout * Pick(choose, "crashes", 0, 0, 4),
-                PartitionEvery = timeout * Pick(choose, "partitions", 0, 0, 6),
-                DiskErrorEvery = default,
-                DiskHangEvery = default,
-            },
-            ClusterFaults = new()
-            {
-                TransferEvery = transfers ? timeout : default,
-                RivalPercent = transfers ? 0 : 10,
-                StretchesEveryLease = true,
-            },
-        };
-    }
-
-    /// <summary>A calm cluster whose leader dies, or seems to. Some servers have the older protocol.</summary>
-    private static SeedConfiguration Refusals(SeedConfiguration drawn, IDecisions choose)
-    {
-        var (timeout, step) = (drawn.ElectionTimeout, TimeSpan.FromMicroseconds(Pick(choose, "latency", 100, 1000)));
-        return Alone(drawn, Pick(choose, "nodes", 3, 3, 5)) with
-        {
-            Raft = drawn.Raft with
-            {
-                PreVoters = -1,
-                QuorumCheckers = -1,
-                LowPriority = 0,
-                LeaseReads = choose.Choose("lease reads", 3) > 0,
-                ClockDriftPercent = 0,
-                WithoutLeases = choose.Choose("without leases", 64),
-                OlderServers = Pick(choose, "older servers", 0, 0, choose.Choose("older servers", 64)),
-            },
-            Workload = drawn.Workload with { Clerks = 1, CallersPerClerk = 1, ReadProbeEvery = timeout / 6 },
-            Faults = new() { Duration = timeout * 36, TimeScale = timeout, Latency = step, FlushLatency = step },
-            ClusterFaults = new() { RefusesConnections = true },
-        };
-    }
+            CrashEvery = OneIn(3, 4.0),
+            PartitionEvery = OneIn(3, 6.0),
+            PauseEvery = general.Faults.PauseEvery,
+            MembershipEvery = OneIn(5, 3.0),
+            TransferEvery = transfers ? [1] : [0],
+            RivalPercent = transfers ? [0] : [10],
+            WaitsPerFault = transfers ? general.Faults.WaitsPerFault : [0],
+            Always = new() { StretchesEveryLease = true },
+        },
+    };
 
     /// <summary>Changes of members in quick succession, under leaders that do not last.</summary>
-    private static SeedConfiguration Members(SeedConfiguration drawn, IDecisions choose)
+    private static SeedChoices Members(SeedChoices general) => general with
     {
-        var alone = Alone(drawn, Pick(choose, "nodes", 3, 3, 2, 4));
-        return alone with
+        Nodes = [3, 3, 2, 4],
+        Clerks = [1],
+        Faults = general.Faults with
         {
-            Raft = drawn.Raft with { PreVoters = -1, QuorumCheckers = -1 },
-            Workload = drawn.Workload with { Clerks = 1 },
-            ClusterFaults = alone.ClusterFaults with
-            {
-                MembershipEvery = drawn.ElectionTimeout / 2,
-                DiskLossAfter = default,
-                DamagesLog = false,
-                AimedAt = drawn.ClusterFaults.AimedAt | Moment.MembersChange | Moment.MembersChanged,
-            },
-        };
-    }
+            MembershipEvery = [0.5],
+            Always = new() { AimedAt = Moment.MembersChange | Moment.MembersChanged },
+        },
+    };
 
-    /// <summary>When leaders take turns, single entries make a difference, so they travel one by one.</summary>
-    private static SeedConfiguration Rivals(SeedConfiguration drawn, IDecisions choose) =>
-        Alone(drawn, Pick(choose, "nodes", 3, 3, 5)).WithRivals(Pick(choose, "rivals", 50, 75, 90)) with
+    /// <summary>
+    /// Leaders that take turns. Most other faults would interrupt the sequence. Single entries make a difference, so
+    /// they travel one by one.
+    /// </summary>
+    private static SeedChoices Rivals(SeedChoices general) => general with
+    {
+        Nodes = [3, 3, 5],
+        AppendBytes = [1],
+        InflightAppends = [1],
+        ReadProbeEvery = [0.25],
+        Faults = FaultChoices.Background with { RivalPercent = [50, 75, 90], MembershipEvery = OneIn(6, 2.0) },
+    };
+
+    /// <summary>These faults need an exact sequence of leaders.</summary>
+    private static SeedChoices HeldReplies(SeedChoices general) =>
+        general with { Nodes = [5], Faults = FaultChoices.Links with { Always = new() { HoldsReplies = true } } };
+
+    /// <summary>
+    /// One hang, and the time to check that the cluster goes on. The leader accepts only a few commands while its own
+    /// disk hangs. No message is late: the other servers need every answer of each other, and a single late one can
+    /// cost them their leader.
+    /// </summary>
+    private static SeedChoices HangingDisk(SeedChoices general) => general with
+    {
+        Nodes = [3, 3, 5],
+        Duration = [34],
+        ThinkTime = [0.5],
+        Callers = [1],
+        UncommittedBytes = [1000],
+        Faults = FaultChoices.Links with
         {
-            Raft = drawn.Raft with { MaxAppendBytes = 1, MaxInflightAppends = 1 },
-            Workload = drawn.Workload with { ReadProbeEvery = drawn.ElectionTimeout / 4 },
-        };
+            DiskHangEvery = [4],
+            DropPercent = [0],
+            ReorderPercent = [0],
+            BreaksIn10000 = [0],
+            HasClockFaults = false,
+            Always = new() { OnlyDisksHang = true },
+        },
+    };
 
-    /// <param name="Name">The name.</param>
-    /// <param name="Narrow">Replaces those of the general settings for which this kind has ranges of its own.</param>
-    private sealed record Kind(SeedKind Name, Func<SeedConfiguration, IDecisions, SeedConfiguration> Narrow);
+    /// <summary>
+    /// A long run in which little happens. Heartbeats and elections are slow, so that it has few events. This tests
+    /// everything that has a fixed time-out: idle connections, sessions, retries.
+    /// </summary>
+    private static SeedChoices Hours(TimeSpan electionTimeout) => new(electionTimeout)
+    {
+        Nodes = [3],
+        Duration = [100, 200, 400],
+        ThinkTime = [TimeSpan.FromMinutes(10) / electionTimeout],
+        AttemptTimeout = [0.3, 0.8],
+        ReadProbeEvery = [0, 2, 6],
+        Limits = new() { SessionSeconds = [600] },
+        // Leader faults hit every leader, so the clients would retry for hours.
+        Faults = FaultChoices.Links with
+        {
+            PartitionEvery = OneIn(2, 25.0, 100),
+            CrashEvery = OneIn(2, 15.0, 100),
+            PauseEvery = OneIn(2, 25.0, 150),
+            DiskErrorEvery = OneIn(2, 25.0, 200),
+            DiskHangEvery = OneIn(2, 50.0, 150),
+            SlowLinkEvery = OneIn(2, 25.0, 100),
+            TransferEvery = OneIn(2, 10.0, 80),
+            MembershipEvery = OneIn(2, 10.0, 80),
+            DiskLossAfter = OneIn(8, 50.0, 150),
+            Upgrades = FaultChoices.All.Upgrades,
+            WaitsPerFault = FaultChoices.All.WaitsPerFault,
+            AimsAtMoments = FaultChoices.All.AimsAtMoments,
+        },
+    };
+
+    /// <summary>A calm cluster whose leader dies, or seems to. Some servers have the older protocol.</summary>
+    private static SeedChoices Refusals(SeedChoices general, double stepMs) => general with
+    {
+        Nodes = [3, 3, 5],
+        Duration = [36],
+        PreVoters = [AllServers],
+        QuorumCheckers = [AllServers],
+        LowPriority = [0],
+        LeaseReads = [false, true, true],
+        ClockDriftPercent = [0],
+        WithoutLeases = [SomeServers],
+        OlderServers = OneIn(3, SomeServers),
+        Clerks = [1],
+        Callers = [1],
+        ReadProbeEvery = [1.0 / 6],
+        Faults = new() { LatencyMs = [stepMs], FlushMs = [stepMs], Always = new() { RefusesConnections = true } },
+    };
 }

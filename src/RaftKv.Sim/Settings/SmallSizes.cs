@@ -19,7 +19,7 @@ internal static class SmallSizes
             ChunksOfSmallState = Pick(old.ChunksOfSmallState, 0, 0),
             FilesBehindReader = Pick(old.FilesBehindReader, 2),
             SnapshotBlockBytes = Pick(old.SnapshotBlockBytes, 1, 100),
-            SliceWork = Pick(old.SliceWork, 1, 8, 40),
+            SliceWork = old.SliceWork < Sizes.Default.SliceWork ? old.SliceWork : Pick(old.SliceWork, 1, 8, 40),
             FewChangedBytes = Pick(old.FewChangedBytes, 1),
             EntriesBetweenHashes = Pick(old.EntriesBetweenHashes, 1, 10),
             KeptHashes = Pick(old.KeptHashes, 2),

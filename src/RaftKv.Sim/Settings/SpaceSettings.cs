@@ -28,27 +28,17 @@ internal sealed record SpaceSettings
     /// <summary>The servers that keep the default options of history and have no quota: bit n for server n.</summary>
     public int UnlikeServers { get; init; }
 
-    /// <summary>Adds these settings to a seed with clients of the etcd API.</summary>
-    public static SeedConfiguration Draw(SeedConfiguration drawn, IDecisions choose)
+    public static SpaceSettings Draw(IDecisions choose, TimeSpan electionTimeout, bool mayHaveQuota)
     {
         var mode = choose.Choose("automatic compaction", 3);
-        var space = new SpaceSettings
+        return new SpaceSettings
         {
             Weight = Pick(choose, "alarms", 0, 5, 12),
-            QuotaBytes = drawn.Storage.Limits.MaxValueBytes < BallastBytes
-                ? 0
-                : Pick(choose, "quota", 0, 26_000, 26_000, 40_000),
+            QuotaBytes = mayHaveQuota ? Pick(choose, "quota", 0, 26_000, 26_000, 40_000) : 0,
             KeepRevisions = mode == 1 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
-            KeepHistoryFor = mode == 2 ? drawn.ElectionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
+            KeepHistoryFor = mode == 2 ? electionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
             UnlikeServers = Pick(choose, "other history", 0, 0, 0b10, 0b1100),
-            CompareStatesEvery = drawn.ElectionTimeout * Pick(choose, "comparison", 0, 0, 3),
-        };
-        return drawn with
-        {
-            Etcd = drawn.Etcd! with { Space = space },
-            // Otherwise the snapshots of a full store, in tiny chunks, would be most of the run.
-            Raft = drawn.Raft with { SnapshotBytesPerSecond = 0 },
-            Storage = drawn.Storage with { SnapshotChunkBytes = Math.Max(drawn.Storage.SnapshotChunkBytes, 8192) },
+            CompareStatesEvery = electionTimeout * Pick(choose, "comparison", 0, 0, 3),
         };
     }
 

@@ -6,6 +6,9 @@ namespace RaftKv.Sim.Settings;
 /// <summary>The plain mix: the percentage of each kind of operation. The rest are Puts.</summary>
 internal sealed record WorkloadMix
 {
+    /// <summary>The mix of a seed that has other clients.</summary>
+    public static WorkloadMix Unused { get; } = new() { Gets = 0, Appends = 0 };
+
     public required int Gets { get; init; }
     public required int Appends { get; init; }
     public int Deletes { get; init; }
@@ -26,10 +29,10 @@ internal sealed record WorkloadMix
     /// </summary>
     public bool NeedsSearch => Deletes + Scans + Transactions > 0;
 
-    /// <summary>Draws a mix. Half of the seeds need no search.</summary>
-    public static WorkloadMix Draw(IDecisions choose)
+    /// <summary>Draws a mix. Many seeds need no search.</summary>
+    public static WorkloadMix Draw(IDecisions choose, bool maySearch, int past, int locks)
     {
-        var search = choose.Choose("search", 2) == 1;
+        var search = maySearch && choose.Choose("search", 3) > 0;
         return new WorkloadMix
         {
             Gets = Pick(choose, "gets", 20, 35),
@@ -38,6 +41,8 @@ internal sealed record WorkloadMix
             Swaps = Pick(choose, "swaps", 0, 5, 20),
             Scans = search ? Pick(choose, "scans", 0, 2, 5) : 0,
             Transactions = search ? Pick(choose, "transactions", 2, 5, 10) : 0,
+            Past = past,
+            Locks = locks,
         };
     }
 

@@ -75,6 +75,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Reads that wait for a later turn, see <see cref="KeyValue.TurnShare"/>.</summary>
     public Queue<Action> WaitingReads => _waitingReads ??= [];
 
+    /// <summary>See <see cref="IConnection.RemoteAddress"/>.</summary>
+    public string RemoteAddress => _connection.RemoteAddress;
+
     /// <summary>See <see cref="IConnection.MayBeServer"/>.</summary>
     public bool MayBeServer => _connection.MayBeServer;
 

@@ -28,7 +28,7 @@ public sealed class AuditTests : IDisposable
     public AuditTests()
     {
         _world = new SimWorld(seed: 1, new WorldOptions { Logging = _log });
-        _cluster = new SimCluster(_world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        _cluster = new SimCluster(_world, Schedule.Of(1, Benchmarks.Plain).Configuration);
         var limits = new EtcdLimits { CertificatesLogIn = true };
         _cluster.ServerStarted += (host, server, options, platform) =>
             _services[host] = new(server, options, platform, limits, new QuickHasher(platform, () => 1));

@@ -223,7 +223,7 @@ public sealed class EtcdJudgementTests
     private Judgement Verdict()
     {
         var choose = new Decisions(1).Stream(Concern.Configuration);
-        var drawn = EtcdSettings.Draw(SeedConfiguration.Draw(choose), choose);
+        var drawn = Clusters.Draw(SeedKind.Etcd, choose);
         var judgement = Judgement.Of(
             _calls, _changes, drawn with { Faults = drawn.Faults with { ClockFaults = false } }, start: _start);
         Assert.False(judgement.IsUndecided);

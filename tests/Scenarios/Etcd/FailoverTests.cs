@@ -17,7 +17,7 @@ public sealed class FailoverTests
     [Fact]
     public void A_member_accepts_calls_that_require_a_leader_while_it_replaces_a_dead_one()
     {
-        var (world, settings) = (new SimWorld(seed: 1), Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var (world, settings) = (new SimWorld(seed: 1), Schedule.Of(1, Benchmarks.Plain).Configuration);
         var (cluster, states) = (new SimCluster(world, settings), new MemberState[settings.Nodes]);
         cluster.ServerStarted += (host, server, _, _) => states[host] = new(server, settings.ElectionTimeout);
         foreach (var host in cluster.Hosts)
@@ -36,7 +36,7 @@ public sealed class FailoverTests
     [Fact]
     public void A_write_at_a_follower_goes_straight_to_the_leader_and_leaves_it_when_it_hangs_and_is_replaced()
     {
-        var (world, settings) = (new SimWorld(seed: 1), Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var (world, settings) = (new SimWorld(seed: 1), Schedule.Of(1, Benchmarks.Plain).Configuration);
         var (cluster, stores) = (new SimCluster(world, settings), new Store[settings.Nodes]);
         cluster.ServerStarted += (host, server, options, platform) =>
             stores[host] = new(server, options, platform, new EtcdLimits(), new(server, settings.ElectionTimeout));

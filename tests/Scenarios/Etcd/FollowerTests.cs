@@ -16,7 +16,7 @@ public sealed class FollowerTests
     private static readonly ByteString _key = ByteString.CopyFromUtf8("k");
 
     private readonly SimWorld _world = new(seed: 1);
-    private readonly SeedConfiguration _settings = Schedule.Of(1, SeedConfiguration.Benchmark).Configuration;
+    private readonly SeedConfiguration _settings = Schedule.Of(1, Benchmarks.Plain).Configuration;
     private readonly SimCluster _cluster;
     private readonly EtcdServices[] _services;
     private readonly int _leader;

@@ -23,7 +23,7 @@ public sealed class SnapshotCallTests
 
     public SnapshotCallTests()
     {
-        _cluster = new SimCluster(_world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        _cluster = new SimCluster(_world, Schedule.Of(1, Benchmarks.Plain).Configuration);
         _cluster.ServerStarted += (host, server, options, platform) => _members[host] = (
             new EtcdServices(server, options, platform, new EtcdLimits(), new QuickHasher(platform, () => 1)),
             platform);

@@ -78,7 +78,7 @@ public sealed class NodeRepairTests
     private static (SimWorld World, SimCluster Cluster) Start()
     {
         var world = new SimWorld(1);
-        var drawn = SeedConfiguration.Benchmark(world.Decisions.Stream(Concern.Configuration));
+        var drawn = Benchmarks.Plain(world.Decisions.Stream(Concern.Configuration));
         var cluster = new SimCluster(world, drawn with { Nodes = 3, SideGroups = 0 });
         foreach (var host in cluster.Hosts)
             host.Start();

@@ -44,7 +44,7 @@ public sealed class RequestsInProgressTests
         _proposed[0].SetResult(new KvReply(end));
         Assert.Equal(end, (await first).Status);
         Assert.Equal(end, (await second).Status);
-        Assert.Equal(0, _requests.Count);
+        Assert.Empty(_requests.All);
         _ = _requests.RunAsync(Put(client: 1, request: 1)).AsTask();
         Assert.Equal(2, _proposed.Count);
     }
@@ -60,7 +60,7 @@ public sealed class RequestsInProgressTests
         Assert.Same(_applied, await attempts[0]);
         Assert.Same(_applied, await attempts[^1]);
         Assert.Single(_proposed);
-        Assert.Equal(0, _requests.Count);
+        Assert.Empty(_requests.All);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class RequestsInProgressTests
         }
 
         Assert.Equal(4, _proposed.Count);
-        Assert.Equal(0, _requests.Count);
+        Assert.Empty(_requests.All);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class RequestsInProgressTests
     {
         await Assert.ThrowsAsync<ArgumentException>(
             async () => await _requests.RunAsync(Put(client: 1, request: 1, "impossible")));
-        Assert.Equal(0, _requests.Count);
+        Assert.Empty(_requests.All);
     }
 
     private void Run(KvCommand command) => _ = _requests.RunAsync(command).AsTask();

@@ -16,7 +16,7 @@ namespace RaftKv.Scenarios.Sim;
 public sealed class TimelineTests
 {
     private static readonly SeedResult _result =
-        Simulation.Run(Schedule.Of(3, SeedConfiguration.Draw), TextWriter.Null);
+        Simulation.Run(Schedule.Of(3, Clusters.General), TextWriter.Null);
 
     private readonly Timeline _timeline = Timeline.Of(_result);
 

@@ -24,7 +24,7 @@ public sealed class WhatHappenedTests : IDisposable
     [Fact]
     public void A_shutdown_and_a_transfer_are_named_in_the_schedule()
     {
-        var schedule = Clusters.ScheduleOf(3, SeedConfiguration.Benchmark, drawn => drawn with
+        var schedule = Clusters.ScheduleOf(3, Benchmarks.Plain, drawn => drawn with
         {
             Faults = drawn.Faults with { Duration = TimeSpan.FromSeconds(5) },
             ClusterFaults = drawn.ClusterFaults with { TransferEvery = TimeSpan.FromMilliseconds(100) },
@@ -140,7 +140,7 @@ public sealed class WhatHappenedTests : IDisposable
         var commands = new StringReader(string.Concat(Enumerable.Repeat("until has entries up to\nnodes\n", 10)));
 
         Simulation.Run(
-            Schedule.Of(3, SeedConfiguration.Benchmark), TextWriter.Null,
+            Schedule.Of(3, Benchmarks.Plain), TextWriter.Null,
             prepare: world => new Debugger(world, TimeSpan.Zero, commands, output).Attach());
 
         var stops = Regex.Matches(

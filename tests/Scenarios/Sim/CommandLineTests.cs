@@ -127,7 +127,7 @@ public sealed class CommandLineTests
     {
         using var trace = new StringWriter();
         // This configuration contains the lines that the test looks for.
-        var schedule = Clusters.ScheduleOf(42, SeedConfiguration.HarshBenchmark, drawn => drawn with
+        var schedule = Clusters.ScheduleOf(42, Benchmarks.Harsh, drawn => drawn with
         {
             Faults = drawn.Faults with { PartitionEvery = TimeSpan.FromSeconds(1) },
             Workload = drawn.Workload with { Keys = 3, Mix = new WorkloadMix { Gets = 40, Appends = 40 } },

@@ -26,7 +26,7 @@ public sealed class FailureMessageTests
     public void The_message_names_a_waiting_operation_and_its_last_problem()
     {
         var world = new SimWorld(1);
-        var store = new CheckedStore(world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var store = new CheckedStore(world, Schedule.Of(1, Benchmarks.Plain).Configuration);
         var calls = new CheckedCalls(world, () => store, () => "c2.7");
         var observer = Observer(world.Scheduler, client: 2, calls);
         var put = new ClerkOperation(7, KvRequest.Put("k0", _paddedValue));
@@ -126,7 +126,7 @@ public sealed class FailureMessageTests
     public void The_message_shows_the_position_of_each_follower()
     {
         var world = new SimWorld(1);
-        var cluster = new SimCluster(world, Schedule.Of(1, SeedConfiguration.Benchmark).Configuration);
+        var cluster = new SimCluster(world, Schedule.Of(1, Benchmarks.Plain).Configuration);
         foreach (var host in cluster.Hosts)
             host.Start();
 
@@ -142,7 +142,7 @@ public sealed class FailureMessageTests
     public void Every_fault_of_the_network_is_named()
     {
         var often = new Ratio(1, 20);
-        var schedule = Clusters.ScheduleOf(3, SeedConfiguration.Draw, drawn => drawn with
+        var schedule = Clusters.ScheduleOf(3, Clusters.General, drawn => drawn with
         {
             Faults = drawn.Faults with
             {
@@ -166,7 +166,7 @@ public sealed class FailureMessageTests
     [Fact]
     public void A_server_of_another_group_names_the_group_in_its_log()
     {
-        var schedule = Schedule.Of(3, SeedConfiguration.Benchmark);
+        var schedule = Schedule.Of(3, Benchmarks.Plain);
         var trace = Simulation.Run(
             schedule with { Settings = schedule.Configuration with { SideGroups = 1 } }, TextWriter.Null).Trace;
 
@@ -191,7 +191,7 @@ public sealed class FailureMessageTests
     [Fact]
     public void All_durations_of_a_configuration_are_in_seconds()
     {
-        var lines = Schedule.Of(3, SeedConfiguration.Benchmark).Configuration.Describe().ToArray();
+        var lines = Schedule.Of(3, Benchmarks.Plain).Configuration.Describe().ToArray();
         Assert.Contains("ElectionTimeout        0.4 s", lines);
         Assert.DoesNotContain(lines, line => line.Contains("00:00", StringComparison.Ordinal));
     }

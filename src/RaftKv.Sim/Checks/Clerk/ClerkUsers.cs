@@ -49,6 +49,8 @@ internal sealed class ClerkUsers
             .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
     }
 
+    public bool AreStored { get; set; }
+
     /// <summary>Since when each server knows the users, or waits for them before it answers.</summary>
     public TimeSpan? EnforcedSince { get; set; }
 

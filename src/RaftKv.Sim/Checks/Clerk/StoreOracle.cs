@@ -46,9 +46,11 @@ internal sealed class StoreOracle
 
     public Sizes Sizes => _configuration.Sizes;
 
+    /// <summary>Whether all clocks may skip some time, those of the clients too.</summary>
+    public bool ClocksSkip => _configuration.ClusterFaults is { StandsStill: true } or { LongTurnsEvery.Ticks: > 0 };
+
     /// <summary>How fast the servers' clocks can run, in per cent of true time.</summary>
-    public int FastestPercent =>
-        _configuration.ClusterFaults is { StandsStill: true } or { LongTurnsEvery.Ticks: > 0 } ? int.MaxValue
+    public int FastestPercent => ClocksSkip ? int.MaxValue
         : !_configuration.Faults.ClockFaults ? 100
         : _configuration.Raft.LeaseReads ? 100 + _configuration.Raft.ClockDriftPercent
         : 200;
@@ -257,6 +259,9 @@ internal sealed class StoreOracle
         var isLowered = _isShard || HasLittleMemory;
         var quota = isLowered && Limits[0].MaxStoreBytes > 0 ? command.Limits.MaxStoreBytes : Limits[0].MaxStoreBytes;
         if (quota == 0)
+            return model.Allows(result);
+        // The users must be able to change in a full store. Only older members apply the quota to them.
+        if (RequestRules.IsInternal(request.Key.Span) && result.Status == KvStatus.Ok)
             return model.Allows(result);
         var (old, needed) = (before.Bytes, model.State.Bytes);
         if (result.Refusal is not { Reason: KvReason.StoreFull } full)

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.Settings;
@@ -223,6 +224,8 @@ internal sealed class Evidence
     /// <summary>Whether a call has exceeded a limit that etcd does not have. It has changed nothing.</summary>
     private bool IsOverLimit(Exchange call) => call.Error?.Text switch
     {
+        _ when call.Error?.Code == (int)GrpcStatus.ResourceExhausted && !StoreRules.Writes(call.Request)
+            && _configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero => true,
         "etcdserver: too many requests" =>
             EtcdModel.IsReadOnly(call.Request) && _configuration.Etcd!.Limits.MaxRangeMemoryBytes < 1_000_000,
         "etcdserver: request is too large" => KeyCalls.PartsOf(call.Request).Any(part =>

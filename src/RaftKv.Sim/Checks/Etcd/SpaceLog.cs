@@ -25,6 +25,7 @@ internal sealed class SpaceLog
     private readonly List<(long Ticks, long Revision, long Header)> _compactions = [];
     private readonly HashSet<(ClientId, RequestId)> _alarmRequests = [];
     private LogIndex _index;
+    private long _inherited;
 
     public SpaceLog(ScenarioRun run, SeedConfiguration configuration)
     {
@@ -38,6 +39,14 @@ internal sealed class SpaceLog
     /// <summary>Follows the store of a server that has started.</summary>
     public void Observe(KvStateMachine store) =>
         store.Applied += (index, command, result) => Applied(store, index, command, result);
+
+    /// <summary>Begins with the state of a restore or a recovery, which keeps its alarms.</summary>
+    public void Inherit(KvStateMachine origin, long revision)
+    {
+        Alarms[0] = (0, [.. origin.Alarms.Raised.Select(alarm => ((AlarmType)alarm.Kind, alarm.Member))]);
+        _inherited = revision;
+        NoteSize(origin, now: 0);
+    }
 
     /// <summary>When a write could first have exceeded the quota.</summary>
     public long NearlyFullTicks { get; private set; } = long.MaxValue;
@@ -86,8 +95,7 @@ internal sealed class SpaceLog
         if (_settings.Compacts() && !_revisions.ContainsKey(machine.Revision))
             _revisions[machine.Revision] = (now, Read(machine));
         (_index, Compacted) = (index, machine.OldestRevision);
-        if (_settings.QuotaBytes > 0 && machine.StateBytes + LargestCost > _settings.QuotaBytes)
-            NearlyFullTicks = Math.Min(NearlyFullTicks, now);
+        NoteSize(machine, now);
         if (result.Status != KvStatus.Ok)
             return;
         if (command is { Operation: KvOperation.Compact, ClientId.Value: 0 })
@@ -96,12 +104,18 @@ internal sealed class SpaceLog
             AlarmChanges(command, now);
     }
 
+    private void NoteSize(KvStateMachine machine, long now)
+    {
+        if (_settings.QuotaBytes > 0 && machine.StateBytes + LargestCost > _settings.QuotaBytes)
+            NearlyFullTicks = Math.Min(NearlyFullTicks, now);
+    }
+
     private void LeaderCompacts(long revision, long present, long now)
     {
         _compactions.Add((now, revision, present));
         var shortest = _settings.KeepHistoryFor.Ticks / (_hasClockFaults ? 2 : 1);
         if (!(_settings.KeepRevisions > 0 && revision <= present - _settings.KeepRevisions)
-            && !(shortest > 0 && now - _revisions[revision].Ticks >= shortest))
+            && !(shortest > 0 && (revision <= _inherited || now - _revisions[revision].Ticks >= shortest)))
         {
             _run.Fail(EtcdProperties.Retention, $"the leader compacts to revision {revision} of {present}, although it "
                 + $"must keep {_settings.KeepRevisions} revisions and {Seconds.Duration(_settings.KeepHistoryFor)}");

@@ -66,10 +66,15 @@ internal sealed class ClassServers : RepeatingFaults
     {
         var running = _cluster.Machines.Where(machine => machine is { Server: not null, IsExiting: false }).ToList();
         if (running.FindAll(machine => ClassOn(machine).Object.Class != _releases[_deployed]) is [_, ..] old)
-            old[Choose.Choose("server", old.Count)].Exit("gets newer code", _configuration.ElectionTimeout / 4);
+            NextOf(old).Exit("gets newer code", _configuration.ElectionTimeout / 4);
         else if (running.Exists(machine => ClassOn(machine) is { Commands: > 0 } on && on.Version == Code.Newest))
             DeployNext();
     }
+
+    /// <summary>Only members delay a new version, so a server that waits to be added gets its code first.</summary>
+    private Machine NextOf(List<Machine> old) =>
+        old.Find(machine => _cluster.Current.Groups[0].Members?.Find(machine.Member.Id) is null)
+        ?? old[Choose.Choose("server", old.Count)];
 
     private static ClassState ClassOn(Machine machine) => machine.Server!.StateMachine.State.Class;
 

@@ -268,7 +268,7 @@ internal sealed class ClerkWorkload : IWorkload
             // Sessions may be scarce, so no client keeps its own until the others have ended.
             _clients.ForEach(client => client.CloseIfIdle());
             IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
-                && _users is not { EnforcedSince: null } && _exchanges is not { IsBusy: true }
+                && _users is not { AreStored: false } && _exchanges is not { IsBusy: true }
                 && _ruleBreaker is not { HasEnded: false };
         }
 

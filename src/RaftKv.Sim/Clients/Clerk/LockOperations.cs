@@ -163,9 +163,10 @@ internal sealed class LockOperations
         }
 
         var isLost = !held.IsHeld;
+        var isOverdue = _oracle.ClocksSkip || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5);
         job.Require(
             !isLost || job.Connection.IsDisposed || lease.IsAttacked || (_deadlines is not { IsFaultFree: true }
-                && (lease.EndedAt is not null || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5))),
+                && (lease.EndedAt is not null || isOverdue)),
             "a lock is not lost without a reason", "has lost it");
         if (isLost)
             await job.WaitAsync(LeaseLife.Rounding);

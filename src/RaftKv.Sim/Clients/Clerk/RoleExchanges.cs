@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -49,9 +50,9 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
         IsBusy = false;
     }
 
-    /// <summary>A server that starts later answers no client before it has caught up.</summary>
-    private bool Lags(long revision) =>
-        cluster.ServersOf(cluster.Current.Groups[0]).Any(server => server.StateMachine.Revision < revision);
+    /// <summary>A server that starts or joins later answers no client before it has caught up.</summary>
+    private bool Lags(long revision) => cluster.ServersOf(cluster.Current.Groups[0])
+        .Any(server => !server.Replica.Raft.IsBlank && server.StateMachine.Revision < revision);
 
     /// <summary>Each value has a new secret. So an attempt in doubt cannot take effect after a later one.</summary>
     private async Task<bool> TrySwapAsync(NodePlatform platform)
@@ -71,7 +72,8 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
             var value = StoredUsers.NextValue(next, platform.Entropy);
             return (await clerk.CompareAndSwapAsync(UserRules.Key, old, value)).Swapped;
         }
-        catch (ClerkException failure) when (failure is not KvRejectedException)
+        catch (ClerkException failure)
+            when (failure is not KvRejectedException { Refusal: not { Reason: KvReason.StoreFull } })
         {
             return false;
         }

@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -15,7 +16,8 @@ internal static class UserSetup
     public static ClerkUsers Begin(SimWorld world, SimCluster cluster, OperationSettings settings)
     {
         foreach (var machine in cluster.Machines)
-            machine.Network = (network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn);
+            Certify(machine);
+        cluster.MachineAdded += Certify;
         var users = settings.UnreadableKeys == 0
             ? new ClerkUsers()
             : new ClerkUsers(KeysIn(settings.UnreadableKeys), KeysIn(settings.UnwritableKeys));
@@ -24,6 +26,9 @@ internal static class UserSetup
 
         KvKey[] KeysIn(int bits) =>
             [.. Enumerable.Range(0, settings.Keys).Where(key => (bits >> key & 1) == 1).Select(RequestDraws.KeyOf)];
+
+        void Certify(Machine machine) =>
+            machine.Network = (network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn);
 
         bool IsServer(string address) => cluster.Machines.Any(machine => machine.Address == address);
     }
@@ -39,12 +44,13 @@ internal static class UserSetup
                 continue;
         }
 
-        // A server that starts later answers no client before it has caught up.
-        while (cluster.Machines.Any(machine => machine.Server?.StateMachine is { } store && Lacks(store)))
+        users.AreStored = true;
+        // A server that starts or joins later answers no client before it has caught up. A removed one may never do so.
+        while (cluster.Machines.Any(machine => machine.Server is { Replica.Raft.IsBlank: false } on && Lacks(on)))
             await Task.Delay(TimeSpan.FromMilliseconds(50), platform.Time);
         users.EnforcedSince = world.Now;
 
-        static bool Lacks(KvStateMachine store) => store.State.Store.Find(UserRules.Key) is null;
+        static bool Lacks(KvServer server) => server.StateMachine.State.Store.Find(UserRules.Key) is null;
     }
 
     private static async Task<bool> TrySwapAsync(Clerk clerk, byte[] value)

@@ -138,6 +138,7 @@ internal sealed class EtcdWorkload : IWorkload
         _notes.Revision = _start.Revision;
         _notes.Members.ReplacedTicks = now;
         _notes.Space = new SpaceLog(_run, _notes.Configuration);
+        _notes.Space.Inherit(log, _start.Revision);
         var compaction = new CompactionRequest { Revision = _start.Keys.Compacted };
         _notes.Calls.Add(Exchange.Unobserved("the restore's", new Timed(now + 1, compaction)));
     }

@@ -50,6 +50,8 @@ internal sealed class MoveCheck
 
     public void Run()
     {
+        // The new cluster has no faults, and little time.
+        World.Network.ConnectDelay = TimeSpan.Zero;
         foreach (var machine in _machines)
             machine.Host.DiskFaults.MeanLatency = TimeSpan.FromMilliseconds(1);
         _machines[0].Begin(platform => RestoreAsync(_machines[0], platform));

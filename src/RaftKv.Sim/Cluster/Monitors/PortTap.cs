@@ -21,6 +21,8 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
     /// <summary>The number of requests that have arrived, and have no response yet.</summary>
     public int Unanswered => _unanswered.Count;
 
+    public string Remote => remote;
+
     private bool IsFaulty => remote == StrangerFaults.HostName;
 
     public void Receiving(in Frame frame)

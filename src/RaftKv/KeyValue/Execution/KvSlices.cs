@@ -51,14 +51,14 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
     public void Freeze(bool withPast)
     {
         _frozen = new Frozen(Position, Revision, OldestRevision, withPast ? state.History.Start : Position);
-        state.Pin(_frozen.Pin);
+        state.Pin(this, _frozen.Pin);
     }
 
     /// <summary>Lets the history forget what the read needed.</summary>
     public void Release()
     {
         if (_frozen is not null)
-            state.Unpin(_frozen.Pin);
+            state.Unpin(this, _frozen.Pin);
         _frozen = null;
     }
 

@@ -33,7 +33,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private long _firstInCut = long.MaxValue;
 
     // The first records that open views need.
-    private readonly List<long> _pins = [];
+    private readonly List<(object Owner, long Position)> _pins = [];
 
     public KvState(KvOptions options)
         : this(options, new WorkMeter(options.Sizes))
@@ -299,19 +299,19 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         return History.CanDrop ? mostRecords : 0;
     }
 
-    /// <summary>The first record that each open view or reader needs.</summary>
-    public IReadOnlyList<long> Pins => _pins;
+    /// <summary>The open views and readers, each with the first record that it needs.</summary>
+    public IReadOnlyList<(object Owner, long Position)> Pins => _pins;
 
     /// <summary>Keeps the records from one on, even after a compaction.</summary>
-    public void Pin(long position)
+    public void Pin(object owner, long position)
     {
-        _pins.Add(position);
+        _pins.Add((owner, position));
         MarkChanges(_firstChange);
     }
 
-    public void Unpin(long position)
+    public void Unpin(object owner, long position)
     {
-        _pins.Remove(position);
+        _pins.Remove((owner, position));
         MarkChanges(_firstChange);
     }
 
@@ -375,7 +375,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         _firstChange = first;
         History.Kept = Math.Min(first, _firstInCut);
         foreach (var pin in _pins)
-            History.Kept = Math.Min(History.Kept, pin);
+            History.Kept = Math.Min(History.Kept, pin.Position);
         if (History.CanDrop)
             RecordsReleased?.Invoke();
     }

@@ -29,7 +29,7 @@ internal sealed class KvRevisionReader : IDisposable
         (Revision, OldestRevision) = (state.Revision, state.OldestRevision);
         Leases = state.Leases.All.Select(lease => (lease.Id, lease.TtlMs));
         MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + state.Leases.Count);
-        state.Pin(_first);
+        state.Pin(this, _first);
     }
 
     /// <summary>The revision of the store.</summary>
@@ -87,7 +87,7 @@ internal sealed class KvRevisionReader : IDisposable
     }
 
     /// <summary>Lets the history forget the records.</summary>
-    public void Dispose() => _state.Unpin(_first);
+    public void Dispose() => _state.Unpin(this, _first);
 
     private int EndRun(List<IndexEntry> run)
     {

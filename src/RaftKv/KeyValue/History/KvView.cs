@@ -22,7 +22,7 @@ internal sealed class KvView : IDisposable
         _state = state;
         _position = position;
         _keys = new RangeCursor(state, range, position);
-        state.Pin(position);
+        state.Pin(this, position);
         StateEnds = stateEnds;
         _onStateEnd = stateEnds.Register(Dispose);
     }
@@ -53,7 +53,7 @@ internal sealed class KvView : IDisposable
     public void Dispose()
     {
         _onStateEnd.Unregister();
-        _state?.Unpin(_position);
+        _state?.Unpin(this, _position);
         _state = null;
         _keys = null;
     }

@@ -3,6 +3,8 @@ namespace RaftKv.KeyValue;
 /// <summary>The memory of one owner in a <see cref="MemoryAccount"/>. Use it on one thread at a time.</summary>
 internal sealed class MemoryHold(MemoryAccount account, MemoryUse use) : IDisposable
 {
+    public MemoryUse Use => use;
+
     /// <summary>The memory that the owner has.</summary>
     public long Bytes { get; private set; }
 

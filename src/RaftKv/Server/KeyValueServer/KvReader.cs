@@ -98,7 +98,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
         new(result with { IsStale = command.Consistency == ReadConsistency.Stale });
 
     /// <summary>Runs the later slices of a read. It begins again whenever it has had to give up its state.</summary>
-    private async ValueTask<KvReply> FinishAsync(KvCommand command, KvExecution? paused, RpcReply? client)
+    public async ValueTask<KvReply> FinishAsync(KvCommand command, KvExecution? paused, RpcReply? client)
     {
         var request = command.Request;
         request.Views?.IsLongRead = true;

@@ -20,8 +20,8 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
     private readonly Dictionary<(ClientId, RequestId, KvOperation, SessionCaller?), TaskCompletionSource<KvReply>?>
         _latest = [];
 
-    /// <summary>The number of requests in progress.</summary>
-    public int Count => _latest.Count;
+    /// <summary>The client and the number of each request in progress.</summary>
+    public IEnumerable<(ClientId, RequestId)> All => _latest.Keys.Select(key => (key.Item1, key.Item2));
 
     /// <summary>How many requests were repeated while they were in progress.</summary>
     public long Repeated { get; private set; }

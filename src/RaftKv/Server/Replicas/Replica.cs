@@ -109,7 +109,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal int WaitingReads => _pendingReads.Count;
 
-    internal LogIndex? FirstReadIndex => _pendingReads.FirstIndex;
+    internal PendingReads PendingReads => _pendingReads;
 
     /// <summary>The log's part in the account of the node.</summary>
     internal KeyValue.MemoryHold? LogMemory { get; set; }

@@ -41,7 +41,7 @@ internal sealed class KvLab : Lab
         int spares = 0)
         : base(seed, servers + spares, network)
     {
-        var drawn = SeedConfiguration.Draw(World.Decisions.Stream(Concern.Configuration));
+        var drawn = Clusters.General(World.Decisions.Stream(Concern.Configuration));
         var configuration = drawn with
         {
             Nodes = servers,

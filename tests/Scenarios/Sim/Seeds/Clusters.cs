@@ -11,6 +11,17 @@ internal static class Clusters
     /// <summary>Runs the seeds of a sweep.</summary>
     public static ISeedRunner Runner() => new LocalRunner(Schedule.Of);
 
+    /// <summary>Draws a cluster with plain Clerks and the basic faults.</summary>
+    public static SeedConfiguration General(IDecisions choose) => Draw(SeedKind.General, choose);
+
+    /// <summary>Draws a seed of some kind, without the further conditions and checks of a sweep.</summary>
+    public static SeedConfiguration Draw(SeedKind kind, IDecisions choose)
+    {
+        var choices = SeedKinds.ChoicesOf(kind, choose);
+        var faults = choices.Faults.WithoutBackground() with { LongTurnsEvery = [0], ConnectsSlowly = [false] };
+        return (choices with { Faults = faults, WithoutLeases = [0] }).Draw(choose);
+    }
+
     /// <summary>The schedule of a seed, with changes to the settings that it draws.</summary>
     public static Schedule ScheduleOf(
         ulong seed, Func<IDecisions, SeedConfiguration> draw, Func<SeedConfiguration, SeedConfiguration> change) =>
@@ -18,5 +29,5 @@ internal static class Clusters
 
     /// <summary>The schedule of a seed, with faults and operations for a shorter time.</summary>
     public static Schedule Brief(ulong seed, TimeSpan duration) => ScheduleOf(
-        seed, SeedConfiguration.Draw, drawn => drawn with { Faults = drawn.Faults with { Duration = duration } });
+        seed, General, drawn => drawn with { Faults = drawn.Faults with { Duration = duration } });
 }

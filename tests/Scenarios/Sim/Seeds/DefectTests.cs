@@ -25,28 +25,53 @@ public sealed class DefectTests
 
     [Theory]
     [InlineData("pins of its history")]
-    [InlineData("reserved bytes")]
+    [InlineData("views of writes")]
     [InlineData("subscriptions")]
-    public void A_leak_is_found_although_a_restart_frees_it(string leaked)
+    [InlineData("reserved bytes")]
+    [InlineData("bytes for watches")]
+    [InlineData("bytes for answers")]
+    [InlineData("bytes for events")]
+    [InlineData("callers for a turn")]
+    public void A_leak_is_found_beside_open_calls_and_although_a_restart_frees_it(string leaked)
     {
-        var violation = RunWith((world, cluster) =>
+        var drawn = Schedule.Of(1, choose => Clusters.Draw(SeedKind.Etcd, choose)).Configuration;
+        var busy = Calm() with { Etcd = drawn.Etcd! with { Mix = EtcdMix.LongWaits } };
+        var leaking = new ClusterScenario(watch: (world, cluster) =>
         {
             var machine = cluster.Machines[0];
-            world.After(TimeSpan.FromSeconds(1), () => machine.Host.Post(() => Leak(machine.Server!)));
+            world.After(TimeSpan.FromSeconds(2), () => machine.Host.Post(() => Leak(machine.Server!, leaked)));
             world.After(TimeSpan.FromSeconds(3), () => machine.Exit("a restart"));
         });
 
-        Assert.Contains($"{Holders.Property}: n1 holds 1 {leaked}", violation, StringComparison.Ordinal);
+        var violation = new Schedule(leaking, 1, busy).Run().Violation;
 
-        void Leak(KvServer server)
+        Assert.Matches($@"{Holders.Property}: n1 holds \d+ {leaked}", violation);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Servers_must_give_the_disk_of_deleted_data_back(bool reclaims)
+    {
+        var calm = Calm();
+        var settings = calm with
         {
-            if (leaked == "reserved bytes")
-                server.Memory.PendingBytes++;
-            else if (leaked == "subscriptions")
-                server.Watches.Subscribe(KvScan.Of("idle"), server.StateMachine.Revision + 1, _ => { });
-            else
-                server.StateMachine.State.Pin(server.StateMachine.History.End);
-        }
+            Sizes = new() { ShrunkBytes = 500 },
+            Storage = calm.Storage with
+            {
+                SegmentBytes = 8192,
+                SnapshotChunkBytes = 8192,
+                SnapshotEveryEntries = 1_000_000,
+                TrailingEntries = 0,
+            },
+        };
+        var sizes = reclaims ? settings.Sizes : new() { ShrunkBytes = int.MaxValue };
+        var scenario = new ClusterScenario(watch: (_, cluster) =>
+            cluster.Configure = options => options with { KeyValue = options.KeyValue with { Sizes = sizes } });
+
+        var result = new Schedule(scenario, 1, settings).Run();
+
+        Assert.Equal(reclaims ? null : ShrinkDrill.Property, result.Property);
     }
 
     [Fact]
@@ -67,12 +92,39 @@ public sealed class DefectTests
         Assert.Contains("n1: does not reach n5", violation, StringComparison.Ordinal);
     }
 
+    private static void Leak(KvServer server, string leaked)
+    {
+        var store = server.StateMachine;
+        switch (leaked)
+        {
+            case "pins of its history":
+                new KvViews(store).Open(store.State, new KvScan(), store.History.End);
+                break;
+            case "views of writes":
+                new KvViews(store).Await(new KvCommand(KvRequest.Get("key"), default, new(1), new(1)));
+                break;
+            case "subscriptions":
+                server.Watches.Subscribe(KvScan.Of("idle"), store.Revision + 1, _ => { });
+                break;
+            case "reserved bytes":
+                server.Memory.PendingBytes++;
+                break;
+            case "callers for a turn":
+                server.Turns.Reads.PostTurn = _ => { };
+                server.Turns.Reads.Spend(server.Turns.SliceWork);
+                break;
+            default:
+                server.Node.Memory.Add(Enum.Parse<MemoryUse>(leaked["bytes for ".Length..], ignoreCase: true), 1);
+                break;
+        }
+    }
+
     private static string? RunWith(Action<SimWorld, SimCluster> defect) =>
         new Schedule(new ClusterScenario(watch: defect), 1, Calm()).Run().Violation;
 
     private static SeedConfiguration Calm()
     {
-        var drawn = Schedule.Of(1, SeedConfiguration.Benchmark).Configuration;
+        var drawn = Schedule.Of(1, Benchmarks.Plain).Configuration;
         var faults = new FaultSettings { Duration = TimeSpan.FromSeconds(5), TimeScale = drawn.ElectionTimeout };
         return drawn with { Faults = faults, ChecksState = true };
     }

@@ -105,7 +105,7 @@ public sealed class EveryOperationTests
 
     /// <summary>All families of operations without faults, on shards, a side group or a tally.</summary>
     private static Schedule Dense(ulong seed) => Clusters.ScheduleOf(
-        seed, choose => OperationSettings.Draw(SeedConfiguration.Draw(choose), choose), drawn => drawn with
+        seed, choose => Clusters.Draw(SeedKind.Operations, choose), drawn => drawn with
         {
             Nodes = 3,
             Shards = seed % 3 == 0 ? 2 : 0,

@@ -21,7 +21,7 @@ public sealed class FalseAlarmTests
 
     public FalseAlarmTests()
     {
-        var calm = Schedule.Of(1, SeedConfiguration.Benchmark).Configuration;
+        var calm = Schedule.Of(1, Benchmarks.Plain).Configuration;
         _settings = calm with { Inspects = true, Storage = calm.Storage with { SnapshotChunkBytes = 4096 } };
     }
 

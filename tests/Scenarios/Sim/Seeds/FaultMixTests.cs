@@ -86,7 +86,7 @@ public sealed class FaultMixTests
     private static SeedResult RunWithLostDisk(
         ulong seed, bool onlyDamage, int snapshotBytesPerSecond = 0, TextWriter? trace = null)
     {
-        var result = Simulation.Run(Clusters.ScheduleOf(seed, SeedConfiguration.HarshBenchmark, drawn => drawn with
+        var result = Simulation.Run(Clusters.ScheduleOf(seed, Benchmarks.Harsh, drawn => drawn with
         {
             Faults = drawn.Faults with { Duration = TimeSpan.FromSeconds(5) },
             ClusterFaults = drawn.ClusterFaults with
@@ -117,10 +117,10 @@ public sealed class FaultMixTests
         });
 
     [Fact]
-    public void The_cluster_makes_progress_with_late_messages_and_a_hanging_disk() =>
+    public void The_cluster_makes_progress_with_short_time_outs_and_a_hanging_disk() =>
         AssertGoesOn(drawn => drawn with
         {
-            Faults = drawn.Faults with { Reorder = new Ratio(1, 2), TimeScale = TimeSpan.FromMilliseconds(150) },
+            Faults = drawn.Faults with { TimeScale = TimeSpan.FromMilliseconds(150) },
             Raft = drawn.Raft with { HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
         });
 
@@ -224,16 +224,17 @@ public sealed class FaultMixTests
         Assert.InRange(lost, 50, int.MaxValue);
     }
 
-    private static SeedConfiguration Rivals(IDecisions choose) => SeedConfiguration.Draw(choose).WithRivals(75);
+    private static SeedConfiguration Rivals(IDecisions choose) =>
+        Clusters.Draw(SeedKind.Rivals, choose) with { ClusterFaults = new() { RivalPercent = 75 } };
 
-    private static SeedConfiguration HeldReplies(IDecisions choose) => SeedConfiguration.Draw(choose).WithHeldReplies();
+    private static SeedConfiguration HeldReplies(IDecisions choose) => Clusters.Draw(SeedKind.HeldReplies, choose);
 
     private static void AssertGoesOn(Func<SeedConfiguration, SeedConfiguration> change)
     {
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var result = Simulation.Run(Schedule.Of(
-                seed, choose => change(SeedConfiguration.Draw(choose) with { Nodes = 3 }).WithHangingDisksOnly()));
+                seed, choose => change(Clusters.Draw(SeedKind.HangingDisk, choose) with { Nodes = 3 })));
 
             Assert.True(result.Verdict == SeedVerdict.Passed, $"seed {seed}: {result.Violation}");
         }

@@ -27,7 +27,7 @@ internal sealed class EtcdMembers
     private readonly SimCluster _cluster;
     private readonly EtcdSettings _settings;
     private readonly TimeSpan _electionTimeout;
-    private readonly bool _changesToEtcdFlags;
+    private readonly bool _hasEtcdFlags;
     private readonly Dictionary<int, Port> _ports = [];
     private readonly List<Served> _calls = [];
     private ulong _salts;
@@ -37,7 +37,7 @@ internal sealed class EtcdMembers
     {
         (_run, _cluster, _settings) = (run, cluster, configuration.Etcd!);
         _electionTimeout = configuration.ElectionTimeout;
-        _changesToEtcdFlags = configuration.Operator?.ChangesToEtcdFlags() == true;
+        _hasEtcdFlags = configuration.Operator is { UsesEtcdFlags: true };
         cluster.ServerStarted += Serve;
     }
 
@@ -134,13 +134,13 @@ internal sealed class EtcdMembers
             throw new FormatException($"'{address}' has a port.");
     }
 
-    /// <summary>A recovery or a change to etcd's flags changes the id. A server learns that from its log.</summary>
+    /// <summary>A recovery or etcd's flags change the id. A server learns that from its log.</summary>
     private ulong? ClusterOf(Raft raft)
     {
         var members = raft.ConfigurationAt(raft.CommitIndex);
         if (_cluster.Current.Groups[0].FirstState is not null)
             return members.IsRestored ? members.Founding : null;
-        return _changesToEtcdFlags && !members.HasNotes ? null : 0;
+        return _hasEtcdFlags && !members.HasNotes ? null : 0;
     }
 
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
@@ -159,7 +159,7 @@ internal sealed class EtcdMembers
         _cluster.Machines[host].OpenCalls =
             from served in _calls
             where served.Call.Loop == platform.Loop && !served.Call.HasEnded
-            select served.Call.Client.Exchange.Request;
+            select served.Call.Work;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)

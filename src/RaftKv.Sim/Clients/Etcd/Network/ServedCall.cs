@@ -25,6 +25,9 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
 
     public bool HasEnded { get; private set; }
 
+    /// <summary>The server's work on the call; null until it has begun.</summary>
+    public Task<EtcdException?>? Work { get; private set; }
+
     /// <summary>Called before responses leave the server.</summary>
     public required Action Sending { private get; init; }
 
@@ -41,7 +44,8 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     public async void Run(EtcdServices services)
     {
         using var cancellation = Cancellation.Register(_changed.Set);
-        var failure = await services.RunAsync(client.Exchange.Path, this);
+        Work = services.RunAsync(client.Exchange.Path, this);
+        var failure = await Work;
         HasEnded = true;
         Sending();
         client.Finish(failure is null ? null : new EtcdError((int)failure.Status, failure.Message), [.. _responses]);
