@@ -25,6 +25,8 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
     /// <summary>A server that restores a snapshot also misses entries, so that it soon needs the next one.</summary>
     private void OnMoment(Moment moment)
     {
+        if (moment == Moment.SnapshotChunkStored && !IsStopped)
+            SaveOldState();
         if (moment != Moment.SnapshotRestores || IsStopped || Choose.Choose("slow restore", 2) == 0)
             return;
         var here = World.Scheduler.Current?.Index;
@@ -37,6 +39,16 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
                 Later(Choose.Exponential("cut off", configuration.ElectionTimeout / 2), () => cluster.Reconnect(host));
             });
         }
+    }
+
+    /// <summary>Lets a follower save its state while a snapshot arrives, as the request for a backup does.</summary>
+    private void SaveOldState()
+    {
+        var here = cluster.Machines.FirstOrDefault(each => each.Server?.Node.Loop.IsCurrent == true);
+        var replica = here?.Server?.Replica;
+        if (replica is { IsStopped: false, Snapshots: { IsSaving: false, IsStateWhole: true } }
+            && replica.Applied > replica.Snapshots.LastCut.Index)
+            replica.Snapshots.TakeNow(mustBeWhole: true);
     }
 
     private void Delay(int host)

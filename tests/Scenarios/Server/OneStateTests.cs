@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
@@ -80,6 +81,27 @@ public sealed class OneStateTests
 
         Task<KvReply> OpenSessionAsync() => LabCluster.OnAsync(
             lab.Follower, () => lab.Follower.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask());
+    });
+
+    [Fact]
+    public void A_save_of_the_old_state_ends_before_that_state_is_dropped() => Run(async lab =>
+    {
+        var snapshots = lab.Follower.Replica.Snapshots;
+        var isSaving = new List<bool>();
+        Moments.Listener += moment =>
+        {
+            if (moment == Moment.SnapshotChunkStored && !snapshots.IsSaving)
+                snapshots.TakeNow(mustBeWhole: true);
+            if (moment == Moment.SnapshotRestores)
+                isSaving.Add(snapshots.IsSaving);
+        };
+        lab.Follower.StateMachine.StateEnds.Register(() => isSaving.Add(snapshots.IsSaving));
+
+        using var hold = await lab.BeginInstallAsync();
+        Moments.Listener = null;
+        await lab.Rig.SleepAsync(Rig.Moment);
+
+        Assert.Equal([true, false], isSaving);
     });
 
     // A local variable of the test would keep the state alive.

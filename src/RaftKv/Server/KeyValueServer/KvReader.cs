@@ -54,9 +54,8 @@ internal sealed class KvReader(KvServer server, Referral referral)
     {
         while (!server.Replica.IsStopped && !cancellationToken.IsCancellationRequested)
         {
-            // WhenAny does not throw when its task is cancelled.
             if (!server.Replica.Snapshots.IsStateWhole)
-                await Task.WhenAny(server.Replica.ReadStaleAsync().WaitAsync(cancellationToken));
+                await WaitForStateAsync(cancellationToken);
             else if (!share.HasRoom)
                 await share.WaitAsync(queue);
             else
@@ -96,6 +95,21 @@ internal sealed class KvReader(KvServer server, Referral referral)
 
     private static KvReply ReplyTo(KvCommand command, in KvResult result) =>
         new(result with { IsStale = command.Consistency == ReadConsistency.Stale });
+
+    /// <summary>Ends early, and without an exception, if the token is cancelled on the loop.</summary>
+    private async Task WaitForStateAsync(CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource();
+        using var onCancel = cancellationToken.Register(() => ended.TrySetResult());
+        EndWhenWhole();
+        await ended.Task;
+
+        async void EndWhenWhole()
+        {
+            await server.Replica.ReadStaleAsync();
+            ended.TrySetResult();
+        }
+    }
 
     /// <summary>Runs the later slices of a read. It begins again whenever it has had to give up its state.</summary>
     public async ValueTask<KvReply> FinishAsync(KvCommand command, KvExecution? paused, RpcReply? client)

@@ -11,7 +11,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposable
 {
-    /// <summary>Beside a full store, the account admits work up to here. The garbage collector needs the rest.</summary>
+    /// <summary>A full store admits work up to here. The garbage collector needs the rest.</summary>
     private const int FullFromPercent = 85;
     private const int FullDownToPercent = 80;
 
