@@ -90,7 +90,7 @@ public sealed class OneStateTests
         var isSaving = new List<bool>();
         Moments.Listener += moment =>
         {
-            if (moment == Moment.SnapshotChunkStored && !snapshots.IsSaving)
+            if (moment == Moment.SnapshotChunkStored && snapshots.Newest.Index > lab.Follower.Replica.Applied)
                 snapshots.TakeNow(mustBeWhole: true);
             if (moment == Moment.SnapshotRestores)
                 isSaving.Add(snapshots.IsSaving);
