@@ -35,7 +35,7 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
             var limitBytes = (long)numbers[0] << 20;
             using var members = new LimitedMembers(program, limitBytes, isEtcd);
             using var client = new GrpcClient(members.EndpointOf(0));
-            Console.WriteLine($"{numbers[0]} MiB\tseconds\tretries\tterm\tMiB of each: account/live/peak resident");
+            Console.WriteLine($"{numbers[0]} MiB\ts\tCPU s\tretries\tterm\tMiB of each: account/live/peak resident");
             await members.BootstrapAsync();
             await new FullStoreBench(members, client, limitBytes).RunStepsAsync(numbers is [_, var keys] ? keys : null);
         }
@@ -69,21 +69,24 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
     private async Task StepAsync(string name, Func<Task<string>> step)
     {
         var began = Stopwatch.GetTimestamp();
+        var cpuBefore = members.Processes.Cpu;
         _retries = 0;
         try
         {
             var outcome = await step().WaitAsync(_stepTimeout);
             var seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
+            var cpu = (members.Processes.Cpu - cpuBefore).TotalSeconds;
             var memory = await RetryAsync(() => Task.WhenAll(members.Running.Select(MemoryOfAsync)));
             var term = (await EtcdServers.StatusAsync(members.EndpointOf(0))).RaftTerm;
-            Console.WriteLine($"{name}\t{seconds:F0}\t{_retries}\t{term}\t{string.Join("  ", memory),-52}\t{outcome}");
+            Console.WriteLine(
+                $"{name}\t{seconds:F0}\t{cpu:F0}\t{_retries}\t{term}\t{string.Join("  ", memory),-52}\t{outcome}");
             CheckMembers();
         }
         catch
         {
             Console.WriteLine($"{name} has failed. The last retry was after: {_lastRetried?.Message}");
             foreach (var member in members.Running)
-                Console.WriteLine($"member {member + 1}:\n{string.Join('\n', members.LogOf(member).TakeLast(20))}");
+                Console.WriteLine($"member {member + 1}:\n{string.Join('\n', members.LogOf(member).TakeLast(12))}");
             throw;
         }
     }
@@ -124,9 +127,10 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
         {
             if (await TryPutAsync(first, _second))
                 continue;
+            Require(members.IsEtcd, $"The store refuses to update key {first}.");
             compactions++;
             await CompactAndDisarmAsync();
-            Require(await TryPutAsync(first, _second), $"The store refuses to update key {first}.");
+            Require(await TryPutAsync(first, _second), "The store is full after a compaction.");
         }
 
         return $"{await ListAsync(0, _second)}, {compactions} compactions by the client";
@@ -180,7 +184,8 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
         _keys = 0;
         foreach (var member in members.Running)
             await ListAsync(member, _second);
-        await CompactAndDisarmAsync();
+        if (members.IsEtcd)
+            await CompactAndDisarmAsync();
         return "all keys in one request";
     }
 
@@ -188,7 +193,7 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
     {
         var now = await CallAsync("KV/Range", new RangeRequest { Key = All.Key }, RangeResponse.Parser);
         var compact = new CompactionRequest { Revision = now.Header.Revision };
-        await CallAsync("KV/Compact", compact, CompactionResponse.Parser);
+        await client.CallAsync("/etcdserverpb.KV/Compact", compact, CompactionResponse.Parser);
         var raised = await CallAsync("Maintenance/Alarm", new AlarmRequest(), AlarmResponse.Parser);
         foreach (var alarm in raised.Alarms)
         {
@@ -222,7 +227,7 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
     /// <summary>Retries while a member starts, elects or is busy.</summary>
     private async Task<T> RetryAsync<T>(Func<Task<T>> call)
     {
-        const int MostAttempts = 120;
+        const int MostAttempts = 90;
         for (var attempt = 1; ; attempt++)
         {
             try

@@ -5,8 +5,8 @@ using RaftKv.Torture.Processes;
 namespace RaftKv.Bench.Comparison;
 
 /// <summary>
-/// Three members with their default options, and a fourth that can join. The runtime of each believes that it is in a
-/// container, and limits its heap. Nothing limits the resident memory, so the caller must compare it.
+/// Three members with their default options, and a fourth that can join. Each has the limit of the heap that it would
+/// have in a container. Nothing limits the resident memory, so the caller must compare it.
 /// </summary>
 /// <param name="program">The program of a node.</param>
 /// <param name="limitBytes">The size of each container.</param>
@@ -15,12 +15,17 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
 {
     public const int Newcomer = 3;
 
+    /// <summary>As in the node's <c>CollectorSettings</c>.</summary>
+    private const long BesideHeapBytes = 128L << 20;
+
     private readonly int[] _ports = ServerGroup.FreePorts(2 * (Newcomer + 1));
 
     // The number of each running member's process.
     private readonly SortedDictionary<int, int> _running = [];
 
     public ServerGroup Processes { get; } = new();
+
+    public bool IsEtcd => isEtcd;
 
     public IEnumerable<int> Running => _running.Keys;
 
@@ -42,7 +47,9 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
 
     public async Task BootstrapAsync()
     {
-        Environment.SetEnvironmentVariable("DOTNET_GCTotalPhysicalMemory", $"{limitBytes:x}");
+        // With GCTotalPhysicalMemory instead, the runtime would ignore the lower limit that a small node sets itself.
+        var heapBytes = Math.Min(limitBytes / 4 * 3, Math.Max(limitBytes - BesideHeapBytes, limitBytes / 2));
+        Environment.SetEnvironmentVariable("DOTNET_GCHeapHardLimit", $"{heapBytes:x}");
         for (var member = 0; member < Newcomer; member++)
         {
             if (!isEtcd)
@@ -56,8 +63,7 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
 
     public void Kill(int member)
     {
-        Processes.Kill(_running[member]);
-        Processes.WaitForExit(_running[member]);
+        Processes.KillAndWait(_running[member]);
         _running.Remove(member);
     }
 

@@ -9,14 +9,13 @@ namespace RaftKv.Bench.Comparison;
 internal sealed class ServerGroup : IDisposable
 {
     private readonly List<Process> _processes = [];
-    private TimeSpan _cpuBeforeRestarts;
+    private TimeSpan _cpuOfKilled;
 
     /// <summary>The directory of their data and logs.</summary>
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftkv-compare-").FullName;
 
     /// <summary>The CPU time that the servers have used.</summary>
-    public TimeSpan Cpu =>
-        _cpuBeforeRestarts + TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
+    public TimeSpan Cpu => _cpuOfKilled + TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
 
     public IEnumerable<int> ProcessIds => _processes.Select(process => process.Id);
 
@@ -45,11 +44,9 @@ internal sealed class ServerGroup : IDisposable
     /// <summary>Kills the running servers, and starts them again with new numbers.</summary>
     public void Restart()
     {
-        _cpuBeforeRestarts = Cpu;
         foreach (var process in Running().ToList())
         {
-            process.Kill();
-            process.WaitForExit();
+            KillAndWait(_processes.IndexOf(process));
             Start(process.StartInfo.FileName, process.StartInfo.ArgumentList);
         }
     }
@@ -83,8 +80,13 @@ internal sealed class ServerGroup : IDisposable
     /// <summary>Kills one server.</summary>
     public void Kill(int number) => _processes[number].Kill();
 
-    /// <summary>Waits until a killed server has released its files and ports.</summary>
-    public void WaitForExit(int number) => _processes[number].WaitForExit();
+    /// <summary>Kills one server, and waits until it has released its files and ports. Its CPU time stays.</summary>
+    public void KillAndWait(int number)
+    {
+        _cpuOfKilled += _processes[number].TotalProcessorTime;
+        Kill(number);
+        _processes[number].WaitForExit();
+    }
 
     /// <summary>Sends a signal, such as STOP, to one server.</summary>
     public void Signal(int number, string signal)
