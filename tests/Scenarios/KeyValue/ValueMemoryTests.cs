@@ -104,6 +104,25 @@ public sealed class ValueMemoryTests
     }
 
     [Fact]
+    public void Scattered_records_leave_their_blocks_on_the_disk_and_consecutive_ones_bring_them_back()
+    {
+        const int Writes = 20_000;
+        for (var i = 0; i < Writes; i++)
+            Put(i % 100, 200);
+        var history = _state.History;
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        for (var revision = 500; revision < Writes; revision += 500)
+            Assert.Equal(revision, history.Read(history.FirstOf(revision)).Revision);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 500_000);
+
+        var reads = _state.Scratch!.Reads;
+        for (var revision = 2; revision < Writes; revision++)
+            Assert.Equal(revision, history.Read(history.FirstOf(revision)).Revision);
+        Assert.InRange(_state.Scratch.Reads - reads, 1, Writes / 100);
+    }
+
+    [Fact]
     public void The_file_does_not_grow_while_as_much_data_changes()
     {
         var random = new Random(1);

@@ -12,15 +12,21 @@ internal sealed class HistoryBlock
     public const int IndexBytes = 36;
 
     /// <summary>The memory of a block without its records.</summary>
-    private const int ObjectBytes = 232;
+    private const int ObjectBytes = 248;
 
     private const int FewRecords = 4;
+
+    /// <summary>A block returns to memory if two of its records are needed within so many reads of the disk.</summary>
+    private const int RecentReads = 4;
 
     private byte[] _bytes = [];
 
     // Has the records instead if they may move to the disk.
     private MovableBytes? _movable;
     private ColdValues? _coldValues;
+
+    // The last record that was read alone, and the number of the scratch file's reads until which that is recent.
+    private (int Place, long RecentUntil) _lastMiss;
 
     // One more than records: the end of the last one.
     private int[] _offsets = new int[FewRecords];
@@ -70,7 +76,21 @@ internal sealed class HistoryBlock
     /// <summary>The old value that belongs behind a record; <see langword="null"/> if the record is whole.</summary>
     public MovableBytes? ColdValue(int place) => _coldValues?.Find(place);
 
-    public ReadOnlyMemory<byte> Record(int place) => Record(place, _movable?.Read() ?? _bytes);
+    /// <summary>Reads a record.</summary>
+    /// <remarks>
+    /// A walk in key order needs one record of each block. If each of them brought its block back, the garbage would be
+    /// hundreds of times as large as the records, and old enough to need full collections.
+    /// </remarks>
+    public ReadOnlyMemory<byte> Record(int place)
+    {
+        if (_movable is not { IsCold: true } cold || Count < FewRecords)
+            return Record(place, _movable?.Read() ?? _bytes);
+        if (place != _lastMiss.Place && cold.Space.Reads < _lastMiss.RecentUntil)
+            return Record(place, cold.Read());
+        var record = cold.PeekCold(_offsets[place].._offsets[place + 1]);
+        _lastMiss = (place, cold.Space.Reads + RecentReads);
+        return record;
+    }
 
     /// <summary>Returns a record of bytes that <see cref="Peek"/> has returned.</summary>
     public ReadOnlyMemory<byte> Record(int place, byte[] bytes) =>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Hashing;
 
 namespace RaftKv.KeyValue;
@@ -30,6 +31,8 @@ internal sealed class MovableBytes
 
     public int Length => _length;
 
+    public ScratchSpace Space => _space;
+
     /// <summary>Whether a reader must wait for the disk.</summary>
     public bool IsCold => _bytes is null;
 
@@ -46,6 +49,17 @@ internal sealed class MovableBytes
 
     /// <summary>Returns the bytes, but leaves them where they are, for a reader that reads everything once.</summary>
     public byte[] Peek() => _bytes ?? ReadFile();
+
+    /// <summary>Copies a part of bytes that are on the disk, and leaves them there.</summary>
+    public byte[] PeekCold(Range part)
+    {
+        // The checksum covers all bytes.
+        var buffer = ArrayPool<byte>.Shared.Rent(_length);
+        ReadFile(buffer.AsSpan(0, _length));
+        var copy = buffer[part];
+        ArrayPool<byte>.Shared.Return(buffer);
+        return copy;
+    }
 
     /// <summary>Returns the bytes to somebody who will change them. This object has none any more.</summary>
     public byte[] Take()
@@ -115,9 +129,14 @@ internal sealed class MovableBytes
     private byte[] ReadFile()
     {
         var bytes = new byte[_length];
+        ReadFile(bytes);
+        return bytes;
+    }
+
+    private void ReadFile(Span<byte> bytes)
+    {
         _space.Read(_place!.Value, bytes);
-        return XxHash3.HashToUInt64(bytes) == _checksum
-            ? bytes
-            : throw new IOException($"{_space}: the disk returned other bytes than were written.");
+        if (XxHash3.HashToUInt64(bytes) != _checksum)
+            throw new IOException($"{_space}: the disk returned other bytes than were written.");
     }
 }
