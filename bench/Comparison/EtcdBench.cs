@@ -78,7 +78,7 @@ internal static class EtcdBench
         return $"bytes for each of the first, second and third {Watchers} watchers: {string.Join(", ", added)}";
     }
 
-    /// <summary>Reads a whole store eight times at once. It has 80 % of the quota for a heap of 512 MiB.</summary>
+    /// <summary>Reads a whole store eight times at once. It takes 24 % of a heap of 512 MiB.</summary>
     private static async Task<string> ReadAllAsync(string program)
     {
         const long HeapBytes = 512 << 20;
@@ -87,8 +87,8 @@ internal static class EtcdBench
         foreach (var valueBytes in (int[])[10, 1_000, 100_000])
         {
             using var servers = await StartAsync(program, 1);
-            // The default quota is 30 % of the heap, and counts 200 bytes for each key besides its name and value.
-            var keys = (int)(HeapBytes * 0.3 * 0.8 / (200 + 9 + valueBytes));
+            // The quota counts 200 bytes for each key besides its name and value.
+            var keys = (int)(HeapBytes * 0.24 / (200 + 9 + valueBytes));
             await servers.FillAsync(keys, valueBytes);
             var outcomes = await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ =>
             {
