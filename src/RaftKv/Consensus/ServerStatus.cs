@@ -22,10 +22,10 @@ public sealed record ServerStatus(
     /// <summary>Servers that tried to connect recently but belong to another cluster.</summary>
     public IReadOnlyList<RefusedServer> Refused { get; init; } = [];
 
-    /// <summary>The approximate memory of keys, values and sessions.</summary>
+    /// <summary>The size of the store, as its quota counts it.</summary>
     public long StoreBytes { get; init; }
 
-    /// <summary>The quota for that memory. Beyond it, a leader refuses writes. 0: no quota.</summary>
+    /// <summary>The quota for that size. Beyond it, a leader refuses writes. 0: no quota.</summary>
     public long MaxStoreBytes { get; init; }
 
     /// <summary>Whether the server is still reading its data. Until then, the rest of the status is unknown.</summary>

@@ -67,8 +67,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public long RepeatedWrites { get; internal set; }
 
     /// <summary>
-    /// The approximate memory of keys, values and sessions. It is the same on all replicas, because
-    /// <see cref="KvLimits.MaxStoreBytes"/> limits it.
+    /// The size of keys, values, leases and sessions, which <see cref="KvLimits.MaxStoreBytes"/> limits. It is the same
+    /// on all replicas, and only an estimate of their memory: it also counts values on the disk.
     /// </summary>
     public long MemoryBytes => _dropped?.MemoryBytes ?? _state.MemoryBytes;
 

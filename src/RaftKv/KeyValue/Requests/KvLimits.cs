@@ -35,10 +35,11 @@ public sealed record KvLimits
     public int MaxTransactionBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The quota: the most memory for keys, values and sessions, in bytes as in
+    /// The quota: the largest size of keys, values, leases and sessions, in bytes as in
     /// <see cref="KvStateMachine.MemoryBytes"/>. A write that needs more is rejected. Reads, deletes and all writes
-    /// that make the store smaller still work. Default 0: no quota. Members need more memory than this, for the log and
-    /// for a snapshot that replaces the state. The history counts only if <see cref="KvOptions.MaxHistoryBytes"/> is 0.
+    /// that make the store smaller still work. Default 0: no quota. It counts values on the disk, too, but not the log.
+    /// A server that your program starts also needs memory for a second store while it restores a snapshot. The history
+    /// counts only if <see cref="KvOptions.MaxHistoryBytes"/> is 0.
     /// </summary>
     public long MaxStoreBytes { get; init; }
 
