@@ -146,3 +146,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: raftkv }
             exp_annotations: { summary: "Nobody has read a whole backup from any node for two days" }
+
+  - name: keys fill the memory, but long values can move to the disk
+    interval: 1m
+    input_series:
+      - { series: 'raftkv_memory_limit_bytes{job="raftkv",instance="a"}', values: "100x30" }
+      - { series: 'raftkv_memory_bytes{job="raftkv",instance="a",use="keys"}', values: "20x10 45x20" }
+      - { series: 'raftkv_memory_bytes{job="raftkv",instance="a",use="history"}', values: "5x30" }
+      - { series: 'raftkv_memory_bytes{job="raftkv",instance="a",use="values"}', values: "30x10 0x20" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvMemoryNearlyFull }
+      - eval_time: 20m
+        alertname: RaftKvMemoryNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv, instance: a }
+            exp_annotations: { summary: "The keys take 50% of the heap of a" }

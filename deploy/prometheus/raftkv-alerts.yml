@@ -71,6 +71,16 @@ groups:
         annotations:
           summary: "The store uses {{ $value | humanizePercentage }} of its quota; at 100 % it refuses writes"
 
+      # Writes are refused from 55 to 60 % of the heap on, whatever the quota is.
+      - alert: RaftKvMemoryNearlyFull
+        expr: >-
+          sum without (use) (raftkv_memory_bytes{job="raftkv",use=~"keys|history"})
+          / (raftkv_memory_limit_bytes{job="raftkv"} > 0) > 0.48
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}"
+
       - alert: RaftKvLoopBusy
         expr: raftkv_loop_turn_max_seconds{job="raftkv"} > 0.075
         for: 10m
