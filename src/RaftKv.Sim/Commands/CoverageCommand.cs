@@ -46,7 +46,7 @@ internal static class CoverageCommand
             var coverage = new Coverage(probed.Places, place => reached[place]);
             foreach (var place in coverage.Unreached)
                 list.WriteLine(place);
-            output.WriteLine("share  unreached  places  folder");
+            output.WriteLine("share  unreached  blocks  folder");
             foreach (var (share, missed) in coverage.Shares.Select(share => (share, share.Places - share.Reached)))
                 output.WriteLine($"{share.Percent,3} %  {missed,9}  {share.Places,6}  {share.Folder}");
             string[] shortfalls = recorded is null ? [] : [.. coverage.Shortfalls(recorded)];

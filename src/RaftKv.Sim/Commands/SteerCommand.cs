@@ -77,7 +77,7 @@ internal static class SteerCommand
         var code = places.Select((name, place) => (Name: name, Runs: steering.RunsOf(place)))
             .Where(place => place.Name is not null).ToArray();
         output.WriteLine(
-            $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} places in the store. "
+            $"The seeds reached {code.Count(place => place.Runs.Seeds > 0)} of {code.Length} blocks in the store. "
             + $"The variants reached {code.Count(place => place.Runs is (0, > 0))} more.");
         foreach (var name in new Coverage(places, place => steering.RunsOf(place) is not (0, 0)).Unreached)
             unreached.WriteLine(name);
