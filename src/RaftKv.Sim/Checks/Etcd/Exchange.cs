@@ -43,6 +43,9 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>Whether no server has taken the call, so that it certainly had no effect.</summary>
     public bool WasRefused { get; set; }
 
+    /// <summary>Whether the server knew that all members are upgraded; null if it learnt that meanwhile.</summary>
+    public bool? WasUpgraded { get; set; } = true;
+
     /// <summary>Tells the clusters of a run apart; null if the server may not know its cluster's id yet.</summary>
     public ulong? Cluster { get; set; } = 0;
 

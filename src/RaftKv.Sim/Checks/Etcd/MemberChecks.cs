@@ -70,8 +70,8 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls,
         (_, StatusResponse { Leader: not 0 } status) =>
             Agree($"the leader of term {status.RaftTerm}", 0, status.Leader, call),
         (HashKVRequest asked, HashKVResponse hash) =>
-            Agree("the hash", asked.Revision > 0 ? asked.Revision : header.Revision, hash.Hash, call),
-        (_, HashResponse hash) => Agree("the hash", header.Revision, hash.Hash, call),
+            AgreeOnHash(asked.Revision > 0 ? asked.Revision : header.Revision, hash.Hash, call),
+        (_, HashResponse hash) => AgreeOnHash(header.Revision, hash.Hash, call),
         (MemberAddRequest add, MemberAddResponse added) when added.Member?.PeerURLs.Equals(add.PeerURLs) != true
             || !added.Members.Contains(added.Member) => "the new member is missing",
         (MemberRemoveRequest remove, MemberRemoveResponse rest) when rest.Members.Any(each => each.ID == remove.ID) =>
@@ -105,4 +105,9 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls,
         _said.TryAdd((what, of), (value, call)) || _said[(what, of)] is var first && first.Value == value
             ? null
             : $"{what} is {value}, and was {_said[(what, of)].Value} for {_said[(what, of)].Call}";
+
+    /// <summary>Until the end of an upgrade, the hash includes the users, as that of older releases does.</summary>
+    private string? AgreeOnHash(long revision, ulong hash, Exchange call) => call.WasUpgraded is { } wasUpgraded
+        ? Agree(wasUpgraded ? "the hash" : "the hash with the users", revision, hash, call)
+        : null;
 }

@@ -71,10 +71,15 @@ internal sealed class EtcdMembers
         exchange.Cluster = ClusterOf(raft);
         exchange.Process = port.Services;
         var before = port.Snapshots;
+        var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {
-            Sending = () => exchange.Snapshots = (before, port.Snapshots),
+            Sending = () =>
+            {
+                exchange.Snapshots = (before, port.Snapshots);
+                exchange.WasUpgraded = port.Server.Versions.AreRecorded == wasUpgraded ? wasUpgraded : null;
+            },
             Writing = response => RequireCurrent(exchange, response, port.Server, revision),
         };
         call.Receive(request);
