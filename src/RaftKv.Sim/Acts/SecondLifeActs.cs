@@ -25,7 +25,9 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
         _machines ??= [.. Enumerable.Range(1, 3).Select(id => site.NewMachine($"twice{id}", id))];
         var nodes = site.Shuffled(_machines);
         var (others, absent) = (nodes[..2], nodes[2]);
-        var backup = backups.Saved.Count > 0 && site.Often("restore") ? site.Pick(backups.Saved) : null;
+        // A backup may have an alarm, which would refuse the writes.
+        var mayRestore = backups.Saved.Count > 0 && site.Configuration.Etcd?.Space is null;
+        var backup = mayRestore && site.Often("restore") ? site.Pick(backups.Saved) : null;
         var crashesEarly = site.Often("crashes early");
         site.Say($"{(backup is null ? "founds a cluster" : "restores a backup")} twice, once without {absent.Address}");
         Create(nodes, backup);

@@ -17,7 +17,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
     public const string Property = "whatever is held has an owner";
 
     /// <summary>A prime, so that the looks meet each node of a cluster whose turns have a fixed order.</summary>
-    private const int TurnsPerLook = 47;
+    private const int TurnsPerLook = 97;
 
     private static readonly Type _longRead = FrameOf(typeof(KvReader), nameof(KvReader.FinishAsync));
     private static readonly Type _sendingEvents = FrameOf(typeof(EventMemory), nameof(EventMemory.FlushAsync));

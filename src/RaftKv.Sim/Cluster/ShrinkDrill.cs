@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -20,14 +21,13 @@ internal sealed class ShrinkDrill(SimWorld world, SimCluster cluster, SeedConfig
     /// <summary>What may stay: the last log files, and less data than is worth a snapshot.</summary>
     private const int KeptBytes = BallastBytes / 2;
 
-    /// <summary>Whether the ballast is allowed, cheap to copy, and much larger than everything else.</summary>
+    /// <summary>Whether the ballast is allowed, and much larger than everything else.</summary>
     public bool IsPossible => configuration is
     {
-        HostsClass: not true, Operations: not { HasTally: true }, SideGroups: 0,
-        Sizes.ShrunkBytes: < ValueBytes, Raft.SnapshotBytesPerSecond: 0 or > KeptBytes,
-        Storage: { UnlikeServers: 0, SegmentBytes: <= ValueBytes, SnapshotChunkBytes: >= 1000 },
-        Storage.TrailingEntries: < Values,
-        Storage.Limits: { MaxStoreBytes: 0, MaxValueBytes: >= ValueBytes },
+        Kind: not SeedKind.Hours, Operator: null, Etcd: null, Shards: 0, ClusterFaults.ConnectsSlowly: false,
+        HostsClass: not true, SideGroups: 0, Operations: null or { HasTally: false, HasUsers: false },
+        Sizes.ShrunkBytes: < ValueBytes,
+        Storage: { UnlikeServers: 0, Limits: { MaxStoreBytes: 0, MaxValueBytes: >= ValueBytes } },
     }
         && Members.All(member => member.Server?.StateMachine.StateBytes < ValueBytes);
 
@@ -36,6 +36,10 @@ internal sealed class ShrinkDrill(SimWorld world, SimCluster cluster, SeedConfig
 
     public void Run()
     {
+        var configure = cluster.Configure;
+        cluster.Configure = options => WithRareSnapshots(configure(options));
+        foreach (var member in Members)
+            Restart(member.Host);
         var before = Members.ToDictionary(member => member, BytesOn);
         Task? work = null;
         var options = new ClerkOptions
@@ -52,14 +56,30 @@ internal sealed class ShrinkDrill(SimWorld world, SimCluster cluster, SeedConfig
         work.GetAwaiter().GetResult();
 
         world.Sleep(world.Choose.Exponential("power loss", configuration.Faults.FlushLatency * 3));
-        var victim = Swarm.Pick(world.Choose, "victim", [.. Members]).Host;
-        victim.Crash(isPowerLoss: true);
-        victim.Start();
+        Restart(Swarm.Pick(world.Choose, "victim", [.. Members]).Host);
         new Settling(world, cluster, configuration).Require(
             Property, configuration.ElectionTimeout * 50, "the compaction", () => cluster.Unsettled() ?? Members
                 .Where(member => BytesOn(member) > before[member] + KeptBytes)
                 .Select(member => $"{member.Address} has files of {BytesOn(member)} bytes, and had {before[member]}")
                 .FirstOrDefault());
+    }
+
+    /// <summary>A seed's frequent snapshots would free the disk by chance, and its trailing entries keep it.</summary>
+    private static KvServerOptions WithRareSnapshots(KvServerOptions options) => options with
+    {
+        Replica = options.Replica with
+        {
+            Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 0 },
+            SnapshotEveryEntries = 1_000_000,
+            TrailingEntries = 0,
+        },
+        Storage = options.Storage with { SegmentBytes = ValueBytes, SnapshotChunkBytes = ValueBytes },
+    };
+
+    private static void Restart(SimNode host)
+    {
+        host.Crash(isPowerLoss: true);
+        host.Start();
     }
 
     private static long BytesOn(Machine machine) => machine.Files.Names.Sum(machine.Files.LengthOf);

@@ -88,7 +88,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             var simulation = new Simulation(run, settings, tested);
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
-            if ((settings.Inspects || settings.ChecksState) && run.World.Failure is null)
+            if (run.World.Failure is null)
                 simulation.RunDrills();
         }
         finally

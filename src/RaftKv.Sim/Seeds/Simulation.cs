@@ -72,18 +72,16 @@ internal sealed class Simulation
     public void RunDrills()
     {
         _holders?.Stop();
-        var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
-            && !_configuration.ClusterFaults.ConnectsSlowly;
+        var shrinking = new ShrinkDrill(_world, _cluster, _configuration);
+        if (_configuration.ChecksShrinking && shrinking.IsPossible)
+            _run.Check("the disk of deleted data", shrinking.Run);
         if (!_configuration.Inspects)
-        {
-            if (isPlain && new ShrinkDrill(_world, _cluster, _configuration) is { IsPossible: true } shrinking)
-                _run.Check("the disk of deleted data", shrinking.Run);
             return;
-        }
-
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
             _run.Check("a damaged copy", new DamageDrill(_world, machine, machine.Server).Run);
+        var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
+            && !_configuration.ClusterFaults.ConnectsSlowly;
         if (isPlain && new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).TryRun())
             _run.NoteCheck("latency without faults");
         _run.Check("an orderly stop", new OrderlyStop(_world, _cluster, _configuration).Run);

@@ -100,6 +100,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         var roundTrip = FaultChoices.LongestRoundTrip(ElectionTimeout, workload, limits.SessionTimeout);
         var faults = Faults.DrawForCluster(choose, this, nodes, duration, roundTrip);
         var raft = DrawRaft(choose, hasReadLeases, faults);
+        var ending = TestsServers ? choose.Choose("last drills", 4) : 0;
         return new SeedConfiguration
         {
             Kind = Kind,
@@ -123,7 +124,8 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             ChecksState = TestsServers,
             // With etcd's flags, the operator attaches new services to a node for each of its calls.
             ChecksLeaks = TestsServers && Operator is not { UsesEtcdFlags: true } && choose.Choose("leaks", 4) == 1,
-            Inspects = TestsServers && choose.Choose("inspects", 4) == 1,
+            Inspects = ending == 1,
+            ChecksShrinking = ending == 2,
             DrillsStore = TestsServers && Often(choose, "store alone"),
         };
     }

@@ -46,6 +46,9 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it also checks their status and metrics while they work, and ends with drills.</summary>
     public bool Inspects { get; init; }
 
+    /// <summary>Whether it ends with a <see cref="Cluster.ShrinkDrill"/>, if its limits allow that.</summary>
+    public bool ChecksShrinking { get; init; }
+
     /// <summary>Whether the run begins with requests to a store without a cluster.</summary>
     public bool DrillsStore { get; init; }
 

@@ -53,18 +53,7 @@ public sealed class DefectTests
     [InlineData(false)]
     public void Servers_must_give_the_disk_of_deleted_data_back(bool reclaims)
     {
-        var calm = Calm();
-        var settings = calm with
-        {
-            Sizes = new() { ShrunkBytes = 500 },
-            Storage = calm.Storage with
-            {
-                SegmentBytes = 8192,
-                SnapshotChunkBytes = 8192,
-                SnapshotEveryEntries = 1_000_000,
-                TrailingEntries = 0,
-            },
-        };
+        var settings = Calm() with { ChecksShrinking = true, Sizes = new() { ShrunkBytes = 500 } };
         var sizes = reclaims ? settings.Sizes : new() { ShrunkBytes = int.MaxValue };
         var scenario = new ClusterScenario(watch: (_, cluster) =>
             cluster.Configure = options => options with { KeyValue = options.KeyValue with { Sizes = sizes } });
