@@ -81,11 +81,13 @@ internal sealed class HealthDrills(Site site)
     {
         site.Say($"lets the certificate of {node.Address} expire");
         var (health, now) = (node.Server!.Node.Health, node.Host.Time.GetUtcNow());
+        // A client may have raised an alarm.
+        var faults = node.Server.StateMachine.Alarms.Raised.Count > 0 ? health.Faults.Count : 0;
         foreach (var days in (int[])[365, 1])
         {
             health.Certificate = () => new CertificateExpiry("node.crt", now.AddDays(days));
             Promise.Health.Require(
-                health.Faults.Count == 0 && health.Warnings.Count == (days == 1 ? 1 : 0),
+                health.Faults.Count == faults && health.Warnings.Count == (days == 1 ? 1 : 0),
                 $"{days} days before the end of its certificate, {node.Address} has {health.Warnings.Count} warnings "
                 + $"and {health.Faults.Count} faults");
         }

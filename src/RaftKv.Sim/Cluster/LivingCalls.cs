@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.KeyValue;
@@ -24,7 +24,7 @@ internal sealed class LivingCalls(IEnumerable<object> roots)
         typeof(Watch), typeof(WaitingWatches.Waiting), typeof(KvEventReader), typeof(EventPage), typeof(MemoryHold),
     ];
 
-    private static readonly ConcurrentDictionary<Type, FieldInfo[]?> _fields = [];
+    private static readonly ConditionalWeakTable<Type, FieldInfo[]?> _fields = [];
 
     private readonly HashSet<object> _found = new(ReferenceEqualityComparer.Instance);
 
@@ -66,7 +66,7 @@ internal sealed class LivingCalls(IEnumerable<object> roots)
         // A task that has ended releases nothing more.
         if (value is null or Task { IsCompleted: true })
             return;
-        var fields = _fields.GetOrAdd(value.GetType(), type => IsFollowed(type) ? [.. FieldsOf(type)] : null);
+        var fields = _fields.GetValue(value.GetType(), type => IsFollowed(type) ? [.. FieldsOf(type)] : null);
         // A subscription leads to its neighbours, which belong to other calls.
         if (fields is null || !_found.Add(value) || value is WaitingWatches.Waiting)
             return;

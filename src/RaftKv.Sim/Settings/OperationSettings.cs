@@ -135,16 +135,16 @@ internal sealed record OperationSettings
     }
 
     /// <summary>Applies <see cref="HasTightServers"/> and <see cref="MemoryBytes"/>.</summary>
-    public KvServerOptions Configure(KvServerOptions old)
+    public KvServerOptions Configure(KvServerOptions old, bool connectsSlowly)
     {
-        var options = HasTightServers ? Tighten(old) : old;
+        var options = HasTightServers ? Tighten(old, connectsSlowly) : old;
         if (MemoryBytes == 0)
             return options;
         var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
         return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
     }
 
-    private static KvServerOptions Tighten(KvServerOptions old) => old with
+    private static KvServerOptions Tighten(KvServerOptions old, bool connectsSlowly) => old with
     {
         Replica = old.Replica with
         {
@@ -157,7 +157,8 @@ internal sealed record OperationSettings
         {
             MaxConnections = 6,
             StallTimeout = old.Replica.Raft.ElectionTimeout * 4,
-            IdleTimeout = old.Replica.Raft.ElectionTimeout * 4,
+            // A connection must outlast the opening of the next one that a call needs.
+            IdleTimeout = connectsSlowly ? old.Rpc.IdleTimeout : old.Replica.Raft.ElectionTimeout * 4,
         },
     };
 

@@ -49,7 +49,7 @@ internal sealed class ClerkUsers
             .Aggregate(Accounts.Empty, (accounts, request) => accounts.Apply(request, keyRevision: 1)!.Value.Accounts);
     }
 
-    public bool AreStored { get; set; }
+    public bool IsSetUpOver { get; set; }
 
     /// <summary>Since when each server knows the users, or waits for them before it answers.</summary>
     public TimeSpan? EnforcedSince { get; set; }

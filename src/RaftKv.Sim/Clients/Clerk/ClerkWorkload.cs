@@ -40,7 +40,7 @@ internal sealed class ClerkWorkload : IWorkload
         _watches = new WaitingRequests(_world, configuration.ElectionTimeout);
         if (configuration.Operations is { } settings)
         {
-            cluster.Configure = settings.Configure;
+            cluster.Configure = options => settings.Configure(options, configuration.ClusterFaults.ConnectsSlowly);
             _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
             if (_users is not null && settings.UsersChangeEvery > TimeSpan.Zero)
@@ -268,7 +268,7 @@ internal sealed class ClerkWorkload : IWorkload
             // Sessions may be scarce, so no client keeps its own until the others have ended.
             _clients.ForEach(client => client.CloseIfIdle());
             IsDone = _clients.TrueForAll(client => client.IsClosed) && !LeadersWork.Any()
-                && _users is not { AreStored: false } && _exchanges is not { IsBusy: true }
+                && _users is not { IsSetUpOver: false } && _exchanges is not { IsBusy: true }
                 && _ruleBreaker is not { HasEnded: false };
         }
 

@@ -38,6 +38,7 @@ internal sealed class RuleBreaker
     // The first request of each session after the log has recorded that sessions have owners.
     private readonly Dictionary<ClientId, RequestId> _firstRequests = [];
     private bool _isRecorded;
+    private (Term Term, LogIndex LastIndex) _informed;
     private LogIndex _seen;
     private KvCommand? _ofOther;
     private ClientId _session;
@@ -73,9 +74,19 @@ internal sealed class RuleBreaker
         if (!_isRecorded || result.Status != KvStatus.Ok || ClerkUsers.IsOfRogue(command.Request))
             return;
         _firstRequests.TryAdd(command.ClientId, command.RequestId);
-        // The client has sent this after an answer from a leader with the record, so its session has an owner.
-        if (command.FirstUnacknowledged.Value > _firstRequests[command.ClientId].Value)
+        // A client also acknowledges the requests that it has given up, so that alone does not prove an owner.
+        if (WasProposedWithRecord(index) && command.FirstUnacknowledged.Value > _firstRequests[command.ClientId].Value)
             _ofOther = command;
+    }
+
+    /// <summary>Whether the leader had applied the record when it appended an entry, and so named the caller.</summary>
+    private bool WasProposedWithRecord(LogIndex index)
+    {
+        var leader = _cluster.ServersOf(_first.Groups[0]).Where(server => server.Versions.AreRecorded)
+            .Select(server => server.Replica.Raft).Where(raft => raft.Role == Role.Leader).MaxBy(raft => raft.Term);
+        if (leader is not null && leader.Term != _informed.Term)
+            _informed = (leader.Term, leader.LastIndex);
+        return leader is not null && index > _informed.LastIndex;
     }
 
     /// <summary>Returns no task, so that an exception fails the seed.</summary>

@@ -38,13 +38,22 @@ internal static class UserSetup
     {
         var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
         var value = StoredUsers.NextValue(users.ToStored(), platform.Entropy);
-        await using (var clerk = new Clerk(platform, options))
+        try
         {
+            await using var clerk = new Clerk(platform, options);
             while (!await TrySwapAsync(clerk, value))
                 continue;
         }
+        catch (KvRejectedException full) when (full.Refusal?.Reason == KvReason.StoreFull)
+        {
+            // The oracle has agreed that the other clients have filled the store.
+            return;
+        }
+        finally
+        {
+            users.IsSetUpOver = true;
+        }
 
-        users.AreStored = true;
         // A server that starts or joins later answers no client before it has caught up. A removed one may never do so.
         while (cluster.Machines.Any(machine => machine.Server is { Replica.Raft.IsBlank: false } on && Lacks(on)))
             await Task.Delay(TimeSpan.FromMilliseconds(50), platform.Time);

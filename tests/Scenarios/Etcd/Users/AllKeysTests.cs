@@ -37,6 +37,17 @@ public sealed class AllKeysTests
     });
 
     [Fact]
+    public void The_hash_of_a_revision_stays_when_the_users_change() => Run(async lab =>
+    {
+        var before = await lab.AsRootAsync<HashKVResponse>(new HashKVRequest());
+
+        await lab.AsRootAsync(new AuthRoleAddRequest { Name = "later" });
+
+        var after = await lab.AsRootAsync<HashKVResponse>(new HashKVRequest { Revision = before.HashRevision });
+        Assert.Equal(before.Hash, after.Hash);
+    });
+
+    [Fact]
     public void A_lock_cannot_name_the_prefix_of_the_cluster() => Run(async lab =>
     {
         var request = new LeaderRequest { Name = Bytes("\0raftkv") };
