@@ -70,6 +70,9 @@ internal sealed class Machine
     /// <summary>Gets the reason if the node refuses to start; null: a refusal fails the run.</summary>
     public Action<IOException>? Refused { get; set; }
 
+    /// <summary>When a node last refused to start.</summary>
+    public TimeSpan? RefusedAt { get; private set; }
+
     /// <summary>The time after which a node that has exited starts again.</summary>
     public TimeSpan RestartPause { get; init; } = TimeSpan.FromMilliseconds(200);
 
@@ -280,6 +283,7 @@ internal sealed class Machine
         }
         catch (IOException refusal) when (!IsPassing(refusal) && Refused is not null)
         {
+            RefusedAt = _world.Now;
             Refused(refusal);
         }
     }

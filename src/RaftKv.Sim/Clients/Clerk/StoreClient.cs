@@ -126,6 +126,10 @@ internal sealed class StoreClient : RepeatingFaults
     private static TimeSpan IntervalOf(SeedConfiguration configuration) => configuration.Operations?.Interval
         ?? configuration.Workload.ThinkTime / configuration.Workload.CallersPerClerk;
 
+    /// <summary>The map of a Clerk may have a single node, and be older than the cluster's.</summary>
+    private bool MayKnowOnlyMisnamedNode(Job job) => job.Store.IsSharded
+        && _cluster.Machines.Any(machine => machine.Refused is not null || machine.RefusedAt >= job.Began);
+
     private RequestDraws Draws(IDecisions choose, int operation) =>
         new(choose, _configuration, Mix.Store, $"{_number}.{operation}");
 
@@ -203,8 +207,8 @@ internal sealed class StoreClient : RepeatingFaults
             KvRejectedException => job.MayBeRejected || job.Store.Oracle.IsRetired,
             OperationCanceledException => cancellation.IsCancellationRequested,
             // The operator may start a node with a wrong name.
-            ClerkRefusedException =>
-                _configuration.Operator is not null && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1),
+            ClerkRefusedException => _configuration.Operator is not null
+                && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1 || MayKnowOnlyMisnamedNode(job)),
             ObjectDisposedException => job.Connection.IsDisposed,
             _ => failure is ClerkUnavailableException or ClerkOutcomeUnknownException,
         })
