@@ -87,7 +87,7 @@ public sealed class EncodingMemoryTests
         return (call.Memory.Bytes, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    private static HttpCall NewCall(bool isJson, byte[] body, Stream sent)
+    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent)
     {
         const int MaxBytes = 3 << 19;
         var features = new DefaultHttpContext().Features;

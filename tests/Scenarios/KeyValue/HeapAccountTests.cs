@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using RaftKv.Consensus;
@@ -125,6 +126,26 @@ public sealed class HeapAccountTests
         Compare($"{keyBytes} + {value.Length} bytes, {request}", waiting with { Live = waiting.Live + shared });
         call.Cancel();
         await end;
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Encoding_an_answer_of_4_MB_holds_no_copy_of_it(bool isJson) => ForSeeds(6, seed =>
+    {
+        const int BufferBytes = 500_000;
+        var value = Bytes(new('v', 1 << (3 * seed)));
+        var pair = new RaftKv.Etcd.Protocol.KeyValue { Key = Bytes(new('k', 100)), Value = value };
+        var response = new RangeResponse { Kvs = { Enumerable.Repeat(pair, 4_000_000 / pair.CalculateSize()) } };
+        var unread = new Pipe();
+        using var call = EncodingMemoryTests.NewCall(isJson, [], unread.Writer.AsStream());
+        var before = Measure(new MemoryAccount());
+
+        var sending = call.WriteAsync(response, default).AsTask();
+
+        Assert.False(sending.IsCompleted);
+        if ((Measure(new MemoryAccount()) - before).Live is > BufferBytes and var held)
+            _wrong.Add($"values of {value.Length} bytes: the call holds {held} bytes");
     });
 
     private static T Any<T>(Random random, params ReadOnlySpan<T> choices) => choices[random.Next(choices.Length)];
