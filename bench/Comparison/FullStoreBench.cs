@@ -227,7 +227,7 @@ internal sealed class FullStoreBench(LimitedMembers members, GrpcClient client, 
     /// <summary>Retries while a member starts, elects or is busy.</summary>
     private async Task<T> RetryAsync<T>(Func<Task<T>> call)
     {
-        const int MostAttempts = 90;
+        const int MostAttempts = 300;
         for (var attempt = 1; ; attempt++)
         {
             try
