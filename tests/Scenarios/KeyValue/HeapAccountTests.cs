@@ -198,12 +198,12 @@ public sealed class HeapAccountTests
     {
         var account = new MemoryAccount();
         var load = new HeapLoad(seed, account);
-        var usage = Measure(account);
+        // These two fill the runtime's pools, so they must not come between two measurements.
         var shared = SharedKeyBytes(load.Store.State);
         var snapshot = KvRig.Write(load.Store.Cut());
+        var usage = Measure(account);
         load.Store.Close();
-        // The caller subtracts a heap that contains the snapshot.
-        return (usage with { Live = usage.Live + shared + snapshot.Length }, snapshot, load.Options);
+        return (usage with { Live = usage.Live + shared }, snapshot, load.Options);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

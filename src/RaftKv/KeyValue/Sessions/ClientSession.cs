@@ -12,8 +12,9 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     /// <summary>The memory for a session without its results, and for a result without its values.</summary>
     private const int OverheadBytes = 200;
 
-    // The real memory of a session with its list, of a place in that list, and of what a result refers to.
-    private const long ObjectsBytes = 216;
+    // The real memory of a session, of its list, of a place in that list, and of what a result refers to.
+    private const long ObjectBytes = 128;
+    private const long ListBytes = 56;
     private const long SlotBytes = 88;
     private const long PartBytes = 64;
     private const long PageBytes = 72;
@@ -62,7 +63,8 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
     public long MemoryBytes { get; private set; } = OverheadBytes;
 
     /// <summary>The real memory. The quota counts each result of a transaction like a whole one.</summary>
-    public long ResidentBytes => ObjectsBytes + (SlotBytes * (_results?.Capacity ?? 0)) + _contentBytes + FoundBytes;
+    public long ResidentBytes =>
+        ObjectBytes + (_results is null ? 0 : ListBytes + (SlotBytes * _results.Capacity)) + _contentBytes + FoundBytes;
 
     public IReadOnlyList<Remembered> Results => _results ?? (IReadOnlyList<Remembered>)[];
 

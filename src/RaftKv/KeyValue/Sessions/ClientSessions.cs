@@ -39,6 +39,9 @@ internal sealed class ClientSessions
 {
     private const long MaxStepMs = 24 * 60 * 60 * 1000;
 
+    /// <summary>The memory of a place in the dictionary.</summary>
+    private const long SlotBytes = 28;
+
     /// <summary>
     /// How long a session must be idle before another client can replace it, unless half its time-out is shorter.
     /// Clerks retry every second or two. This cannot be an option, because all members must decide alike.
@@ -52,6 +55,7 @@ internal sealed class ClientSessions
 
     // In the order in which sessions are replaced. There are two groups for each session time-out in use.
     private readonly List<SessionsByUse> _groups = [];
+    private long _sessionsBytes;
 
     // The sum lacks the session that was used last. Its next command would only have to subtract it again.
     private ulong _sessionsDigest;
@@ -66,7 +70,7 @@ internal sealed class ClientSessions
     public long MemoryBytes { get; private set; }
 
     /// <inheritdoc cref="ClientSession.ResidentBytes"/>
-    public long ResidentBytes { get; private set; }
+    public long ResidentBytes => _sessionsBytes + (SlotBytes * _byClient.Capacity);
 
     /// <summary>The sessions' part of the state hash.</summary>
     public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
@@ -225,7 +229,7 @@ internal sealed class ClientSessions
         else
             _sessionsDigest -= session.Digest;
         MemoryBytes -= session.MemoryBytes;
-        ResidentBytes -= session.ResidentBytes;
+        _sessionsBytes -= session.ResidentBytes;
         GroupOf(session).Detach(session);
     }
 
@@ -235,7 +239,7 @@ internal sealed class ClientSessions
         _sessionsDigest += _latest?.Digest ?? 0;
         _latest = session;
         MemoryBytes += session.MemoryBytes;
-        ResidentBytes += session.ResidentBytes;
+        _sessionsBytes += session.ResidentBytes;
         GroupOf(session).Append(session);
     }
 
