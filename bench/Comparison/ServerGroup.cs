@@ -15,7 +15,8 @@ internal sealed class ServerGroup : IDisposable
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftkv-compare-").FullName;
 
     /// <summary>The CPU time that the servers have used.</summary>
-    public TimeSpan Cpu => _cpuOfKilled + TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
+    public TimeSpan Cpu =>
+        _cpuOfKilled + TimeSpan.FromTicks(Running().Sum(process => process.TotalProcessorTime.Ticks));
 
     public IEnumerable<int> ProcessIds => _processes.Select(process => process.Id);
 

@@ -201,6 +201,8 @@ public sealed class HeapAccountTests
         // These two fill the runtime's pools, so they must not come between two measurements.
         var shared = SharedKeyBytes(load.Store.State);
         var snapshot = KvRig.Write(load.Store.Cut());
+        // The cut has closed a block of the history. In a server, the next command enters that in the account.
+        load.Store.State.Memory.Measure();
         var usage = Measure(account);
         load.Store.Close();
         return (usage with { Live = usage.Live + shared }, snapshot, load.Options);
