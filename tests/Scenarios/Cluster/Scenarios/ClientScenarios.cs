@@ -126,7 +126,11 @@ public sealed class ClientScenarios
         lab.AwaitOneLeaderOfAll();
         Assert.InRange(TimeOfAPut(lab, first), TimeSpan.Zero, quiet * 10);
         Assert.Equal(Sessions + 1, SessionsOf(lab));
-    }, configuration => configuration with { Storage = configuration.Storage with { SnapshotEveryEntries = 2000 } });
+    }, configuration => configuration with
+    {
+        // Sessions count for more than twice their entries, so a share of the state would never become due.
+        Storage = configuration.Storage with { SnapshotEveryEntries = 2000, SnapshotLogPercent = 0 },
+    });
 
     [Fact]
     public void Clients_that_end_leave_no_session_behind() => KvLab.Run(3, lab =>
