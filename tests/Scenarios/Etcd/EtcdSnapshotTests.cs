@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
@@ -140,7 +139,7 @@ public sealed class EtcdSnapshotTests
             KvRequest.Append("log", "b"u8.ToArray()), KvRequest.Append("log", "c"u8.ToArray())])
             Apply(request, client);
 
-        var moved = Restore(Export(store, BoltMeta.SmallestPageBytes));
+        var moved = Restore(SnapshotImage.Export(store, BoltMeta.SmallestPageBytes));
 
         for (var revision = store.OldestRevision; revision <= store.Revision; revision++)
             Assert.Equal(List(store, revision), List(moved, revision));
@@ -200,15 +199,4 @@ public sealed class EtcdSnapshotTests
         (Schema.Users, [.. Bytes(name)], new UserRow { Name = Bytes(name), Password = Bytes(hash) }.ToByteArray());
 
     private static Row Meta(string key, byte[] value) => (Schema.Meta, [.. Bytes(key)], value);
-
-    /// <summary>Makes the snapshot of a store.</summary>
-    private static byte[] Export(KvStateMachine store, int pageBytes)
-    {
-        using var export = new SnapshotExport(
-            new KvRevisionReader(store.State), StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!,
-            new EtcdLimits { SnapshotPageBytes = pageBytes });
-        while (!export.IsComplete)
-            export.Step();
-        return [.. export.Output.SelectMany(pages => pages), .. export.Hash];
-    }
 }

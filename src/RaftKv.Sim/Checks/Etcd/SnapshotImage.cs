@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Text;
+using RaftKv.Etcd;
 using RaftKv.Etcd.Snapshots;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 
@@ -37,6 +39,17 @@ internal sealed class SnapshotImage(byte[] bytes) : IDiskFile
                 rows[Encoding.UTF8.GetString(name.Span)] = await reader.ReadAsync(bucket).ToListAsync();
             return rows;
         }
+    }
+
+    /// <summary>Makes the snapshot of a store.</summary>
+    public static byte[] Export(KvStateMachine store, int pageBytes)
+    {
+        using var export = new SnapshotExport(
+            new KvRevisionReader(store.State), StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!,
+            new EtcdLimits { SnapshotPageBytes = pageBytes });
+        while (!export.IsComplete)
+            export.Step();
+        return [.. export.Output.SelectMany(pages => pages), .. export.Hash];
     }
 
     /// <summary>Writes a store's own snapshot, and reads it into a new store.</summary>
