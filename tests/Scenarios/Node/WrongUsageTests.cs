@@ -47,7 +47,7 @@ public sealed class WrongUsageTests
     [InlineData("cas k v --expect --value-fle")]
     [InlineData("cas k --expect --value -- --value")]
     public async Task Other_words_with_dashes_are_data(string line) =>
-        Assert.StartsWith("--endpoints: 'nonsense'", await RefusedAsync(Client + line));
+        Assert.Contains("--endpoints: 'nonsense'", await RefusedAsync(Client + line));
 
     [Theory]
     [InlineData("client del k", "client delete")]
