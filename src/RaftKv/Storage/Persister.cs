@@ -106,6 +106,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
 
+    /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
+    public bool HasSnapshotReaderBefore(LogIndex index) => snapshots.HasReaderBefore(index);
+
     /// <summary>Whether the next snapshot may contain only the changes since this one.</summary>
     public bool CanExtend(SnapshotId id) => snapshots.CanExtend(id);
 

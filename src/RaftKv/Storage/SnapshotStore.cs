@@ -106,6 +106,10 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// <summary>Keeps no snapshot any more for a reader that has given up; see <see cref="ReadAsync"/>.</summary>
     public void ForgetReaders(Func<NodeId, bool> hasLeft) => _readers.Forget(hasLeft);
 
+    /// <summary>Whether a reader keeps a file from before this entry.</summary>
+    public bool HasReaderBefore(LogIndex index) =>
+        _readers.Files.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);
+
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
     public async ValueTask<SnapshotReceipt> StoreChunkAsync(
         SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data)

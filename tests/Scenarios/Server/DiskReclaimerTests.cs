@@ -51,6 +51,25 @@ public sealed class DiskReclaimerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    public void An_idle_store_shrinks_when_a_backup_of_its_old_data_ends(bool isAbandoned) => Rig.Run(async rig =>
+    {
+        await FillAsync(rig);
+        var snapshots = _server.Replica.Snapshots;
+        var piece = (await snapshots.ReadForClientAsync(new(snapshots.InForce, 0)))!.Value;
+        await KeepOnlyAsync(key => key % 10 == 0);
+        await rig.SleepAsync(Rig.Moment);
+        Assert.True(FileBytes(rig) > 100 * ValueBytes);
+
+        while (!isAbandoned && piece.Offset + piece.Data.Length < piece.TotalBytes)
+            piece = (await snapshots.ReadForClientAsync(new(piece.Snapshot, piece.Offset + piece.Data.Length)))!.Value;
+        await rig.SleepAsync(isAbandoned ? TimeSpan.FromMinutes(2) : LabCluster.ElectionTimeout);
+
+        await RequireValuesAsync(rig, 10);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
     public void Without_room_a_request_fails_and_the_server_goes_on(bool isKnownBefore) => Rig.Run(async rig =>
     {
         await FillAsync(rig);

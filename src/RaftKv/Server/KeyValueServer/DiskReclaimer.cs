@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Storage;
 
@@ -7,7 +8,7 @@ namespace RaftKv.Server;
 /// Gives the disk of deleted data back: on request, and by itself when the store has shrunk to less than half. A whole
 /// snapshot replaces the older ones and the log, and the scratch file loses its free places.
 /// </summary>
-internal sealed class DiskReclaimer
+internal sealed class DiskReclaimer : IDisposable
 {
     private readonly KvServer _server;
     private readonly Replica<KvResult> _replica;
@@ -18,6 +19,7 @@ internal sealed class DiskReclaimer
     /// <summary>The largest state that the files may still hold.</summary>
     private long _peakBytes;
     private bool _isRunning;
+    private ITimer? _readersTimer;
 
     public DiskReclaimer(KvServer server)
     {
@@ -80,6 +82,8 @@ internal sealed class DiskReclaimer
         _replica.NextTurn.Release();
         Look();
     }
+
+    public void Dispose() => _readersTimer?.Dispose();
 
     private bool TryStep(DeletedValues values)
     {
@@ -178,6 +182,24 @@ internal sealed class DiskReclaimer
         // A class may fail to save itself.
         while (!_replica.IsStopped && snapshots.Newest.Index >= index && snapshots.InForce.Index < index)
             await _replica.NextTurn.WaitAsync();
+        WaitForReadersBefore(index);
+    }
+
+    /// <summary>A transfer or a backup keeps its old snapshot, and no write may follow that would delete it.</summary>
+    private void WaitForReadersBefore(LogIndex index)
+    {
+        _readersTimer?.Dispose();
+        if (_replica.IsStopped || !_replica.Snapshots.HasReaderBefore(index))
+            return;
+        _readersTimer = _server.Node.Time.CreateTimer(
+            _ => LookAgain(), null, _replica.Raft.Options.ElectionTimeout, Timeout.InfiniteTimeSpan);
+
+        void LookAgain()
+        {
+            _replica.Snapshots.ForgetIdleReaders();
+            _ = _replica.Storage.MaintainAsync();
+            WaitForReadersBefore(index);
+        }
     }
 
     private async Task DeleteUnusedAsync()

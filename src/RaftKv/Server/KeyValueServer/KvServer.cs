@@ -249,6 +249,7 @@ public sealed class KvServer : IDisposable
     {
         Chores.Dispose();
         _fullness.Dispose();
+        Disk.Dispose();
         Replica.Dispose();
         Class?.Dispose();
         Watches.WakeAll();

@@ -124,6 +124,9 @@ internal sealed class ReplicaSnapshots<TResult>(
         ? now() - _clientReadAt > BackupSilenceTicks
         : raft.OldestSnapshotInTransfer is null);
 
+    /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
+    public bool HasReaderBefore(LogIndex index) => persister.HasSnapshotReaderBefore(index);
+
     /// <inheritdoc cref="IReplica.ReadSnapshotAsync"/>
     public async Task<InstallSnapshot?> ReadForClientAsync(SnapshotRequest request)
     {
