@@ -21,7 +21,7 @@ internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer serv
     public void Run()
     {
         var files = machine.Disk.Volume.AfterPowerLoss(_choose);
-        var intact = $"{DiskContent.Read(server, files, readsSnapshot: true)}";
+        var intact = DiskContent.Read(server, files, readsSnapshot: true);
         string[] names = [.. files.Keys.Where(name => files[name].Length > 0)];
         var lastOfLog = names.Last(name => SegmentHeader.TryParseName(name, out _));
         for (var copies = 0; copies < Copies; copies++)
@@ -29,16 +29,21 @@ internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer serv
             var name = Swarm.Pick(_choose, "file", names);
             var copy = files.ToDictionary();
             var damage = Harm(copy, name, isLastOfLog: name == lastOfLog);
-            if (TryRead(copy) is { } found && found != intact)
+            if (TryRead(copy) is not { } found)
+                continue;
+            // The changes that lead to the same entry stand in for a lost whole snapshot, with other bytes.
+            if (!copy.ContainsKey(name) && copy.ContainsKey($"{name}-changes"))
+                found = found with { SnapshotHash = intact.SnapshotHash };
+            if ($"{found}" != $"{intact}")
                 world.Fail("damage is noticed", $"if {damage}, {machine.Address} would find {found}, not {intact}");
         }
     }
 
-    private string? TryRead(Dictionary<string, SimFile> files)
+    private DiskContent? TryRead(Dictionary<string, SimFile> files)
     {
         try
         {
-            return $"{DiskContent.Read(server, files, readsSnapshot: true)}";
+            return DiskContent.Read(server, files, readsSnapshot: true);
         }
         catch (IOException refusal)
             when (refusal is CorruptStorageException or ForeignStorageException or MissingStorageException)

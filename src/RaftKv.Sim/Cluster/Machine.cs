@@ -281,7 +281,8 @@ internal sealed class Machine
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);
         }
-        catch (IOException refusal) when (!IsPassing(refusal) && Refused is not null)
+        catch (IOException refusal)
+            when (!IsPassing(refusal, isAlone: others.SequenceEqual([this])) && Refused is not null)
         {
             RefusedAt = _world.Now;
             Refused(refusal);
@@ -289,9 +290,10 @@ internal sealed class Machine
     }
 
     /// <summary>Whether the disk had an error, or no majority has helped with a repair.</summary>
-    private bool IsPassing(Exception failure) => failure is IOException
+    /// <remarks>A lone node gets no help later either: the readable part of its log names former members.</remarks>
+    private bool IsPassing(Exception failure, bool isAlone = false) => failure is IOException
         && (InjectedFaultException.HasCaused(failure) || Host.DiskFaults.HasReturnedWrongBytes
-            || failure.InnerException is ClerkException and not ClerkRefusedException);
+            || (!isAlone && failure.InnerException is ClerkException and not ClerkRefusedException));
 
     private void Ended(NodeLoop loop, Exception failure)
     {

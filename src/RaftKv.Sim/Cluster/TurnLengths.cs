@@ -23,6 +23,7 @@ internal sealed class TurnLengths(SimWorld world)
     private TurnBudget? _budget;
     private long _totalBefore;
     private int _searchWork;
+    private bool _isHeapFull;
 
     public void Add(Machine machine)
     {
@@ -39,6 +40,7 @@ internal sealed class TurnLengths(SimWorld world)
         var server = _machines.GetValueOrDefault(loop.Index)?.Server;
         // Until the store keeps history, a read cannot pause.
         _budget = server is { StateMachine.HasHistory: true } ? server.Turns : null;
+        _isHeapFull = server is { Node.Memory.IsHeapFull: true };
         _totalBefore = _budget?.Total ?? 0;
         _searchWork = server?.StateMachine.State.Store is SkipListStore ? SkipListSearchWork : SearchWork;
     }
@@ -49,7 +51,9 @@ internal sealed class TurnLengths(SimWorld world)
             return;
         var work = _budget.Total - _totalBefore;
         var most = _budget.TurnWork + _searchWork;
-        if (work > most)
+        // Without the memory to wait, a large reply is encoded at once. That uses up the share of long reads.
+        var mayHaveHurried = _isHeapFull && !_budget.LongReads.HasRoom;
+        if (work > most && !mayHaveHurried)
             world.Fail(Property, $"{loop} has done {work} units of work at once, but may do {most}");
     }
 }

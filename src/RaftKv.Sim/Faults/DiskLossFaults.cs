@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Sim.Cluster;
@@ -44,8 +45,31 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
             Later(configuration.ClusterFaults.DiskLossAfter, Strike);
         else if (!configuration.ClusterFaults.DamagesLog)
             Wipe(victim);
-        else if (!configuration.MisplacesWrites || !TryMisplaceWrite(victim))
+        else
+            Damage(victim);
+    }
+
+    private void Damage(Machine victim)
+    {
+        victim.Refused = refusal => RequireRemoval(victim, refusal);
+        if (!configuration.MisplacesWrites || !TryMisplaceWrite(victim))
             DamageLog(World, cluster, victim, Choose);
+    }
+
+    /// <summary>Only a removed server is refused a repair. It tries again until its removal is committed.</summary>
+    private void RequireRemoval(Machine victim, IOException refusal)
+    {
+        if (refusal.InnerException is not ClerkRefusedException)
+            throw refusal;
+        if (LacksVictim(cluster.Current.Groups[0].Members))
+            EvenLater(TimeSpan.Zero, victim.Stop);
+        else if (cluster.Machines.Any(machine => LacksVictim(machine.Server?.Replica.Raft.Configuration)))
+            victim.Exit(refusal.Message);
+        else
+            throw refusal;
+
+        bool LacksVictim(Configuration? members) =>
+            members is { Members.Count: > 0 } && members.Find(victim.Member.Id) is null;
     }
 
     /// <summary>Stops a node, and starts it again if one of its files has changed.</summary>

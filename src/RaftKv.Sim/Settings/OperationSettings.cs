@@ -42,7 +42,7 @@ internal sealed record OperationSettings
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
-    /// <summary>The memory of the servers with an odd id; the others have half as much again. 0: no limit.</summary>
+    /// <summary>The memory of a server. Without shards, even ids have half as much again. 0: no limit.</summary>
     public int MemoryBytes { get; init; }
 
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
@@ -135,12 +135,13 @@ internal sealed record OperationSettings
     }
 
     /// <summary>Applies <see cref="HasTightServers"/> and <see cref="MemoryBytes"/>.</summary>
-    public KvServerOptions Configure(KvServerOptions old, bool connectsSlowly)
+    public KvServerOptions Configure(KvServerOptions old, SeedConfiguration seed)
     {
-        var options = HasTightServers ? Tighten(old, connectsSlowly) : old;
+        var options = HasTightServers ? Tighten(old, seed.ClusterFaults.ConnectsSlowly) : old;
         if (MemoryBytes == 0)
             return options;
-        var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
+        // A shard that has filled a larger node could never move to a smaller one.
+        var bytes = seed.Shards > 0 || old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
         return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
     }
 

@@ -13,7 +13,12 @@ namespace RaftKv.Sim.Clients;
 internal sealed record Job(
     StoreClient Client, StoreClient.Connection Connection, RequestDraws Draw, CancellationTokenSource Cancellation)
 {
+    private readonly long _beganTimestamp = Client.Platform.Time.GetTimestamp();
+
     public TimeSpan Began { get; } = Client.World.Now;
+
+    /// <summary>The operation's age on the client's own clock, which may skip.</summary>
+    public TimeSpan Elapsed => Client.Platform.Time.GetElapsedTime(_beganTimestamp);
 
     /// <summary>The name and the text that <see cref="Announce"/> has given the operation.</summary>
     public string? Title { get; private set; }

@@ -99,7 +99,7 @@ internal sealed class LockOperations
     private void CheckRefusal(Claim claim, TimeSpan wait)
     {
         var job = claim.Job;
-        job.Require(job.Now - job.Began >= wait, InTime, "gives up before its time");
+        job.Require(job.Elapsed >= wait, InTime, "gives up before its time");
         job.Require(
             _oracle.StatesSince(claim.Position).Any(state => Line(state, claim.Name).Count() > 1), InTime,
             "gives up, although nobody else was in line");
