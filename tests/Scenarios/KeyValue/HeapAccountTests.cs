@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;

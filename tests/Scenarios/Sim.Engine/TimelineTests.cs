@@ -6,7 +6,6 @@ using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
-using RaftKv.Sim.Settings;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;

@@ -5,7 +5,6 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Replicas;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
