@@ -29,5 +29,6 @@ internal sealed class RangeMemory(long maxBytes, MemoryAccount account)
 
     private static EtcdException TooLarge(long bytes) => EtcdException.Of(
         GrpcStatus.ResourceExhausted,
-        $"this member has no memory for a response of more than {bytes} bytes; read the range in pages, with a limit");
+        $"this member has no memory for a response that takes more than {bytes} bytes of its heap; "
+        + "read the range in pages, with a limit");
 }

@@ -43,7 +43,9 @@ internal static class Differences
         {
             Refusal = call => call.Request is CompactionRequest { Revision: 0 or 1 } ? EtcdError.Compacted : null,
         },
-        new("events of the compacted revision", "have no `prev_kv`", "have it, so the watcher need not list again")
+        new(
+            "events of the compacted revision", "have no `prev_kv`",
+            "have it, so the watcher need not list again. Deletions lose it on [`defrag`](#get-disk-space-back)")
         {
             Watched = keys => keys.Compact(-1),
         },
