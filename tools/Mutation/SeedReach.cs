@@ -13,7 +13,7 @@ namespace RaftKv.Mutation;
 /// </param>
 internal sealed record SeedReach(ulong Seed, UInt128 TraceHash, IReadOnlyDictionary<int, int> Differences)
 {
-    private (string Focus, bool Inspects) Kind { get; } = KindOf((SeedConfiguration)Schedule.Of(Seed).Settings);
+    public (string Focus, bool Inspects) Kind { get; init; } = KindOf((SeedConfiguration)Schedule.Of(Seed).Settings);
 
     /// <summary>Reads a file with one line for each seed.</summary>
     public static SeedReach[] Read(string file) => [.. File.ReadLines(file).Select(Parse)];

@@ -86,8 +86,8 @@ public sealed class MutatorTests
     public void A_mutant_gets_the_seeds_in_which_it_differs_most()
     {
         int[] differences = [0, 1, 10, 1, 1];
-        var seeds = differences.Select(
-            (count, seed) => new SeedReach((ulong)seed, 0, new Dictionary<int, int> { [7] = count }));
+        var seeds = differences.Select((count, seed) =>
+            new SeedReach((ulong)seed, 0, new Dictionary<int, int> { [7] = count }) { Kind = ("etcd", false) });
 
         Assert.Equal([2UL, 1UL, 3UL], SeedReach.Choose(seeds, mutant: 7, count: 3).Select(seed => seed.Seed));
     }
