@@ -19,7 +19,16 @@ public record ScenarioSettings
         && type.GetMethod(nameof(ToString), Type.EmptyTypes)!.IsDefined(typeof(CompilerGeneratedAttribute));
 
     /// <summary>Returns one line for each setting.</summary>
-    internal IEnumerable<string> Describe() => Values().Select(setting => $"{setting.Name,-22} {setting.Text}");
+    internal IEnumerable<string> Describe()
+    {
+        var byName = Values().ToLookup(setting => setting.Name);
+        foreach (var (group, name, text) in Values())
+        {
+            var isAmbiguous = group != name && byName[name].Count() > 1;
+            var label = isAmbiguous ? $"{group}.{name}" : name;
+            yield return $"{label,-22} {text}";
+        }
+    }
 
     /// <summary>Describes the settings that differ in others of the same type: <c>Nodes 3 → 2</c>.</summary>
     internal IEnumerable<string> ChangesTo(ScenarioSettings other) =>

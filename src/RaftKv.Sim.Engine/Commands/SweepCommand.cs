@@ -119,7 +119,7 @@ internal static class SweepCommand
         for (var seed = range.First; seed <= range.Last; seed++)
             if (scenario.HasFocus(seed, focus))
                 return true;
-        error.WriteLine($"--focus: no seed of {range} has the workload '{focus}'. Give --seeds a wider range.");
+        error.WriteLine($"--focus: no seed of {range} has the focus '{focus}'. Give --seeds a wider range.");
         return false;
     }
 

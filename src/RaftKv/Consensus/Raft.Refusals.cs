@@ -50,6 +50,8 @@ public sealed partial class Raft
     /// <summary>Why a message gets no reply and changes nothing; <see langword="null"/> if it is handled.</summary>
     private string? WhyIgnored(in Message message, Progress? sender)
     {
+        if (message.To != Id)
+            return "it is addressed to another id";
         if (!Accepts(message))
             return sender is null ? "the sender is no member here" : "the sender may not send it now";
         if (message.Kind is MessageKind.RequestVote or MessageKind.PreVote && HearsLeader(message, sender))

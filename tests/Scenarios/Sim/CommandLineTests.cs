@@ -46,7 +46,7 @@ public sealed class CommandLineTests
         var focus = ClusterScenario.Instance.Focuses.First(each => !ClusterScenario.Instance.HasFocus(1, each));
         string[] arguments = [command, "--seeds", "1..1", "--focus", focus];
         Assert.Equal(ExitCode.WrongUsage, SimCommandLine.Run(arguments, TextWriter.Null, error));
-        Assert.Contains($"no seed of 1..1 has the workload '{focus}'", $"{error}", StringComparison.Ordinal);
+        Assert.Contains($"no seed of 1..1 has the focus '{focus}'", $"{error}", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -196,6 +196,13 @@ public sealed class FailureMessageTests
         Assert.DoesNotContain(lines, line => line.Contains("00:00", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void No_two_settings_are_shown_under_one_name()
+    {
+        for (var seed = 1UL; seed <= 50; seed++)
+            Assert.Distinct(Schedule.Of(seed).Settings.Describe().Select(line => line.Split(' ')[0]));
+    }
+
     private static HistoryObserver Observer(Scheduler scheduler, int client, CheckedCalls? model = null) =>
         new(new HistoryRecorder<KvInput, KvOutput>(), new HistoryClock(scheduler), new(), scheduler, client)
         {
