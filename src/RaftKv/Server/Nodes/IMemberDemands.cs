@@ -9,6 +9,6 @@ internal interface IMemberDemands
     /// <summary>Lets the leader record what the present members have, before a change adds an unknown one.</summary>
     void RecordFormat();
 
-    /// <summary>What a learner lacks; <see langword="null"/> if it has room for the state.</summary>
+    /// <summary>Says how much memory a learner lacks; <see langword="null"/> if it has room for the state.</summary>
     string? WhyTooSmall(Wire.Hello learner);
 }
