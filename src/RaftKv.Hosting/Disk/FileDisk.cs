@@ -42,6 +42,9 @@ internal sealed class FileDisk : IDisk, IDisposable
         _thread = new DiskThread("disk " + directory, loop);
     }
 
+    /// <summary>Frees the space of large files that are deleted.</summary>
+    public TaskScheduler Freeing { get; init; } = TaskScheduler.Default;
+
     /// <summary>Locks a directory and makes it private. Creates it if it is absent.</summary>
     /// <exception cref="IOException">The directory cannot be used, or another process uses it.</exception>
     public static FileStream Lock(string directory)
@@ -89,7 +92,12 @@ internal sealed class FileDisk : IDisk, IDisposable
         _thread.RunAsync(() => File.Move(PathOf(from), PathOf(to), overwrite: true));
 
     /// <inheritdoc/>
-    public ValueTask DeleteAsync(string name) => _thread.RunAsync(() => File.Delete(PathOf(name)));
+    public async ValueTask DeleteAsync(string name)
+    {
+        var freed = Task.CompletedTask;
+        await _thread.RunAsync(() => freed = LargeFile.Delete(PathOf(name), () => File.Delete(PathOf(name)), Freeing));
+        await freed;
+    }
 
     /// <inheritdoc/>
     public ValueTask FlushDirectoryAsync() => _thread.RunAsync(_paths.Flush);
@@ -114,7 +122,7 @@ internal sealed class FileDisk : IDisk, IDisposable
 
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
-        PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"));
+        PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing);
 
     /// <summary>Finishes the queued operations and unlocks the directory.</summary>
     public void Dispose()

@@ -8,7 +8,7 @@ namespace RaftKv.Hosting.Disk;
 /// and then an operation takes less time than a change of threads. It is deleted when it is closed, and after a crash
 /// when the node starts again.
 /// </summary>
-internal sealed class ScratchFile(string path) : IScratchFile
+internal sealed class ScratchFile(string path, TaskScheduler? freeing = null) : IScratchFile
 {
     private readonly FileStream _file = PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose);
 
@@ -34,7 +34,7 @@ internal sealed class ScratchFile(string path) : IScratchFile
     public void Discard(long offset, long length) => UnixFile.PunchHole(Handle, offset, length);
 
     /// <inheritdoc/>
-    public void Dispose() => _file.Dispose();
+    public void Dispose() => _ = LargeFile.Delete(path, _file.Dispose, freeing ?? TaskScheduler.Default);
 
     /// <inheritdoc/>
     public override string ToString() => path;

@@ -73,6 +73,12 @@ internal static partial class UnixFile
             ThrowUnlessInterrupted("lock", path);
     }
 
+    /// <summary>Opens a file, even if it is locked; <see langword="null"/> on Windows, or if that fails.</summary>
+    public static SafeFileHandle? TryOpen(string path) =>
+        !OperatingSystem.IsWindows() && Open(path, ReadOnly) is >= 0 and var descriptor
+            ? new SafeFileHandle(descriptor, ownsHandle: true)
+            : null;
+
     /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
     public static void PunchHole(SafeFileHandle file, long offset, long length)
     {

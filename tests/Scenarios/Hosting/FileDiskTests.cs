@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Threading;
+using RaftKv.Scenarios.Node;
 using RaftKv.Storage;
 using Xunit;
 
@@ -109,6 +110,33 @@ public sealed class FileDiskTests : IDisposable
         Assert.Empty(await disk.ListAsync());
         await Assert.ThrowsAsync<ArgumentException>(async () => await disk.OpenAsync("../b"));
     });
+
+    [LinuxFact]
+    public Task Neither_the_loop_nor_the_log_waits_until_a_large_file_is_freed() => OnLoop(async () =>
+    {
+        var freeing = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
+        using var mayFree = new ManualResetEventSlim();
+        _ = freeing.StartNew(() => mayFree.Wait(TimeSpan.FromMinutes(1)));
+        using var disk = new FileDisk(_directory, _loop) { Freeing = freeing.Scheduler! };
+        using (var scratch = disk.CreateScratchFile())
+            scratch.Write(100 << 20, [1]);
+        using (var snapshot = await disk.OpenAsync("snapshot"))
+            snapshot.Write(100 << 20, new byte[1]);
+
+        var deletion = disk.DeleteAsync("snapshot");
+        await disk.FlushDirectoryAsync();
+
+        Assert.Empty(await disk.ListAsync());
+        Assert.Equal(2, CountUnfreedFiles());
+        mayFree.Set();
+        await deletion;
+        Assert.True(_loop.IsCurrent);
+        Assert.Equal(0, CountUnfreedFiles());
+    });
+
+    private int CountUnfreedFiles() => Directory.GetFiles("/proc/self/fd")
+        .Select(handle => new FileInfo(handle).LinkTarget ?? "")
+        .Count(path => path.StartsWith(_directory, StringComparison.Ordinal) && !File.Exists(path));
 
     private Task OnLoop(Func<Task> test)
     {
