@@ -13,32 +13,22 @@ namespace RaftKv.Etcd.Services;
 /// <param name="keepsMessages">Whether the caller keeps all keys as messages, instead of sending one by one.</param>
 internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = false)
 {
-    // The objects of a key as an item or as a message, the array of a value, and a place in the queue for sorting.
+    // The objects of a key as an item or as a message, and the array of a value.
     private const int ItemBytes = 108;
     private const int MessageBytes = 188;
     private const int ArrayBytes = 28;
-    private const long QueueSlotBytes = 64;
-
-    /// <summary>One list for a million items would hold up the loop each time that it doubles.</summary>
-    private const int ChunkItems = 1_024;
 
     private readonly int _limit = LimitOf(request);
-    private readonly List<List<KvItem>> _chunks = [];
-    private int _count;
-    private long _keysBytes;
-
-    // The keys that are not sorted yet, the last one of the response first. Null if the store's order is the right one.
-    private readonly PriorityQueue<bool, KvItem>? _unsorted =
-        Order(request) == SortOrder.None ? null : new(LastFirst(request));
+    private readonly SelectedItems _items = new(Order(request) == SortOrder.None ? null : ComparisonOf(request));
 
     /// <summary>The approximate memory of the selected keys.</summary>
-    public long Bytes => _keysBytes + (QueueSlotBytes * (_unsorted?.Capacity ?? 0));
+    public long Bytes { get; private set; }
 
     /// <summary>The number of keys that wait for <see cref="SortNext"/>.</summary>
-    public int Unsorted => _unsorted?.Count ?? 0;
+    public int Unsorted => _items.Unsorted;
 
     /// <summary>Whether later keys cannot change the response.</summary>
-    public bool IsComplete => _count > _limit && _unsorted is null;
+    public bool IsComplete => _items.Count > _limit && Unsorted == 0;
 
     /// <summary>
     /// How many keys are needed to answer; 0: all of the range. One more than the limit tells whether there are more.
@@ -66,25 +56,17 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
                 || !IsWithin(item.CreateRevision, request.MinCreateRevision, request.MaxCreateRevision))
                 continue;
             var kept = needsValues ? item : item with { Value = default };
-            _keysBytes += BytesOf(kept);
-            if (_unsorted is null)
-                Keep(kept);
-            else
-                _unsorted.Enqueue(true, kept);
+            Bytes += BytesOf(kept);
             // One key more than the limit tells that there are more.
-            if (_unsorted?.Count - 1 > _limit && _unsorted!.TryDequeue(out _, out var last))
-                _keysBytes -= BytesOf(last);
+            if (Unsorted > _limit)
+                Bytes -= BytesOf(_items.Exchange(kept));
+            else
+                _items.Add(kept);
         }
     }
 
     /// <summary>Sorts one key, after all were added.</summary>
-    public void SortNext()
-    {
-        _unsorted!.TryDequeue(out _, out var item);
-        Keep(item);
-        if (_unsorted.Count == 0)
-            _unsorted.TrimExcess();
-    }
+    public void SortNext() => _items.SortNext();
 
     /// <summary>Ends the selection.</summary>
     /// <returns>The keys of the response, converted on each enumeration, and whether the limit left some out.</returns>
@@ -92,19 +74,10 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
     {
         while (Unsorted > 0)
             SortNext();
-        var keys = Enumerable.Range(0, Math.Min(_count, _limit))
-            .Select(i => _unsorted is null ? i : _count - 1 - i)
-            .Select(i => _chunks[i / ChunkItems][i % ChunkItems])
+        var keys = Enumerable.Range(0, Math.Min(_items.Count, _limit))
+            .Select(i => _items[i])
             .Select(item => RangeConversion.ToKeyValue(request.KeysOnly ? item with { Value = default } : item));
-        return (keys, _count > _limit);
-    }
-
-    private void Keep(in KvItem item)
-    {
-        if (_count % ChunkItems == 0)
-            _chunks.Add(new List<KvItem>(_count == 0 ? 0 : ChunkItems));
-        _chunks[^1].Add(item);
-        _count++;
+        return (keys, _items.Count > _limit);
     }
 
     private static int LimitOf(RangeRequest request) =>
@@ -126,8 +99,8 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
 
     private static bool IsWithin(long revision, long min, long max) => revision >= min && (max == 0 || revision <= max);
 
-    /// <summary>The reverse of the response's order. There, equal items are in the order of their keys.</summary>
-    private static Comparer<KvItem> LastFirst(RangeRequest request)
+    /// <summary>The order of the response. Equal items are in the order of their keys.</summary>
+    private static Comparison<KvItem> ComparisonOf(RangeRequest request)
     {
         Comparison<KvItem> ascending = request.SortTarget switch
         {
@@ -138,9 +111,9 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
             _ => (left, right) => left.Key.CompareTo(right.Key),
         };
         var descends = Order(request) == SortOrder.Descend;
-        return Comparer<KvItem>.Create((left, right) =>
-            (descends ? ascending(left, right) : ascending(right, left)) is var order and not 0
+        return (left, right) =>
+            (descends ? ascending(right, left) : ascending(left, right)) is var order and not 0
                 ? order
-                : right.Key.CompareTo(left.Key));
+                : left.Key.CompareTo(right.Key);
     }
 }

@@ -109,7 +109,7 @@ internal sealed class SnapshotExport : IDisposable
         Schema.Users => UserRows.Of(_users.Users).Select(row => (row.Name.Memory, row.ToByteArray())),
         Schema.Keys => KeyRows(),
         // No remaining time: without checkpoints, etcd would take it for the time of each later renewal, too.
-        Schema.Leases => _store.Leases.OrderBy(lease => (ulong)lease.Id).Select(lease => (
+        Schema.Leases => _store.Leases.Select(lease => (
             (ReadOnlyMemory<byte>)Schema.Encode(lease.Id),
             new LeaseRow { Id = lease.Id, Ttl = (lease.TtlMs + 999) / 1000 }.ToByteArray())),
         Schema.Meta when _store.OldestRevision > 1 =>

@@ -57,6 +57,15 @@ internal sealed class KvLeases(WorkMeter work)
 
     public bool Contains(long id) => _byId.ContainsKey(id);
 
+    /// <summary>All leases as they are now, with the negative ids last.</summary>
+    public IEnumerable<Terms> InUnsignedOrder()
+    {
+        var all = _terms.ToImmutable();
+        // No lease has the id 0.
+        var negative = ~all.IndexOf(default);
+        return Enumerable.Range(negative, all.Count).Select(place => all[place % all.Count]);
+    }
+
     /// <summary>Adds a lease, or changes its time. It keeps its keys.</summary>
     public void Set(long id, long ttlMs, long dueMs)
     {

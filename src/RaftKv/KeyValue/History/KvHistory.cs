@@ -23,9 +23,11 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
 {
     private const int PlaceBits = 16;
 
+    // The places of dropped blocks stay empty until they are half of the list, because removing them moves all others.
     private readonly List<HistoryBlock> _blocks = [new HistoryBlock()];
+    private int _dropped;
 
-    // The number of the first block. 0 is no record.
+    // The number of the block in the first place. 0 is no record.
     private long _firstBlock = 1;
 
     // The first record that has not been dropped. Start is ahead of it until Drop has caught up.
@@ -48,6 +50,9 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>The number of records since the beginning, without those that were taken back.</summary>
     public long Total => Last.RecordsBefore + Last.Count;
 
+    /// <summary>The bytes of those records.</summary>
+    public long TotalBytes => Last.BytesUpTo(Last.Count);
+
     /// <summary>The number of records that belong to the state.</summary>
     public long Count => CountFrom(Start);
 
@@ -55,7 +60,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     public long Bytes => BytesFrom(Start);
 
     /// <summary>The memory that cannot move to the disk, also of records that are compacted but not dropped.</summary>
-    public long ResidentBytes => Last.ResidentBefore + Last.ResidentBytes - _blocks[0].ResidentBefore;
+    public long ResidentBytes => Last.ResidentBefore + Last.ResidentBytes - _blocks[_dropped].ResidentBefore;
 
     /// <summary>Whether <see cref="Drop"/> has work.</summary>
     public bool CanDrop => _first < Math.Min(Start, Kept);
@@ -66,7 +71,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     public long CountFrom(long number) => Total - BlockOf(number).RecordsBefore - PlaceOf(number);
 
     /// <summary>The bytes of the records from one on.</summary>
-    public long BytesFrom(long number) => Last.BytesUpTo(Last.Count) - BlockOf(number).BytesUpTo(PlaceOf(number));
+    public long BytesFrom(long number) => TotalBytes - BlockOf(number).BytesUpTo(PlaceOf(number));
 
     /// <summary>Adds a change.</summary>
     /// <param name="revision">The revision that the change makes.</param>
@@ -201,7 +206,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>The oldest revision of which only this many bytes of history follow, to compact to.</summary>
     public long RevisionWithin(long bytes)
     {
-        var position = Last.BytesUpTo(Last.Count) - bytes;
+        var position = TotalBytes - bytes;
         var low = LastBlockWhere(block => block.BytesBefore <= position);
         var place = 0;
         while (place < _blocks[low].Count && _blocks[low].BytesUpTo(place) < position)
@@ -252,7 +257,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>Forgets everything. No entry may have a record.</summary>
     public void Clear()
     {
-        while (_blocks.Count > 1)
+        while (_blocks.Count - _dropped > 1)
             DropBlock();
         Last.Truncate(0);
         _first = Start = End;
@@ -265,7 +270,7 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     public long Drop()
     {
         (_first, Start) = (Existing(_first), Existing(Start));
-        while (_firstBlock < _first >> PlaceBits)
+        while (_firstBlock + _dropped < _first >> PlaceBits)
             DropBlock();
 
         if (!CanDrop)
@@ -302,10 +307,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         return before > sizes.AppendsInRow ? HistoryRecord.Whole : (byte)(before + 1);
     }
 
-    /// <summary>The index of the last block that meets a condition, or else 0.</summary>
+    /// <summary>The index of the last block that meets a condition, or else of the first.</summary>
     private int LastBlockWhere(Func<HistoryBlock, bool> holds)
     {
-        var low = 0;
+        var low = _dropped;
         var high = _blocks.Count - 1;
         while (low < high)
         {
@@ -349,9 +354,15 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
 
     private void DropBlock()
     {
-        _blocks[0].Drop();
-        _blocks.RemoveAt(0);
-        _firstBlock++;
+        work.Visit();
+        _blocks[_dropped].Drop();
+        _blocks[_dropped++] = null!;
+        if (2 * _dropped < _blocks.Count)
+            return;
+        _blocks.RemoveRange(0, _dropped);
+        work.Copy(sizeof(long) * _blocks.Count);
+        _firstBlock += _dropped;
+        _dropped = 0;
     }
 
     private long Link(HistoryBlock block, int bytes, long previous, long revision, byte form, bool isDelete)

@@ -27,7 +27,7 @@ internal sealed class KvRevisionReader : IDisposable
     {
         (_state, _first, _records) = (state, state.History.Existing(state.History.Start), state.History.Count);
         (Revision, OldestRevision) = (state.Revision, state.OldestRevision);
-        Leases = state.Leases.All.Select(lease => (lease.Id, lease.TtlMs));
+        Leases = state.Leases.InUnsignedOrder().Select(lease => (lease.Id, lease.TtlMs));
         MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + state.Leases.Count);
         state.Pin(this, _first);
     }
@@ -38,7 +38,7 @@ internal sealed class KvRevisionReader : IDisposable
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision { get; }
 
-    /// <summary>The leases, in the order of their ids.</summary>
+    /// <summary>The leases, in the order of their ids as unsigned numbers.</summary>
     public IEnumerable<(long Id, long TtlMs)> Leases { get; }
 
     /// <summary>The approximate memory of the reader with its complete index.</summary>
