@@ -1,12 +1,14 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
 
 /// <summary>Limits the memory of the large ranges that a member reads and sends at the same time.</summary>
 /// <param name="maxBytes">See <see cref="EtcdLimits.MaxRangeMemoryBytes"/>.</param>
 /// <param name="account">The account of the node.</param>
-internal sealed class RangeMemory(long maxBytes, MemoryAccount account)
+/// <param name="evictor">Lets values give way; <see langword="null"/> if they stay in memory.</param>
+internal sealed class RangeMemory(long maxBytes, MemoryAccount account, ValueEvictor? evictor)
 {
     private long _reservedBytes;
 
@@ -25,6 +27,8 @@ internal sealed class RangeMemory(long maxBytes, MemoryAccount account)
         else if (!account.TryAdd(MemoryUse.Answers, to - from, isSmall: false))
             throw others > 0 ? EtcdException.TooManyRequests() : TooLarge(to);
         _reservedBytes = others + to;
+        if (to > from)
+            evictor?.Schedule();
     }
 
     private static EtcdException TooLarge(long bytes) => EtcdException.Of(

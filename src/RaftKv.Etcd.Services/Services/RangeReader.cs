@@ -17,6 +17,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     private long _reservedBytes;
     private bool _hasWritten;
     private CancellationTokenRegistration? _onStateEnd;
+    private ReaderBacklog? _backlog;
 
     /// <summary>The memory that the result has in the node's account.</summary>
     public long ReservedBytes => _reservedBytes;
@@ -85,6 +86,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         {
             // The keys that the call has collected must make room for a snapshot, too.
             _onStateEnd ??= call.FailOn(StateEnded, view.StateEnds);
+            RequireSmallBacklog();
             var most = (int)Math.Min(left, store.Server.Limits.MaxScanItems);
             var items = await store.ReadStateAsync(() => view.Read(most, withValues), cancellationToken)
                 ?? throw StateEnded();
@@ -168,6 +170,14 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>Clients retry after "leader changed", which is safe only for a read.</summary>
     private EtcdException StateEnded() => _hasWritten ? Failures.TimedOut() : Failures.LeaderChanged();
 
+    /// <summary>The code "unavailable" does not deny that a write was applied.</summary>
+    private void RequireSmallBacklog()
+    {
+        _backlog ??= new ReaderBacklog(store.Server.StateMachine);
+        if (_backlog.WhyTooLarge() is { } problem)
+            throw EtcdException.Of(GrpcStatus.Unavailable, problem);
+    }
+
     private async ValueTask SendAsync(
         Google.Protobuf.IMessage response, ICollection<Protocol.KeyValue> list, int field,
         IEnumerable<Protocol.KeyValue> keys)
@@ -231,7 +241,6 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
 
         view.Dispose();
         await store.ForEachAsync(Enumerable.Range(0, selection.Unsorted), _ => selection.SortNext(), call.Cancellation);
-        Reserve(reserved, selection.Bytes);
         return selection.Finish();
     }
 

@@ -25,7 +25,7 @@ internal sealed class Store
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
         Identity = new ClusterIdentity(node.ClusterId, server);
-        Memory = new RangeMemory(limits.MaxRangeMemoryBytes, server.Node.Memory);
+        Memory = new RangeMemory(limits.MaxRangeMemoryBytes, server.Node.Memory, server.Evictor);
         Reads = new LocalReads(server, limits.RequestTimeout, member);
         Clerk = Clerk.InNode(
             platform,

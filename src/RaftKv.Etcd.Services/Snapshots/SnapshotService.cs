@@ -20,6 +20,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
     /// <summary>The longest key of bbolt.</summary>
     private const int LongestNameBytes = 32 * 1024;
 
+    private const string AdviceForSlowClient = "save over a faster connection, or with 'raftkv snapshot save'";
+
     public Method Method => Method.Stream(
         "/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", Protocol.SnapshotRequest.Parser, SendAsync) with
     {
@@ -41,12 +43,16 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         using var onStateEnd = call.FailOn(Failures.LeaderChanged, stateEnds);
         using var export = new SnapshotExport(keys, users, store.Limits);
         store.Memory.Change(0, keys.MemoryBytes);
+        var machine = store.Server.StateMachine;
+        var backlog = new ReaderBacklog(machine);
+        machine.Applied += LimitBacklog;
         try
         {
             await SendAsync(export, keys, call);
         }
         finally
         {
+            machine.Applied -= LimitBacklog;
             store.Memory.Change(keys.MemoryBytes, 0);
         }
 
@@ -54,6 +60,13 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
             store.Server.Node.NoteBackup();
         if (users.Users.Count(user => UserRows.LosesPassword(user.Password)) is > 0 and var count)
             LogLostPasswords(log, count);
+
+        // The backlog also grows while the call waits for its client.
+        void LimitBacklog(Consensus.LogIndex index, KvCommand command, KvResult result)
+        {
+            if (backlog.WhyTooLarge() is { } problem)
+                call.Cancel(EtcdException.Of(GrpcStatus.ResourceExhausted, $"{problem}; {AdviceForSlowClient}"));
+        }
     }
 
     private (KvRevisionReader Keys, UserStore Users, CancellationToken StateEnds) Open()

@@ -10,10 +10,14 @@ internal sealed class LabScratchFile : IScratchFile
 
     public int Writes { get; private set; }
 
+    public bool IsFull { get; set; }
+
     public void Read(long offset, Span<byte> destination) => Content[offset].CopyTo(destination);
 
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
+        if (IsFull)
+            throw new IOException("No space left on device.");
         var end = offset + data.Length;
         foreach (var old in Content.Where(old => old.Key < end && offset < old.Key + old.Value.Length).ToList())
             Content.Remove(old.Key);

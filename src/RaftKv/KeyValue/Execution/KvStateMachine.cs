@@ -126,6 +126,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     internal Sizes Sizes => _options.Sizes;
 
+    /// <summary>The quota in this replica's own options; 0: none.</summary>
+    internal long QuotaBytes => _options.Limits.MaxStoreBytes;
+
     /// <summary>
     /// Shows watches the records of the <see cref="History"/> from one on, after a command that has changed keys. It
     /// returns the first record that it has left for the next turn.

@@ -20,6 +20,8 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Values fill what the other uses leave of this share.</summary>
     private const int ValuesUpToPercent = 45;
     private const int LeastValuesPercent = 2;
+    private const int WhileEvictingPercent = 55;
+    private const int BacklogPercent = 10;
 
     /// <summary>Work for clients is refused when all uses but values would exceed these shares.</summary>
     private const int LargeWorkUpToPercent = 65;
@@ -39,6 +41,12 @@ internal sealed class MemoryAccount(long limitBytes = 0)
 
     /// <summary>The memory that <see cref="MemoryUse.Values"/> may take now.</summary>
     public long RoomForValues => Math.Max(Share(LeastValuesPercent), Share(ValuesUpToPercent) - UnmovableBytes);
+
+    /// <summary>The <see cref="TotalBytes"/> up to which values may give way more slowly than others grow.</summary>
+    public long MostBytesWhileEvicting => Share(WhileEvictingPercent);
+
+    /// <summary>The most memory of a <see cref="ReaderBacklog"/>.</summary>
+    public long MostBacklogBytes => Share(BacklogPercent);
 
     /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
     public bool IsHeapFull { get; set; }

@@ -27,7 +27,11 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// <summary>The memory for keys and history that the account has from this state.</summary>
     public long HeldBytes => _keys.Bytes + _history.Bytes;
 
-    private long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
+    /// <inheritdoc cref="MemoryAccount.MostBacklogBytes"/>
+    public long MostBacklogBytes => account.MostBacklogBytes;
+
+    /// <summary>The state's part of <see cref="MemoryUse.History"/>.</summary>
+    public long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
 
     private long DeletedBytes => ((long)KvEntry.EmptyObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 

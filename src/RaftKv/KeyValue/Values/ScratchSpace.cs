@@ -24,7 +24,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 
     public ValueMemory Memory => memory;
 
-    /// <summary>Counts the reads as work.</summary>
+    /// <summary>Counts the reads and writes as work.</summary>
     public WorkMeter? Work { get; init; }
 
     /// <summary>Whether nobody needs the data any more.</summary>
@@ -43,6 +43,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     /// <returns>Their place.</returns>
     public int Write(ReadOnlySpan<byte> bytes)
     {
+        Work?.WriteDisk(bytes.Length);
         var place = Allocate(OrderOf(bytes.Length));
         (_file ??= memory.CreateFile()).Write((long)place << UnitBits, bytes);
         _writtenEnd = Math.Max(_writtenEnd, place + (1 << OrderOf(bytes.Length)));

@@ -19,8 +19,17 @@ public sealed class ValueMemory(
     /// <summary>After so many values that were read recently, the next one moves, so that no turn is long.</summary>
     private const int MostSpared = 16;
 
+    /// <summary>A new value also evicts for its key and its entry in the log, which saves most puts a turn.</summary>
+    private const int ExtraEvictedBytes = 4 * 1024;
+
+    /// <summary>The values that one turn looks at to find those of closed stores.</summary>
+    private const int CheckedPerSlice = 3_000;
+
     // In the order in which they move, except that a value that was read since gets a second chance.
     private readonly LinkedList<MovableBytes> _inMemory = [];
+
+    // Values from here on may belong to a closed store.
+    private LinkedListNode<MovableBytes>? _unchecked;
 
     /// <summary>The present bytes of values and history in memory, without short ones.</summary>
     public long Bytes { get; private set; }
@@ -32,6 +41,12 @@ public sealed class ValueMemory(
     /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>
     internal MemoryAccount Account { get; init; } = new();
 
+    /// <summary>Each running store can schedule evictions for later turns. Without one, they happen at once.</summary>
+    internal List<Action> Evictors { get; } = [];
+
+    /// <summary>Whether the values take memory that other uses need, or may belong to a closed store.</summary>
+    internal bool NeedsEvictor => Bytes > Account.RoomForValues || _unchecked is not null;
+
     internal IScratchFile CreateFile() => createFile();
 
     /// <summary>Counts bytes that are in memory now. Others may have to move, or even these.</summary>
@@ -40,19 +55,30 @@ public sealed class ValueMemory(
         Bytes += bytes;
         Account.Add(MemoryUse.Values, bytes);
         _inMemory.AddLast(added);
-        MakeRoom();
+        MakeRoom(bytes);
     }
 
-    /// <summary>Moves values to the disk until the rest fits beside the other uses of the memory.</summary>
-    internal void MakeRoom()
+    /// <summary>Makes room for added values at once, and for the growth of other uses in later turns.</summary>
+    internal void MakeRoom(long addedBytes = 0)
+    {
+        if (Evictors.Count == 0)
+            Evict(Bytes);
+        else if (!Evict(addedBytes + ExtraEvictedBytes))
+            Evictors[^1]();
+    }
+
+    /// <summary>Moves values to the disk until the rest fits, or until it has freed so many bytes.</summary>
+    /// <returns>Whether the rest fits.</returns>
+    internal bool Evict(long mostBytes)
     {
         var spared = 0;
-        var most = Math.Min(maxBytes, Account.RoomForValues);
+        var room = Math.Min(maxBytes, Account.RoomForValues);
+        var most = Math.Max(room, Bytes - mostBytes);
         while (Bytes > most && _inMemory.First is { } next)
         {
             if (next.Value.TakeChance() && spared++ < MostSpared)
             {
-                _inMemory.RemoveFirst();
+                Unlink(next);
                 _inMemory.AddLast(next);
             }
             else
@@ -60,16 +86,26 @@ public sealed class ValueMemory(
                 next.Value.MoveToDisk();
             }
         }
+
+        return Bytes <= room;
     }
 
     /// <summary>Lets go of the values of closed stores, which would otherwise stay until the memory is full.</summary>
     internal void ReleaseClosed()
     {
-        var node = _inMemory.First;
-        while (node is not null)
+        _unchecked = _inMemory.First;
+        ContinueReleasing(Evictors.Count == 0 ? int.MaxValue : CheckedPerSlice);
+        if (_unchecked is not null)
+            Evictors[^1]();
+    }
+
+    /// <summary>Goes on with <see cref="ReleaseClosed"/>.</summary>
+    internal void ContinueReleasing(int mostValues = CheckedPerSlice)
+    {
+        for (; mostValues > 0 && _unchecked is not null; mostValues--)
         {
-            var value = node.Value;
-            node = node.Next;
+            var value = _unchecked.Value;
+            _unchecked = _unchecked.Next;
             value.ReleaseIfClosed();
         }
     }
@@ -78,6 +114,13 @@ public sealed class ValueMemory(
     {
         Bytes -= bytes;
         Account.Add(MemoryUse.Values, -bytes);
-        _inMemory.Remove(removed);
+        Unlink(removed);
+    }
+
+    private void Unlink(LinkedListNode<MovableBytes> node)
+    {
+        if (node == _unchecked)
+            _unchecked = node.Next;
+        _inMemory.Remove(node);
     }
 }

@@ -13,6 +13,9 @@ internal sealed class WorkMeter(Sizes sizes)
     /// <summary>A read of the scratch file blocks the loop, for milliseconds if the disk is slow.</summary>
     private const int DiskReadsPerSlice = 4;
 
+    /// <summary>A write goes to the cache of the operating system.</summary>
+    private const int DiskWritesPerSlice = 128;
+
     /// <summary>The budget that pays. A state gets that of its node when it enters service.</summary>
     public TurnBudget Budget { get; set; } = new(sizes);
 
@@ -26,6 +29,10 @@ internal sealed class WorkMeter(Sizes sizes)
 
     /// <summary>Counts a copy. It cannot be divided, so a long one just ends its slice.</summary>
     public void Copy(long bytes) => Budget.Add(Math.Min(OfBytes(bytes), sizes.SliceWork));
+
+    /// <summary>Counts a write to the scratch file.</summary>
+    public void WriteDisk(long bytes) =>
+        Budget.Add(Math.Min((sizes.SliceWork / DiskWritesPerSlice) + OfBytes(bytes), sizes.SliceWork));
 
     /// <summary>Counts a read of the scratch file.</summary>
     public void ReadDisk(long bytes) =>

@@ -124,6 +124,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
 
         try
         {
+            var backlog = new ReaderBacklog(Machine);
             while (!server.Replica.IsStopped)
             {
                 if (!await WaitForRoomAsync(server.Turns.LongReads, cancellationToken: Machine.StateEnds))
@@ -134,6 +135,10 @@ internal sealed class KvReader(KvServer server, Referral referral)
 
                 if (client is { IsUnwanted: true } || request.Views is { IsDisposed: true })
                     return _disconnected;
+                if (paused is null)
+                    backlog = new ReaderBacklog(Machine);
+                if (backlog.WhyTooLarge() is { } problem)
+                    return new KvReply(KvStatus.Busy, problem);
                 using var slice = server.Turns.LongReads.BeginSlice();
                 var result = paused is null ? Machine.BeginQuery(request, out paused) : paused.Resume();
                 if (paused is not { IsPaused: true })

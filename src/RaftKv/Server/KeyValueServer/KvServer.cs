@@ -36,6 +36,7 @@ public sealed class KvServer : IDisposable
         node.Heap.Start(electionTimeout);
         replica.Applier.Share = Turns.Applying;
         Memory = new MemoryGuard(this, options);
+        Evictor = options.ValueMemory is { } values ? new ValueEvictor(this, values) : null;
         Reader = new KvReader(this, _referral);
         _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
@@ -75,6 +76,8 @@ public sealed class KvServer : IDisposable
     internal Func<KvRequest, string?>? WhyForbidden { get; set; }
 
     internal DiskReclaimer Disk { get; }
+
+    internal ValueEvictor? Evictor { get; }
 
     /// <summary>Requests that wait for changes.</summary>
     internal WaitingWatches Watches { get; }
@@ -250,6 +253,7 @@ public sealed class KvServer : IDisposable
         Chores.Dispose();
         _fullness.Dispose();
         Disk.Dispose();
+        Evictor?.Dispose();
         Replica.Dispose();
         Class?.Dispose();
         Watches.WakeAll();

@@ -1,0 +1,37 @@
+namespace RaftKv.KeyValue;
+
+/// <summary>
+/// Limits what a long read keeps from being freed: the history that was written since it began, and is compacted
+/// already. Older history does not count, because the member had room for it before.
+/// </summary>
+/// <param name="machine">The store. The backlog means nothing after a snapshot has replaced its state.</param>
+internal sealed class ReaderBacklog(KvStateMachine machine)
+{
+    /// <summary>The default quota of etcd.</summary>
+    private const long BytesWithoutQuota = 2L << 30;
+
+    private readonly long _recordsBefore = machine.History.Total;
+    private readonly long _bytesBefore = machine.History.TotalBytes;
+    private readonly long _memoryBefore = machine.State.Memory.HistoryBytes;
+
+    /// <summary>Why the read must end; <see langword="null"/> if it may go on.</summary>
+    public string? WhyTooLarge()
+    {
+        var history = machine.History;
+        var written = history.Total - _recordsBefore;
+        var compacted = written - history.Count;
+        if (compacted <= 0)
+            return null;
+        var mostBytes = machine.QuotaBytes > 0 ? machine.QuotaBytes : BytesWithoutQuota;
+        if (history.TotalBytes - _bytesBefore - history.Bytes > mostBytes)
+            return Describe($"{mostBytes} bytes");
+        var memory = machine.State.Memory;
+        var bytesPerRecord = (memory.HistoryBytes - _memoryBefore) / written;
+        return compacted * bytesPerRecord > memory.MostBacklogBytes
+            ? Describe($"{memory.MostBacklogBytes} bytes of memory")
+            : null;
+    }
+
+    private static string Describe(string limit) =>
+        $"the read is too slow: the compacted key history that this member keeps for it takes more than {limit}";
+}

@@ -1,0 +1,63 @@
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Moves values to the disk after another use of the memory has grown, and lets go of those of closed stores. It does a
+/// slice in each turn of the loop.
+/// </summary>
+internal sealed class ValueEvictor : IDisposable
+{
+    /// <summary>At most 128 writes, because shorter values than 1 KiB stay in memory.</summary>
+    private const int SliceBytes = 128 * 1024;
+
+    private readonly KvServer _server;
+    private readonly ValueMemory _values;
+    private bool _isScheduled;
+
+    // If other uses grow faster than the slices shrink the values, the next slice gets back to this total.
+    private long _mostTotalBytes;
+
+    public ValueEvictor(KvServer server, ValueMemory values)
+    {
+        _server = server;
+        _values = values;
+        values.Evictors.Add(Schedule);
+    }
+
+    /// <summary>Evicts from the next turn on, until the values fit.</summary>
+    public void Schedule()
+    {
+        if (_isScheduled || !_values.NeedsEvictor)
+            return;
+        _isScheduled = true;
+        _mostTotalBytes = Math.Max(_values.Account.TotalBytes, _values.Account.MostBytesWhileEvicting);
+        _server.Node.Loop.Post(_ => EvictSlice(), null);
+    }
+
+    public void Dispose() => _values.Evictors.Remove(Schedule);
+
+    private void EvictSlice()
+    {
+        _isScheduled = false;
+        if (_server.Replica.IsStopped)
+        {
+            // Another store of the node takes over.
+            Dispose();
+            return;
+        }
+
+        try
+        {
+            // It does not wait for room in the share: the reads that use it up may be those that need the memory.
+            using var slice = _server.Turns.LongReads.BeginSlice();
+            _values.ContinueReleasing();
+            _values.Evict(SliceBytes + Math.Max(0, _values.Account.TotalBytes - _mostTotalBytes));
+            Schedule();
+        }
+        catch (IOException fault)
+        {
+            _server.Replica.Fail(fault);
+        }
+    }
+}
