@@ -14,9 +14,10 @@ internal static class EtcdGetBench
         new(IsPut: false, Callers: 64, Connections: 64, Calls: 4_000),
         new(IsPut: false, Callers: 1, Connections: 1, Calls: 1_000),
         new(IsPut: true, Callers: 64, Connections: 1, Calls: 4_000),
+        new(IsPut: true, Callers: 1, Connections: 1, Calls: 250),
     ];
 
-    public static async Task RunAsync(string oldProgram, string newProgram, int rounds = 9)
+    public static async Task RunAsync(string oldProgram, string newProgram, int rounds = 25)
     {
         HeapProbe.Install();
         using var old = await StartAsync(oldProgram, 1);

@@ -52,7 +52,7 @@ internal sealed record Method(
             call.Write(await answer(await call.ReadAsync(parser) ?? throw NoRequest(), call)));
 
     /// <summary>
-    /// Creates a method with one request, which checks the permissions itself and sends its response in chunks.
+    /// Creates a method with one request, which checks the permissions and writes its response itself, also in chunks.
     /// </summary>
     public static Method Chunked<TRequest>(
         string path, string jsonPaths, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)

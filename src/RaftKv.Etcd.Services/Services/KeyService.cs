@@ -18,7 +18,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
             ServesOnLearner = true,
         },
         Method.Stream("/etcdserverpb.KV/RangeStream", "", RangeRequest.Parser, StreamRangeAsync),
-        Method.SelfChecking("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
+        Method.Chunked("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
         Method.Chunked("/etcdserverpb.KV/DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
         Method.Chunked("/etcdserverpb.KV/Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
         Method.Unary("/etcdserverpb.KV/Compact", "kv/compaction", CompactionRequest.Parser, Method.ForAdministrators,
@@ -43,6 +43,11 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
         var get = await access.PermitAsync(new(KvOperation.Scan, KvKey.Empty) { Range = range, IsOfEtcd = true }, call);
         await store.Reads.PassBarrierAsync(call.Cancellation);
+        await SendKeyAsync(request, get, call);
+    }
+
+    private async Task SendKeyAsync(RangeRequest request, KvRequest get, Call call)
+    {
         var result = await store.Reads.ReadAsync(get, ReadConsistency.Stale, call.Cancellation);
         access.Confirm(get, call);
         var items = result.Page!.Items;
@@ -88,14 +93,14 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         await reader.StreamAsync(request, result);
     }
 
-    private async ValueTask<PutResponse> PutAsync(PutRequest request, Call call)
+    private async Task PutAsync(PutRequest request, Call call)
     {
         TransactionCheck.Check(request);
         var put = await access.PermitAsync(TransactionConversion.ToRequest(request), call);
         try
         {
             var result = await store.ExecuteAsync(put, call.Cancellation);
-            return TransactionConversion.ToPut(result, store.Header(result.Revision));
+            call.Write(TransactionConversion.ToPut(result, store.Header(result.Revision)));
         }
         catch (EtcdException missing) when (request.Lease != 0 && missing.Reason == KvReason.KeyNotFound)
         {

@@ -79,7 +79,7 @@ internal sealed class EtcdApplication(
                 : request.Path);
         var isStream = method is { IsStream: true };
         HttpCall call = isGrpc
-            ? new GrpcCall(context, aborted) { MaxRequestBytes = maxRequestBytes }
+            ? new GrpcCall(context, request.Headers, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
         call.Traffic = Metrics?.Traffic;
         if (!ReferenceEquals(method, health))

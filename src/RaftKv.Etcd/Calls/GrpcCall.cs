@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
-using System.IO.Pipelines;
 using System.Text;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
@@ -30,14 +29,12 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
     private readonly IHeaderDictionary _headers;
     private readonly IHeaderDictionary _trailers;
     private readonly IHttpResponseFeature _response;
-    private readonly PipeWriter _writer;
     private bool _hasMessage;
 
-    public GrpcCall(IFeatureCollection features, CancellationToken aborted)
-        : base(features, Timeout(features.GetRequiredFeature<IHttpRequestFeature>().Headers["grpc-timeout"]), aborted)
+    public GrpcCall(IFeatureCollection features, IHeaderDictionary headers, CancellationToken aborted)
+        : base(features, Timeout(headers.GrpcTimeout), aborted)
     {
-        _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
-        _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
+        _headers = headers;
         _response = features.GetRequiredFeature<IHttpResponseFeature>();
         _response.Headers.ContentType = "application/grpc";
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
@@ -81,22 +78,22 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         var end = _hasMessage || _response.HasStarted ? _trailers : _response.Headers;
         if (failure is null)
         {
-            end["grpc-status"] = "0";
+            end.GrpcStatus = "0";
             return default;
         }
 
-        end["grpc-status"] = ((int)failure.Status).ToString(CultureInfo.InvariantCulture);
-        end["grpc-message"] = Escape(failure.Message);
+        end.GrpcStatus = ((int)failure.Status).ToString(CultureInfo.InvariantCulture);
+        end.GrpcMessage = Escape(failure.Message);
         return default;
     }
 
     // Protobuf asks for a buffer of any size. Once the client has left, Kestrel would give it an empty one, which it
     // would try to fill for ever.
-    Span<byte> IBufferWriter<byte>.GetSpan(int sizeHint) => _writer.GetSpan(Math.Max(sizeHint, 1));
+    Span<byte> IBufferWriter<byte>.GetSpan(int sizeHint) => Writer.GetSpan(Math.Max(sizeHint, 1));
 
-    Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint) => _writer.GetMemory(Math.Max(sizeHint, 1));
+    Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint) => Writer.GetMemory(Math.Max(sizeHint, 1));
 
-    void IBufferWriter<byte>.Advance(int count) => _writer.Advance(count);
+    void IBufferWriter<byte>.Advance(int count) => Writer.Advance(count);
 
     /// <summary>Reads a time such as <c>5S</c> or <c>250m</c>.</summary>
     internal static TimeSpan? Timeout(string? text)
@@ -200,18 +197,18 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
     private void WriteVarint(uint number)
     {
-        var writer = new SpanWriter(_writer.GetSpan(SpanWriter.MaxVarintBytes));
+        var writer = new SpanWriter(Writer.GetSpan(SpanWriter.MaxVarintBytes));
         writer.Varint(number);
-        _writer.Advance(writer.Written);
+        Writer.Advance(writer.Written);
     }
 
     private void WritePrefix(int length)
     {
         _hasMessage = true;
-        var prefix = _writer.GetSpan(PrefixBytes);
+        var prefix = Writer.GetSpan(PrefixBytes);
         prefix[0] = 0;
         BinaryPrimitives.WriteInt32BigEndian(prefix[1..], length);
-        _writer.Advance(PrefixBytes);
+        Writer.Advance(PrefixBytes);
         Traffic?.AddSent(PrefixBytes + length);
     }
 }

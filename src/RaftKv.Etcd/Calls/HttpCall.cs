@@ -29,7 +29,6 @@ internal abstract class HttpCall : IDisposable
 
     private readonly IFeatureCollection _features;
     private readonly PipeReader _reader;
-    private readonly PipeWriter _writer;
     private readonly CancellationTokenSource? _ending;
     private readonly CancellationToken _aborted;
 
@@ -39,7 +38,7 @@ internal abstract class HttpCall : IDisposable
     protected HttpCall(IFeatureCollection features, TimeSpan? timeout, CancellationToken aborted)
     {
         _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
-        _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
+        Writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         (_features, _aborted) = (features, aborted);
         if (timeout is { } deadline)
             (_ending = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(deadline);
@@ -78,6 +77,9 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }
+
+    /// <summary>The body of the response.</summary>
+    protected PipeWriter Writer { get; }
 
     /// <summary>The name in the connection's certificate, whatever the protocol.</summary>
     protected string? CertifiedName =>
@@ -120,14 +122,14 @@ internal abstract class HttpCall : IDisposable
     /// <summary>Sends the responses so far. Completes when the client's connection has room for more.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
-        var flushed = await _writer.FlushAsync(cancellationToken);
+        var flushed = await Writer.FlushAsync(cancellationToken);
         if (flushed.IsCompleted)
             throw new OperationCanceledException("The client has left.");
     }
 
     /// <summary>Like <see cref="FlushAsync"/>, but only if the unsent bytes fill a chunk.</summary>
     public ValueTask FlushChunkAsync(CancellationToken cancellationToken) =>
-        _writer.UnflushedBytes >= ChunkBytes ? FlushAsync(cancellationToken) : default;
+        Writer.UnflushedBytes >= ChunkBytes ? FlushAsync(cancellationToken) : default;
 
     /// <summary>Follows each response of a stream. It may leave the response for a later flush.</summary>
     public virtual ValueTask EndResponseAsync(CancellationToken cancellationToken) =>

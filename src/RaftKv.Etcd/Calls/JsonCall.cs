@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.IO.Pipelines;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -24,7 +23,6 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private static readonly JsonWriterOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly IHeaderDictionary _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
     private readonly IHttpResponseFeature _response = features.GetRequiredFeature<IHttpResponseFeature>();
-    private readonly PipeWriter _writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
 
     public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
 
@@ -62,7 +60,7 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
             _response.Headers.ContentType = "application/json";
         }
 
-        using (var json = new Utf8JsonWriter(_writer, _plain))
+        using (var json = new Utf8JsonWriter(Writer, _plain))
         {
             json.WriteStartObject();
             if (isStream)
@@ -85,7 +83,7 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
         }
 
         Write("\n");
-        await _writer.FlushAsync(CancellationToken.None);
+        await Writer.FlushAsync(CancellationToken.None);
     }
 
     protected override IMessage? TryParse(
@@ -197,16 +195,16 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private void WriteChunk(IEnumerable<string> pieces)
     {
         var bytes = pieces.Sum(Encoding.UTF8.GetByteCount);
-        var free = _writer.GetSpan(bytes);
+        var free = Writer.GetSpan(bytes);
         foreach (var piece in pieces)
             free = free[Encoding.UTF8.GetBytes(piece, free)..];
-        _writer.Advance(bytes);
+        Writer.Advance(bytes);
         Traffic?.AddSent(bytes);
     }
 
     private void Write(string text)
     {
-        var bytes = Encoding.UTF8.GetBytes(text, _writer);
+        var bytes = Encoding.UTF8.GetBytes(text, Writer);
         Traffic?.AddSent(bytes);
     }
 }

@@ -17,6 +17,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     private Task _completing = Task.CompletedTask;
     private long _temporaryFiles;
 
+    // The snapshot that needs all files. While it is in force, no flush has to look for obsolete ones.
+    private SnapshotId? _needsAllFiles;
+
     /// <summary>Whether <see cref="DeleteObsoleteAsync"/> has work to do.</summary>
     public bool HasObsolete => HasObsoleteReception || Obsolete() is not null;
 
@@ -190,9 +193,13 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     private SnapshotFile? Obsolete()
     {
+        if (_needsAllFiles == InForce)
+            return null;
         foreach (var file in _files)
             file.IsNeeded = false;
         Keep(Find(InForce));
+        if (_files.TrueForAll(file => file.IsNeeded))
+            _needsAllFiles = InForce;
         Keep(_reception?.Last);
         foreach (var file in _readers.Files)
             Keep(file);
@@ -290,6 +297,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     private void Add(SnapshotFile file)
     {
         _files.Add(file);
+        _needsAllFiles = null;
         _readers.Added();
         // The whole state comes after the changes that lead to the same state.
         if (Newest is null || file.Id.Index >= Newest.Id.Index)

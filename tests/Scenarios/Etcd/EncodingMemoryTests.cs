@@ -97,7 +97,7 @@ public sealed class EncodingMemoryTests
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(sent));
         return isJson
             ? new JsonCall(features, isStream: false, default) { MaxRequestBytes = MaxBytes }
-            : new GrpcCall(features, default) { MaxRequestBytes = MaxBytes };
+            : new GrpcCall(features, new HeaderDictionary(), default) { MaxRequestBytes = MaxBytes };
     }
 
     private sealed record Exchange(PipeReader Reader) : IRequestBodyPipeFeature, IHttpResponseTrailersFeature

@@ -23,7 +23,8 @@ public sealed class AbortedCallTests
         await using var server = CreateServer();
         server.Run(async context =>
         {
-            using var call = new GrpcCall(context.Features, context.RequestAborted) { MaxRequestBytes = 0 };
+            var headers = context.Request.Headers;
+            using var call = new GrpcCall(context.Features, headers, context.RequestAborted) { MaxRequestBytes = 0 };
             var response = new InterruptedResponse(context.Abort);
             written.SetResult(await Record.ExceptionAsync(() => call.WriteAsync(response, default).AsTask()));
         });

@@ -17,20 +17,30 @@ internal sealed class KvOperations(
         _ => throw new ArgumentOutOfRangeException(nameof(request), request.Operation, "No such operation."),
     };
 
-    private async ValueTask<KvResult> PutAsync(KvRequest request, KvEntry? entry)
+    private ValueTask<KvResult> PutAsync(KvRequest request, KvEntry? entry)
     {
         if (entry is null && (request.KeepValue || request.KeepLease))
-            return run.Refuse(KvReason.KeyNotFound);
+            return new(run.Refuse(KvReason.KeyNotFound));
         if (request.Lease != 0 && !state.Leases.Contains(request.Lease))
-            return run.Refuse(KvReason.LeaseNotFound, request.Lease);
-        var previous = request.ReturnPrevious ? await reads.PreviousAsync(request.Key, entry) : null;
+            return new(run.Refuse(KvReason.LeaseNotFound, request.Lease));
+        return request.ReturnPrevious ? PutWithPreviousAsync(request, entry) : new(Put(request, entry));
+    }
+
+    private async ValueTask<KvResult> PutWithPreviousAsync(KvRequest request, KvEntry? entry)
+    {
+        var previous = await reads.PreviousAsync(request.Key, entry);
+        return Put(request, entry) with { Page = previous };
+    }
+
+    private KvResult Put(KvRequest request, KvEntry? entry)
+    {
         var lease = request.KeepLease ? entry!.Lease : request.Lease;
         var change = InternalHistory.IsDroppedBy(request, state) ? KvChange.Overwrite : KvChange.Replace;
         if (request.KeepValue)
             state.Write(request.Key, entry, [], KvChange.Extend, lease);
         else
             state.Write(request.Key, entry, request.Value.Span, change, lease);
-        return new KvResult(KvStatus.Ok) { Page = previous };
+        return new KvResult(KvStatus.Ok);
     }
 
     private KvResult Append(KvRequest request)

@@ -175,7 +175,8 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             entry.Put(value);
         if (HasHistory)
         {
-            Leases.Move(entry.Key, entry.Lease, lease);
+            if (entry.Lease != lease)
+                Leases.Move(entry.Key, entry.Lease, lease);
             (entry.CreateRevision, entry.ModRevision, entry.Version) = (created, Revision + 1, version);
             (entry.Lease, entry.LastRecord) = (lease, record);
         }

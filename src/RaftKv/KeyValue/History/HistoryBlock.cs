@@ -231,8 +231,11 @@ internal struct HistoryLinks
     /// <summary>An earlier record, see <see cref="KvHistory.FirstFrom"/>.</summary>
     public long Jump;
 
-    /// <summary>The number of earlier records of the key, as far as they were kept.</summary>
-    public int Depth;
+    /// <summary><see cref="Jump"/> leads 2^Rank - 1 records back.</summary>
+    public byte Rank;
+
+    /// <summary>The rank of the record at <see cref="Jump"/>, which is rarely in the processor's cache.</summary>
+    public byte JumpRank;
 
     /// <summary>The difference to the revision of the block's first record.</summary>
     public ushort Revision;

@@ -384,10 +384,16 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         {
             ref var last = ref LinksOf(previous);
             last.Next = number;
-            links.Depth = last.Depth + 1;
-            if (last.Jump >= _first && LinksOf(last.Jump) is var far && far.Jump >= _first
-                && last.Depth - far.Depth == far.Depth - LinksOf(far.Jump).Depth)
+            links.Rank = 1;
+            links.JumpRank = last.Rank;
+            if (last.Rank == last.JumpRank && last.Jump >= _first)
+            {
+                // Two jumps of equal length and the step to the first make a longer one.
+                ref var far = ref LinksOf(last.Jump);
                 links.Jump = far.Jump;
+                links.Rank += last.Rank;
+                links.JumpRank = far.JumpRank;
+            }
         }
 
         work.Visit();
