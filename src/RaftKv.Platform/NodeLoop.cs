@@ -12,6 +12,9 @@ public abstract class NodeLoop : SynchronizationContext
     /// <summary>Whether the loop has stopped. A stopped loop drops posts.</summary>
     public abstract bool IsStopped { get; }
 
+    /// <summary>Grows each time the loop has looked for input. It stays 0 if a loop does not count turns.</summary>
+    internal long TurnNumber { get; private protected set; }
+
     /// <inheritdoc/>
     public sealed override void Send(SendOrPostCallback d, object? state) =>
         throw new NotSupportedException("A loop never blocks on another: use Post.");

@@ -71,7 +71,7 @@ internal sealed class ConnectionLimit(EtcdOptions options, MemoryAccount memory,
                 return null;
             }
 
-            if (_spareServices.Any(service => method.Path.StartsWith(service, StringComparison.Ordinal)))
+            if (RunsOnSpare(method))
                 return null;
             _warnings.Add($"{connection.RemoteEndPoint}", Full);
         }
@@ -79,6 +79,9 @@ internal sealed class ConnectionLimit(EtcdOptions options, MemoryAccount memory,
         connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         return EtcdException.Of(GrpcStatus.Unavailable, Full);
     }
+
+    private static bool RunsOnSpare(Method method) =>
+        _spareServices.Any(service => method.Path.StartsWith(service, StringComparison.Ordinal));
 
     private bool TryTakePlace(ConnectionContext connection)
     {

@@ -133,6 +133,7 @@ internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
         {
             while (WaitForTurn())
             {
+                TurnNumber++;
                 Turns.Begin();
                 TakeInput();
                 // Handle what arrived during a long turn before the timers that fell due in it. Otherwise a busy node

@@ -11,7 +11,7 @@ internal sealed class SessionKeeper(
     private readonly List<Task> _kept = [];
 
     /// <returns>A session for a write; <see langword="null"/> if the budget is used up.</returns>
-    public async Task<ClerkSession?> SessionAsync(OperationBudget budget)
+    public async ValueTask<ClerkSession?> SessionAsync(OperationBudget budget)
     {
         while (!budget.IsOver)
         {

@@ -24,7 +24,10 @@ internal sealed class RpcServer : IDisposable
         Refusals = new ThrottledWarnings(Logger, platform.Time, "Refused");
         Closings = new ThrottledWarnings(Logger, platform.Time, "Closed the connection from");
         Frames = new FrameWriter(options.MaxBodyBytes);
-        Turns = new TurnBudget(options.Sizes, turn => platform.Loop.Post(static turn => ((Action)turn!)(), turn));
+        Turns = new TurnBudget(options.Sizes, turn => platform.Loop.Post(static turn => ((Action)turn!)(), turn))
+        {
+            TurnNumber = () => platform.Loop.TurnNumber,
+        };
         _listener = platform.Network.Listen(address, Accept);
         Accepted = new AcceptedConnections(options, platform.Time);
     }

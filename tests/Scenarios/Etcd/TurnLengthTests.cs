@@ -1,8 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Hosting.Threading;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Scenarios.Node;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
 
@@ -94,6 +96,24 @@ public sealed class TurnLengthTests
             order += request;
             share.Spend(1);
         }
+    }
+
+    [Fact]
+    public async Task The_work_of_short_turns_does_not_add_up()
+    {
+        using var loop = new LoopThread("test", _ => { });
+        var share = new TurnBudget(new() { SliceWork = 3 }, _ => { }) { TurnNumber = () => loop.TurnNumber }.Applying;
+
+        for (var turn = 0; turn < 10; turn++)
+            await loop.RunAsync(() => share.Spend(2));
+        Assert.True(share.HasRoom);
+
+        await loop.RunAsync(() =>
+        {
+            share.Spend(2);
+            share.Spend(1);
+        });
+        Assert.False(share.HasRoom);
     }
 
     private static async Task RequireShortTurnsAsync(

@@ -25,6 +25,11 @@ internal sealed class TurnBudget
         Watches = new TurnShare(this, postTurn);
     }
 
+    /// <summary>
+    /// Tells the turns apart. Without it, the work of short turns adds up, and now and then splits a small batch.
+    /// </summary>
+    public Func<long> TurnNumber { get; init; } = static () => 0;
+
     /// <summary>The share of commands, and of freeing compacted history.</summary>
     public TurnShare Applying { get; }
 

@@ -9,6 +9,7 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
     private readonly Queue<Queue<Action>> _queues = [];
     private readonly Queue<Action> _commonQueue = [];
     private long _spent;
+    private long _turn;
 
     /// <summary>Schedules the next turn. The simulator lets time pass, so writes come between two slices.</summary>
     public Action<Action> PostTurn { get; set; } = postTurn;
@@ -26,7 +27,9 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
     {
         if (!HasRoom)
             return;
-        _spent += work;
+        var turn = budget.TurnNumber();
+        _spent = turn == _turn ? _spent + work : work;
+        _turn = turn;
         if (!HasRoom)
             PostTurn(Renew);
     }

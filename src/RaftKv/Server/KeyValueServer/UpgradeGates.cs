@@ -14,6 +14,9 @@ internal sealed class UpgradeGates
     private readonly KvServer _server;
     private readonly MethodGate _methods;
 
+    // Each put of the etcd API asks twice for the same limits.
+    private (KvLimits Source, KvLimits ForEtcd)? _plainLimits;
+
     public UpgradeGates(KvServer server, KvOptions options)
     {
         _server = server;
@@ -67,8 +70,11 @@ internal sealed class UpgradeGates
     {
         if (!request.IsOfEtcd)
             return _server.Limits;
-        var hasEtcdRules = request.Operation is KvOperation.Transaction or KvOperation.DeleteRange && AllowEtcdRules;
-        return _server.Limits.ForEtcd(hasEtcdRules);
+        if (request.Operation is KvOperation.Transaction or KvOperation.DeleteRange && AllowEtcdRules)
+            return _server.Limits.ForEtcd(hasEtcdRules: true);
+        if (_plainLimits is null || !ReferenceEquals(_plainLimits.Value.Source, _server.Limits))
+            _plainLimits = (_server.Limits, _server.Limits.ForEtcd(hasEtcdRules: false));
+        return _plainLimits.Value.ForEtcd;
     }
 
     /// <summary>Whether a request must wait until the store keeps history.</summary>
