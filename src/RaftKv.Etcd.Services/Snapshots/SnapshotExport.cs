@@ -18,6 +18,7 @@ internal sealed class SnapshotExport : IDisposable
     private readonly int _pageBytes;
     private readonly IEnumerator<int> _steps;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private Exception? _failure;
 
     /// <param name="store">The keys and leases. This object disposes it.</param>
     /// <param name="users">The users at the same revision.</param>
@@ -44,9 +45,18 @@ internal sealed class SnapshotExport : IDisposable
     /// <returns>See <see cref="IsComplete"/>.</returns>
     public bool Step()
     {
+        if (_failure is not null)
+            throw _failure;
         while (!IsComplete && !_store.Work.IsSliceOver)
             IsComplete = !_steps.MoveNext();
         return IsComplete;
+    }
+
+    /// <summary>Lets go of the history at once. The next step throws the failure.</summary>
+    public void Abort(Exception failure)
+    {
+        _failure = failure;
+        _store.Dispose();
     }
 
     public void Dispose()

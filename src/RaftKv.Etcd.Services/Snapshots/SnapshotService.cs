@@ -61,11 +61,14 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         if (users.Users.Count(user => UserRows.LosesPassword(user.Password)) is > 0 and var count)
             LogLostPasswords(log, count);
 
-        // The backlog also grows while the call waits for its client.
+        // The backlog also grows while the call waits for its client. Cancelling that wait would reset the stream,
+        // and the client would not learn the reason.
         void LimitBacklog(Consensus.LogIndex index, KvCommand command, KvResult result)
         {
-            if (backlog.WhyTooLarge() is { } problem)
-                call.Cancel(EtcdException.Of(GrpcStatus.ResourceExhausted, $"{problem}; {AdviceForSlowClient}"));
+            if (backlog.WhyTooLarge() is not { } problem)
+                return;
+            machine.Applied -= LimitBacklog;
+            export.Abort(EtcdException.Of(GrpcStatus.ResourceExhausted, $"{problem}; {AdviceForSlowClient}"));
         }
     }
 

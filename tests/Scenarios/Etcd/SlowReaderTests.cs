@@ -20,10 +20,13 @@ public sealed class SlowReaderTests
             var call = await BeginStalledAsync(member, new SnapshotRequest());
 
             await OverwriteAndCompactAsync(member, times: 90, valueBytes: 10_000);
-            Assert.False(call.End.IsCompleted);
+            Assert.NotEmpty(member.Server.StateMachine.State.Pins);
             await OverwriteAndCompactAsync(member, times: 20, valueBytes: 10_000);
 
             Assert.Empty(member.Server.StateMachine.State.Pins);
+            // Kestrel resets a stream whose flush is cancelled, so its client would not see the error.
+            Assert.False(call.Cancellation.IsCancellationRequested);
+            call.Resume();
             Assert.Contains("more than 1000000 bytes", (await call.End)!.Message, StringComparison.Ordinal);
         },
         _withQuota);
@@ -32,17 +35,18 @@ public sealed class SlowReaderTests
     public void A_snapshot_fails_when_that_history_takes_a_tenth_of_the_heap() => Run(
         async member =>
         {
-            await member.CallAsync(Put(valueBytes: 1));
+            await member.FillAsync("k", keys: 300, valueBytes: 1_000);
             var call = await BeginStalledAsync(member, new SnapshotRequest());
 
             await OverwriteAndCompactAsync(member, times: 2_000, valueBytes: 1);
-            Assert.False(call.End.IsCompleted);
-            await OverwriteAndCompactAsync(member, times: 10_000, valueBytes: 1);
+            Assert.NotEmpty(member.Server.StateMachine.State.Pins);
+            await OverwriteAndCompactAsync(member, times: 15_000, valueBytes: 1);
 
             Assert.Empty(member.Server.StateMachine.State.Pins);
-            Assert.Contains("400000 bytes of memory", (await call.End)!.Message, StringComparison.Ordinal);
+            call.Resume();
+            Assert.Contains("600000 bytes of memory", (await call.End)!.Message, StringComparison.Ordinal);
         },
-        new KvOptions { Memory = new MemoryAccount(4_000_000) });
+        new KvOptions { Memory = new MemoryAccount(6_000_000) });
 
     [Theory]
     [InlineData(false, "compacted key history")]

@@ -9,6 +9,7 @@ namespace RaftKv.Scenarios.Rigs;
 internal sealed class LabCall : Call
 {
     private readonly Handoff<IMessage?> _requests = new(int.MaxValue);
+    private readonly RaftKv.Etcd.Calls.Signal _resumed = new();
     private readonly Login? _login;
 
     public LabCall(
@@ -44,13 +45,20 @@ internal sealed class LabCall : Call
     /// <summary>Tells the member that no further request follows.</summary>
     public void EndRequests() => _ = _requests.AddAsync(null, default).AsTask();
 
+    /// <summary>Lets a stalled client read again.</summary>
+    public void Resume()
+    {
+        IsStalled = false;
+        _resumed.Set();
+    }
+
     public override void Write(IMessage response) => Responses.Add(response);
 
     public override async ValueTask FlushAsync()
     {
         Flushes.Add(Responses.Count);
         if (IsStalled)
-            await new RaftKv.Etcd.Calls.Signal().WaitAsync(Cancellation);
+            await _resumed.WaitAsync(Cancellation);
     }
 
     protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
