@@ -23,6 +23,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
 
     public long Id => id;
 
+    /// <summary>The first revision that the client wants.</summary>
+    public long Start { get; } = reader.Next;
+
     /// <summary>See <see cref="MemoryOf"/>.</summary>
     public long MemoryBytes { get; } = MemoryOf(request);
 

@@ -25,9 +25,10 @@ internal sealed class WatchSet(
     private readonly Handoff<WatchRequest> _requests = new(store.Limits.WaitingWatchRequests);
     private readonly Dictionary<long, Watch> _watches = [];
     private readonly Queue<Watch> _behind = [];
+    private readonly WatchPositions _positions = new();
 
     // The watches that have not been looked at since progress was due.
-    private readonly Queue<Watch> _dueForProgress = [];
+    private Queue<Watch> _dueForProgress = [];
 
     // The watches whose permissions are still to be checked after a change of the users.
     private Queue<Watch> _unchecked = [];
@@ -190,6 +191,7 @@ internal sealed class WatchSet(
         var previous = request.PrevKv ? KvPrevious.BeforeRevision : KvPrevious.None;
         var watch = new Watch(id, request, new KvEventReader(Server.StateMachine, range, start, previous));
         _watches.Add(id, watch);
+        _positions.Add(watch, IsAhead(watch));
         counts.Watches++;
         Send(id, new WatchResponse { Created = true });
         Continue(watch);
@@ -243,7 +245,7 @@ internal sealed class WatchSet(
     {
         // The header has no revision, so that no client resumes behind the lost events. As in etcd, the id stays in
         // use until the client cancels it.
-        watch.HasEnded = true;
+        _positions.End(watch);
         DropUnsent(watch);
         _responses.Add(new WatchResponse
         {
@@ -283,6 +285,7 @@ internal sealed class WatchSet(
             _behind.Enqueue(watch);
             Signal();
         });
+        _positions.Pause(watch.Waiting);
     }
 
     private void ReportProgress()
@@ -295,10 +298,10 @@ internal sealed class WatchSet(
         }
 
         ReportDueProgress();
-        if (!_isProgressAsked || _behind.Count > 0 || !_watches.Values.All(watch => watch.IsCurrent || watch.HasEnded))
+        if (!_isProgressAsked || !_positions.AreCurrent)
             return;
         _isProgressAsked = false;
-        if (!_watches.Values.Any(IsAhead))
+        if (_positions.Furthest is not { } furthest || !IsAhead(furthest))
             Send(-1, new WatchResponse());
     }
 
@@ -307,13 +310,13 @@ internal sealed class WatchSet(
         if (_isProgressDue && _dueForProgress.Count == 0)
         {
             _isProgressDue = false;
-            foreach (var watch in _watches.Values.Where(watch => watch.WantsProgress))
-                _dueForProgress.Enqueue(watch);
+            _dueForProgress = new(_watches.Values);
         }
 
         while (_dueForProgress.TryDequeue(out var watch))
         {
-            if (watch is { IsSilent: true, IsCurrent: true } && !IsAhead(watch))
+            Turns.Add(1);
+            if (watch is { WantsProgress: true, IsSilent: true, IsCurrent: true } && !IsAhead(watch))
                 Send(watch.Id, new WatchResponse());
             watch.IsSilent = true;
             if (Turns.IsSliceOver)
@@ -345,13 +348,13 @@ internal sealed class WatchSet(
 
     private void End(Watch watch)
     {
-        watch.HasEnded = true;
         _watches.Remove(watch.Id);
         counts.Watches--;
         DropUnsent(watch);
         _memory.Resize(_memory.Bytes - watch.MemoryBytes);
         if (watch.Waiting is { } waiting)
             Server.Watches.Cancel(waiting);
+        _positions.End(watch);
     }
 
     private void Send(long id, WatchResponse response)

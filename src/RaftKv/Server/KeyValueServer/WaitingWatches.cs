@@ -190,6 +190,7 @@ internal sealed class WaitingWatches
         else
             _early.Remove(waiting);
         waiting.IsWaiting = false;
+        waiting.OnWake?.Invoke();
         waiting.OnDisconnect.Unregister();
         Count--;
         waiting.Revision = Math.Max(waiting.Revision, revision);
@@ -246,6 +247,9 @@ internal sealed class WaitingWatches
 
         /// <summary>The range in whose list the request waits; <see langword="null"/> while it is early.</summary>
         public RangeTree<LinkedList<Waiting>>.Node? Node { get; set; }
+
+        /// <summary>Called as soon as <see cref="IsWaiting"/> ends, which may be in the middle of a command.</summary>
+        public Action? OnWake { get; set; }
 
         public CancellationTokenRegistration OnDisconnect { get; set; }
 
