@@ -19,6 +19,7 @@ internal sealed class EtcdServices : IDisposable
     private readonly UserRules _rules;
     private readonly UserDirectory _users;
     private readonly MemberRules _memberRules;
+    private readonly EndingQueue _endings;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
 
@@ -36,6 +37,7 @@ internal sealed class EtcdServices : IDisposable
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
+        _endings = new EndingQueue(server.Turns.Watches);
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
         _users = new UserDirectory(_rules, _store, _others);
@@ -96,12 +98,13 @@ internal sealed class EtcdServices : IDisposable
         if (call.RequiresLeader && !_member.HasLeader)
             return EtcdException.NoLeader();
         call.LogIn = _logIn;
-        using var onEnd = method.Waits ? call.FailOn(EtcdException.Stopped, _member.Ended) : default;
+        call.Endings = _endings;
+        using var onEnd = method.Waits ? call.FailSoonOn(EtcdException.Stopped, _member.Ended) : default;
         using var onLoss = method.IsStream && call.RequiresLeader
-            ? call.FailOn(EtcdException.NoLeader, _member.LeaderLost)
+            ? call.FailSoonOn(EtcdException.NoLeader, _member.LeaderLost)
             : default;
         using var onTokensEnded = method.Waits && !string.IsNullOrEmpty(call.Token)
-            ? call.FailOn(Tokens.Invalid, _rules.TokensEnded)
+            ? call.FailSoonOn(Tokens.Invalid, _rules.TokensEnded)
             : default;
         call.Action = method.Action;
         var peer = call.Action is null ? null : call.Peer;
@@ -146,7 +149,7 @@ internal sealed class EtcdServices : IDisposable
 
     private async Task WaitForUsersAsync(Call call)
     {
-        using var onEnd = call.FailOn(EtcdException.Stopped, _member.Ended);
+        using var onEnd = call.FailSoonOn(EtcdException.Stopped, _member.Ended);
         await _users.WaitUntilKnownAsync(call.Cancellation);
     }
 

@@ -21,8 +21,20 @@ internal abstract class Call
     /// <summary>Finds out what the caller may do. <see cref="EtcdServices"/> sets it.</summary>
     public Func<Call, Access?>? LogIn { private get; set; }
 
-    /// <summary>Whether the token was valid at its first check. It does not expire while a stream is open.</summary>
-    public bool HasShownToken { get; set; }
+    /// <summary>Paces <see cref="CancelSoon"/>. <see cref="EtcdServices"/> sets it.</summary>
+    public EndingQueue? Endings { protected get; set; }
+
+    /// <summary>
+    /// Whether the call must fail, although <see cref="Cancellation"/> may not have ended yet. Its login may be over or
+    /// its client gone, so it must get no further data, and no lock.
+    /// </summary>
+    public bool IsEnding => _reason is not null;
+
+    /// <summary>
+    /// The <see cref="UserRules.Version"/> at which the token was last found valid; 0: never. It does not expire while
+    /// a stream is open.
+    /// </summary>
+    public int TokenCheckedAt { get; set; }
 
     /// <summary>The permissions of the caller; <see langword="null"/>: all.</summary>
     /// <exception cref="EtcdException">The caller must log in.</exception>
@@ -31,14 +43,14 @@ internal abstract class Call
         get
         {
             var access = LogIn!(this);
-            User ??= access?.Name;
+            User = access?.Name ?? User;
             IsUnrestricted |= access is null or { IsAdministrator: true };
             return access;
         }
     }
 
-    /// <summary>The users by which <see cref="CallAccess.PermitAsync"/> has last judged the call.</summary>
-    public Protocol.UserStore? PermittedBy { get; set; }
+    /// <summary>The version at which <see cref="CallAccess.PermitAsync"/> has last judged the call; 0: never.</summary>
+    public int PermittedAt { get; set; }
 
     /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
     public string? User { get; private set; }
@@ -66,6 +78,18 @@ internal abstract class Call
     {
         _reason ??= reason;
         _ending.Cancel();
+    }
+
+    /// <summary>Like <see cref="Cancel"/>, for a cause that many calls may share. It may take a few turns.</summary>
+    public void CancelSoon(EtcdException reason)
+    {
+        if (IsEnding)
+            return;
+        _reason = reason;
+        if (Endings is null)
+            Cancel();
+        else
+            Endings.Add(_ending.Cancel);
     }
 
     /// <inheritdoc cref="ReceiveAsync"/>
@@ -112,6 +136,10 @@ internal abstract class Call
     /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>
     public CancellationTokenRegistration FailOn(Func<EtcdException> reason, CancellationToken happening) =>
         happening.Register(() => Cancel(reason()));
+
+    /// <summary>Like <see cref="FailOn"/>, with <see cref="CancelSoon"/>.</summary>
+    public CancellationTokenRegistration FailSoonOn(Func<EtcdException> reason, CancellationToken happening) =>
+        happening.Register(() => CancelSoon(reason()));
 
     /// <summary>
     /// Receives and sends at the same time. A failure of one side cancels the other. Both have ended when this returns,

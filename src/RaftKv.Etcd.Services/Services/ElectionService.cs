@@ -103,6 +103,8 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
 
         ValueTask TellAsync(KvItem kv, long at)
         {
+            if (call.IsEnding)
+                return default;
             if (!access.MayStillRead(WaitingLine.RangeOf(request.Name), call))
                 throw Access.Denied();
             told = kv;

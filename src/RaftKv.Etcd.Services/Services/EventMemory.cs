@@ -69,7 +69,7 @@ internal sealed class EventMemory(Store store)
     {
         var time = store.Platform.Time;
         var stalled = _sending.TakeWhile(stream => time.GetElapsedTime(stream.Since) >= StallTimeout).ToList();
-        foreach (var (call, _) in stalled)
-            call.Cancel(EtcdException.Of(GrpcStatus.Unavailable, "the client does not read its watches"));
+        foreach (var (call, _) in stalled.Where(stream => !stream.Call.IsEnding))
+            call.CancelSoon(EtcdException.Of(GrpcStatus.Unavailable, "the client does not read its watches"));
     }
 }

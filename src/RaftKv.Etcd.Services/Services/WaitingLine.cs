@@ -59,6 +59,8 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         var waiting = LineOf(name, call, isPatient: true)
             .WaitAsync(new KvKey(own.Key.Span), own.CreateRevision, () => TimeSpan.MaxValue);
         var place = await store.AskAsync(new ValueTask<LockLine.Place>(waiting), call.Cancellation);
+        if (call.IsEnding)
+            throw call.Cancelled;
         return place.IsInLine ? place.Revision : throw Failures.LeaseNotFound();
     }
 

@@ -60,6 +60,8 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
     /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
     private Task SendNextAsync(Call call, WatchSet watches)
     {
+        if (call.IsEnding)
+            return Task.CompletedTask;
         var responses = watches.Take();
         responses.ForEach(call.Write);
         return responses.Count > 0 ? _events.FlushAsync(call, watches.TakenBytes) : Task.CompletedTask;

@@ -108,6 +108,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
 
         async Task WriteAsync(ReadOnlyMemory<byte> bytes)
         {
+            if (call.IsEnding)
+                throw call.Cancelled;
             (used, sent) = (0, sent + bytes.Length);
             silence.Change(store.Limits.RequestTimeout * TimeoutsOfSilence, Timeout.InfiniteTimeSpan);
             await call.WriteAsync(new SnapshotResponse

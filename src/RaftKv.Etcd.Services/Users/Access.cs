@@ -10,7 +10,10 @@ namespace RaftKv.Etcd.Users;
 /// The permissions of one user. Both protocols convert a call to a <see cref="KvRequest"/> and ask here, so they decide
 /// alike. Each <c>Require</c> throws an <see cref="EtcdException"/> if the permissions are not enough.
 /// </summary>
-internal sealed class Access(UserStore store, User user, MemoryHold? memory = null)
+/// <param name="user">The user.</param>
+/// <param name="roles">All roles, by name.</param>
+/// <param name="charge">Accounts for a list of the user's ranges.</param>
+internal sealed class Access(User user, Dictionary<string, Role> roles, Action<KvScan[]>? charge = null)
 {
     /// <summary>The role that may do everything, and the user that must have it.</summary>
     public const string Root = "root";
@@ -19,6 +22,8 @@ internal sealed class Access(UserStore store, User user, MemoryHold? memory = nu
 
     private KvScan[]? _readable;
     private KvScan[]? _writable;
+
+    public User User => user;
 
     /// <summary>The name of the user.</summary>
     public string Name => user.Name;
@@ -174,15 +179,13 @@ internal sealed class Access(UserStore store, User user, MemoryHold? memory = nu
     private KvScan[] ListRanges(PermissionType needed)
     {
         KvScan[] ranges = [.. FindRanges(needed)];
-        // The hold of a server that has stopped stays empty.
-        if (memory is { Bytes: > 0 })
-            memory.Resize(memory.Bytes + UserMemory.Of(ranges));
+        charge?.Invoke(ranges);
         return ranges;
     }
 
-    private IEnumerable<KvScan> FindRanges(PermissionType needed) => store.Roles
-        .Where(role => user.Roles.Contains(role.Name))
-        .SelectMany(role => role.Permissions)
+    private IEnumerable<KvScan> FindRanges(PermissionType needed) => user.Roles
+        .Where(roles.ContainsKey)
+        .SelectMany(name => roles[name].Permissions)
         .Where(permission => permission.PermType == needed || permission.PermType == PermissionType.Readwrite)
         .Select(RangeOf)
         .OrderBy(range => range.From);

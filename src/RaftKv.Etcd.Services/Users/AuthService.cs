@@ -27,7 +27,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             request =>
             {
                 var response = new AuthUserGetResponse { Header = store.Header() };
-                response.Roles.AddRange(FindUser(directory.Current, request.Name).Roles.Order(StringComparer.Ordinal));
+                response.Roles.AddRange(FindUser(request.Name).Roles.Order(StringComparer.Ordinal));
                 return response;
             }),
         Read(
@@ -76,12 +76,11 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             header => new AuthRoleAddResponse { Header = header }),
         Read(
             "/etcdserverpb.Auth/RoleGet", "auth/role/get", AuthRoleGetRequest.Parser,
-            (access, request) => AdministrateUnless(
-                FindUser(directory.Current, access.Name).Roles.Contains(request.Role), access),
+            (access, request) => AdministrateUnless(FindUser(access.Name).Roles.Contains(request.Role), access),
             request =>
             {
                 var response = new AuthRoleGetResponse { Header = store.Header() };
-                var role = FindRole(directory.Current, request.Role);
+                var role = directory.RoleOf(request.Role) ?? throw NoSuchRole();
                 response.Perm.AddRange(role.Name == Access.Root
                     ? [new Permission { PermType = Permission.Types.Type.Readwrite, RangeEnd = ByteString.CopyFrom(0) }]
                     : role.Permissions.OrderBy(permission => new KvKey(permission.Key.Span)));
@@ -198,11 +197,17 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             access.RequireRoot();
     }
 
+    private User FindUser(string name) => directory.UserOf(name) ?? throw NoSuchUser();
+
     private static User FindUser(UserStore users, string name) =>
-        users.Users.FirstOrDefault(user => user.Name == name) ?? throw Unmet("user name not found");
+        users.Users.FirstOrDefault(user => user.Name == name) ?? throw NoSuchUser();
 
     private static Role FindRole(UserStore users, string name) =>
-        users.Roles.FirstOrDefault(role => role.Name == name) ?? throw Unmet("role name not found");
+        users.Roles.FirstOrDefault(role => role.Name == name) ?? throw NoSuchRole();
+
+    private static EtcdException NoSuchUser() => Unmet("user name not found");
+
+    private static EtcdException NoSuchRole() => Unmet("role name not found");
 
     /// <summary>Clients print the names of users and roles, one on each line.</summary>
     private static void RequirePrintable(string name)
@@ -223,7 +228,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     {
         if (!directory.Current.Enabled)
             throw Unmet("authentication is not enabled");
-        var found = directory.Current.Users.FirstOrDefault(IsCaller);
+        var found = directory.UserOf(request.Name);
         if (found is { Password: null })
             throw NoPassword();
         var matches = await hasher.MatchesAsync(request.Password, found?.Password, call.Cancellation);
@@ -231,7 +236,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             await _exportHashes.AddAsync(found!.Password, request.Password, call.Cancellation);
         // Other calls go on while the password is hashed.
         if (!directory.Current.Enabled
-            || found?.Password.Hash != directory.Current.Users.FirstOrDefault(IsCaller)?.Password?.Hash)
+            || found?.Password.Hash != directory.UserOf(request.Name)?.Password?.Hash)
             return await LogInAsync(request, call);
         if (!matches)
             throw EtcdException.Of(
@@ -242,8 +247,6 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
             Token = Tokens.Create(
                 directory.Current, found!, store.Platform.Time.GetUtcNow() + store.Limits.TokenTtl),
         };
-
-        bool IsCaller(User user) => user.Name == request.Name;
     }
 
     private async ValueTask<AuthUserAddResponse> AddUserAsync(AuthUserAddRequest request, Call call)
@@ -307,8 +310,13 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
 
     private async Task<ResponseHeader> ChangeAsync(Call call, Func<UserStore, bool> change)
     {
-        // The login may have ended while a password was hashed.
-        call.Access?.RequireRoot();
-        return store.Header(await directory.ChangeAsync(change, call.Cancellation));
+        return store.Header(await directory.ChangeAsync(ChangeIfPermitted, call.Cancellation));
+
+        bool ChangeIfPermitted(UserStore users)
+        {
+            // The permission may have ended while a password was hashed, or through an earlier change.
+            call.Access?.RequireRoot();
+            return change(users);
+        }
     }
 }

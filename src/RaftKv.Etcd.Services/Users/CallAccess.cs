@@ -14,7 +14,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
     /// <exception cref="EtcdException">The caller may not.</exception>
     public async ValueTask<KvRequest> PermitAsync(KvRequest request, Call call)
     {
-        call.PermittedBy = rules.Current;
+        call.PermittedAt = rules.Version;
         if (call.Access is not { } access)
             return request;
         access.Require(request);
@@ -29,7 +29,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
     /// <exception cref="EtcdException">The caller may not make the request any more.</exception>
     public void Confirm(KvRequest request, Call call)
     {
-        if (request.IsReadOnly && call.PermittedBy is { } earlier && !ReferenceEquals(earlier, rules.Current))
+        if (request.IsReadOnly && call.PermittedAt != 0 && call.PermittedAt != rules.Version)
             call.Access?.Require(request);
     }
 

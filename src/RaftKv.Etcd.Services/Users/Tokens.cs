@@ -24,10 +24,11 @@ internal static class Tokens
     }
 
     /// <param name="store">The users.</param>
+    /// <param name="userOf">Finds one of them by name.</param>
     /// <param name="token">The token.</param>
     /// <param name="now">The time; <see langword="null"/> if the token is alive whatever its expiry is.</param>
     /// <returns>The user; <see langword="null"/> if the token is not valid, or not any more.</returns>
-    public static User? Find(UserStore store, string token, DateTimeOffset? now)
+    public static User? Find(UserStore store, Func<string, User?> userOf, string token, DateTimeOffset? now)
     {
         var signed = token.LastIndexOf('.');
         var name = signed > 0 ? token.LastIndexOf('.', signed - 1) : -1;
@@ -36,11 +37,18 @@ internal static class Tokens
             || expiry <= now?.ToUnixTimeSeconds())
             return null;
         // One name can be the escaped form of another. The signature tells them apart.
-        // A user without a password gets no token. Only the secret would sign it, and an imported one may be known.
-        return store.Users.FirstOrDefault(user => NameOf(user) == token[..name] && user.Password is { Hash.Length: > 0 }
-            && CryptographicOperations.FixedTimeEquals(
-                Encoding.UTF8.GetBytes(token[(signed + 1)..]),
-                Encoding.UTF8.GetBytes(Sign(token[..signed], store, user))));
+        var shown = token[..name];
+        return IfSignedFor(shown) ?? IfSignedFor(Uri.UnescapeDataString(shown));
+
+        User? IfSignedFor(string candidate)
+        {
+            // A user without a password gets no token. Only the secret would sign it, and an imported one may be known.
+            if (userOf(candidate) is not { Password.Hash.Length: > 0 } user || NameOf(user) != shown)
+                return null;
+            var given = Encoding.UTF8.GetBytes(token[(signed + 1)..]);
+            var expected = Encoding.UTF8.GetBytes(Sign(token[..signed], store, user));
+            return CryptographicOperations.FixedTimeEquals(given, expected) ? user : null;
+        }
     }
 
     /// <summary>A token is sent as a header, which has printable ASCII only and loses a space at its start.</summary>

@@ -14,6 +14,9 @@ internal sealed class UserDirectory : IDisposable
     private readonly Store _store;
     private readonly OtherMembers _members;
     private readonly TokenUses _uses;
+
+    // The first change runs, and the others wait. Each encodes all users, and only one of several swaps could succeed.
+    private readonly LinkedList<Signal> _changes = [];
     private MemoryHold? _usesMemory;
 
     public UserDirectory(UserRules rules, Store store, OtherMembers members)
@@ -29,15 +32,19 @@ internal sealed class UserDirectory : IDisposable
         // After "no leader", etcd's clients end their watches. After this error, they try again.
         ?? throw Failures.TimedOut();
 
+    /// <summary>A present user; <see langword="null"/> if there is no such user.</summary>
+    public User? UserOf(string name) => _rules.AccessOf(name)?.User;
+
+    /// <inheritdoc cref="UserRules.RoleOf"/>
+    public Role? RoleOf(string name) => _rules.RoleOf(name);
+
     /// <summary>Waits until this member knows the users, as long as a request waits for the cluster.</summary>
     /// <exception cref="EtcdException">It has found no leader in that time.</exception>
     public async Task WaitUntilKnownAsync(CancellationToken cancellationToken)
     {
         var changed = new Signal();
         using var subscription = _rules.OnChange(changed.Set);
-        using var timer = _store.Platform.Time.CreateTimer(
-            _ => changed.Set(), null, _store.Limits.RequestTimeout, Timeout.InfiniteTimeSpan);
-        await changed.WaitAsync(cancellationToken);
+        await WaitAsync(changed, cancellationToken);
         if (_rules.Current is null)
             throw Failures.TimedOut();
     }
@@ -47,22 +54,24 @@ internal sealed class UserDirectory : IDisposable
     /// <exception cref="EtcdException">The caller has not logged in, or the token is not valid any more.</exception>
     public Access? Find(Call call)
     {
-        var users = Current;
-        if (!users.Enabled)
+        if (!Current.Enabled)
             return null;
         var token = call.Token;
         if (string.IsNullOrEmpty(token) && _store.Limits.CertificatesLogIn
             && call.CertificateName is { Length: > 0 } certified)
-            return _rules.AccessOf(certified) ?? new Access(users, new User { Name = certified });
+            return _rules.AccessOf(certified) ?? new Access(new User { Name = certified }, roles: []);
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         var now = _store.Platform.Time.GetUtcNow();
-        var isAlive = call.HasShownToken || _uses.IsAlive(token, now);
-        var user = Tokens.Find(users, token, isAlive ? null : now) ?? throw Tokens.Invalid();
-        call.HasShownToken = true;
+        var isAlive = call.TokenCheckedAt != 0 || _uses.IsAlive(token, now);
+        var name = call.TokenCheckedAt == _rules.Version
+            ? call.User
+            : Tokens.Find(Current, UserOf, token, isAlive ? null : now)?.Name;
+        var access = _rules.AccessOf(name) ?? throw Tokens.Invalid();
+        call.TokenCheckedAt = _rules.Version;
         _uses.Add(token, now);
         _usesMemory?.Resize(_uses.Bytes);
-        return _rules.AccessOf(user.Name) ?? throw Tokens.Invalid();
+        return access;
     }
 
     /// <summary>Removes the tokens from the account of memory.</summary>
@@ -74,11 +83,44 @@ internal sealed class UserDirectory : IDisposable
 
     /// <summary>Changes the users. Completes when all members that respond know the change.</summary>
     /// <param name="change">
-    /// Makes the change and says whether there is one, or throws. It is called again if somebody else was faster.
+    /// Makes the change and says whether there is one, or throws. It is called again if another member was faster.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The revision of the store.</returns>
     public async ValueTask<long> ChangeAsync(Func<UserStore, bool> change, CancellationToken cancellationToken)
+    {
+        // Without a leader, all changes fail here together, and not one after the other.
+        await _store.Reads.PassBarrierAsync(cancellationToken);
+        long revision;
+        var place = _changes.AddLast(new Signal());
+        try
+        {
+            if (place != _changes.First)
+                await WaitAsync(place.Value, cancellationToken);
+            if (place != _changes.First)
+                throw Failures.TimedOut();
+            revision = await SwapAsync(change, cancellationToken);
+        }
+        finally
+        {
+            _changes.Remove(place);
+            _changes.First?.Value.Set();
+        }
+
+        // A member that does not respond must not hold up the next change.
+        await _members.ReachAsync(revision);
+        return revision;
+    }
+
+    /// <summary>Waits for a signal, but no longer than a request waits for the cluster.</summary>
+    private async Task WaitAsync(Signal signal, CancellationToken cancellationToken)
+    {
+        using var timer = _store.Platform.Time.CreateTimer(
+            _ => signal.Set(), null, _store.Limits.RequestTimeout, Timeout.InfiniteTimeSpan);
+        await signal.WaitAsync(cancellationToken);
+    }
+
+    private async Task<long> SwapAsync(Func<UserStore, bool> change, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -86,18 +128,12 @@ internal sealed class UserDirectory : IDisposable
             var before = read.Value;
             // The leader replaces an unreadable value within a second.
             var users = StoredUsers.Parse(before.GetValueOrDefault().Span) ?? throw Failures.TimedOut();
-            var result = read;
-            if (change(users))
-            {
-                var value = StoredUsers.NextValue(users, _store.Platform.Entropy);
-                result = await _store.ExecuteAsync(
-                    KvRequest.CompareAndSwap(UserRules.Key, before, value), cancellationToken);
-                if (!result.Succeeded)
-                    continue;
-            }
-
-            await _members.ReachAsync(result.Revision);
-            return result.Revision;
+            if (!change(users))
+                return read.Revision;
+            var value = StoredUsers.NextValue(users, _store.Platform.Entropy);
+            var swap = KvRequest.CompareAndSwap(UserRules.Key, before, value);
+            if (await _store.ExecuteAsync(swap, cancellationToken) is { Succeeded: true } result)
+                return result.Revision;
         }
     }
 }

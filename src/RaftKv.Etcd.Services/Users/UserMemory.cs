@@ -10,7 +10,7 @@ internal static class UserMemory
     // The objects of each, with its places in lists and dictionaries, but without its texts and bytes.
     private const int UserBytes = 176;
     private const int PasswordBytes = 56;
-    private const int RoleBytes = 84;
+    private const int RoleBytes = 116;
     private const int PermissionBytes = 48;
     private const int RangeBytes = 176;
     private const int TokenBytes = 104;

@@ -5,6 +5,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
+using Role = RaftKv.Etcd.Protocol.Role;
 
 namespace RaftKv.Etcd.Users;
 
@@ -25,6 +26,7 @@ internal sealed partial class UserRules
     private readonly NodePlatform _platform;
     private readonly Dictionary<string, Access> _byName = [];
     private readonly LinkedList<Action> _listeners = [];
+    private Dictionary<string, Role> _roles = [];
     private byte[] _bytes = [];
     private UserStore? _current;
     private CancellationTokenSource _tokens = new();
@@ -60,6 +62,9 @@ internal sealed partial class UserRules
     /// </summary>
     public UserStore? Current => _current;
 
+    /// <summary>Counts the changes of <see cref="Current"/>. It is 0 while the users are unknown.</summary>
+    public int Version { get; private set; }
+
     /// <summary>Cancelled when root replaces the secret that signs the present tokens.</summary>
     public CancellationToken TokensEnded => _tokens.Token;
 
@@ -71,6 +76,9 @@ internal sealed partial class UserRules
 
     /// <summary>The present permissions of a user; <see langword="null"/> if there is no such user.</summary>
     public Access? AccessOf(string? name) => name is null ? null : _byName.GetValueOrDefault(name);
+
+    /// <summary>A present role; <see langword="null"/> if there is no such role.</summary>
+    public Role? RoleOf(string name) => _roles.GetValueOrDefault(name);
 
     private static KvCommand Command(KvRequest request, ClientId client = default) =>
         new(request, client, new RequestId(1), new RequestId(1));
@@ -101,12 +109,31 @@ internal sealed partial class UserRules
         _current = StoredUsers.Parse(_bytes) ?? InsteadOfUnreadable(machine);
         if (before is { Enabled: true } && _current.Enabled && before.Secret != _current.Secret)
             EndTokens();
-        _byName.Clear();
-        var memory = _server.Memory.Users;
-        memory.Resize(_bytes.Length + UserMemory.Of(_current));
-        foreach (var user in _current.Users)
-            _byName.TryAdd(user.Name, new Access(_current, user, memory));
+        Version++;
+        _server.Memory.Users.Resize(_bytes.Length + UserMemory.Of(_current));
+        IndexByName(_current);
         TellListeners();
+    }
+
+    private void IndexByName(UserStore users)
+    {
+        // A call in progress may still use the earlier roles.
+        _roles = new(users.Roles.Count);
+        foreach (var role in users.Roles)
+            _roles.TryAdd(role.Name, role);
+        _byName.Clear();
+        var charge = Charge;
+        foreach (var user in users.Users)
+            _byName.TryAdd(user.Name, new Access(user, _roles, charge));
+    }
+
+    private void Charge(KvScan[] ranges)
+    {
+        // The list cannot be divided, so a long one just ends its slice.
+        _server.Turns.Add(Math.Min(ranges.Length, _server.Turns.SliceWork));
+        // The hold of a server that has stopped stays empty.
+        if (_server.Memory.Users is { Bytes: > 0 } memory)
+            memory.Resize(memory.Bytes + UserMemory.Of(ranges));
     }
 
     /// <summary>Each open stream of watches is a listener, so they take several turns.</summary>

@@ -92,7 +92,7 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     private void OnEnd()
     {
         var reason = http.Cancelled();
-        loop.Post(() => Cancel(reason));
+        loop.Post(() => CancelSoon(reason));
     }
 
     private async ValueTask OnPoolAsync(Func<Task> transfer)
@@ -101,14 +101,18 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         try
         {
             await transfer();
+            return;
         }
-        catch (IOException left)
+        catch (Exception ended) when (ended is IOException or OperationCanceledException)
         {
-            throw new OperationCanceledException("The client has left.", left);
+            // The transfers of all streams fail together when their connection drops.
         }
         finally
         {
             await loop;
         }
+
+        await Endings!.WaitAsync();
+        throw new OperationCanceledException("The client has left, or the call was cancelled.");
     }
 }

@@ -87,17 +87,20 @@ public sealed class EncodingMemoryTests
         return (call.Memory.Bytes, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent)
+    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent) =>
+        NewCall(isJson, PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)), sent, aborted: default);
+
+    internal static HttpCall NewCall(bool isJson, PipeReader body, Stream sent, CancellationToken aborted)
     {
         const int MaxBytes = 3 << 19;
         var features = new DefaultHttpContext().Features;
-        var exchange = new Exchange(PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)));
+        var exchange = new Exchange(body);
         features.Set<IRequestBodyPipeFeature>(exchange);
         features.Set<IHttpResponseTrailersFeature>(exchange);
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(sent));
         return isJson
-            ? new JsonCall(features, isStream: false, default) { MaxRequestBytes = MaxBytes }
-            : new GrpcCall(features, new HeaderDictionary(), default) { MaxRequestBytes = MaxBytes };
+            ? new JsonCall(features, isStream: false, aborted) { MaxRequestBytes = MaxBytes }
+            : new GrpcCall(features, new HeaderDictionary(), aborted) { MaxRequestBytes = MaxBytes };
     }
 
     private sealed record Exchange(PipeReader Reader) : IRequestBodyPipeFeature, IHttpResponseTrailersFeature

@@ -110,7 +110,8 @@ public sealed class EtcdSnapshotTests
         var users = StoredUsers.Parse(store.Read(UserRules.Key)!.Value.Span)!;
         users.Users.Add(new User { Name = "machine" });
         var until = DateTimeOffset.UnixEpoch;
-        Assert.All(users.Users, user => Assert.Null(Tokens.Find(users, Tokens.Create(users, user, until), now: null)));
+        foreach (var user in users.Users)
+            Assert.Null(Tokens.Find(users, _ => user, Tokens.Create(users, user, until), now: null));
     }
 
     [Fact]

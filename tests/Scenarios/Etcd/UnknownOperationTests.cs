@@ -9,7 +9,7 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>An operation is permitted only if a rule says so.</summary>
 public sealed class UnknownOperationTests
 {
-    private static readonly Access _withoutRoles = new(new UserStore(), new User { Name = "eve" });
+    private static readonly Access _withoutRoles = new(new User { Name = "eve" }, roles: []);
 
     [Theory]
     [InlineData(KvOperation.BeginHistory)]

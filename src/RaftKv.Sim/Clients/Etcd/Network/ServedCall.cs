@@ -69,7 +69,7 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
         _ =>
         {
             if (!HasEnded)
-                Cancel();
+                CancelSoon(EtcdException.Cancelled());
         },
         null);
 
