@@ -19,9 +19,9 @@ internal sealed class Bystander(EtcdServers server) : IDisposable
             () => GetUntil(running), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         await running;
         pauses.Sort();
-        var withoutCollection = pauses.LastOrDefault(pause => pause.Collection.Length == 0);
+        var withoutRuntime = pauses.LastOrDefault(pause => pause.Cause.Length == 0);
         return $"{(_clock.Now - before).TotalSeconds:F2}\t{pauses[pauses.Count / 2].Ms:F1}\t"
-            + $"{withoutCollection.Ms:F1}\t{pauses[^1].Ms:F1} {pauses[^1].Collection}";
+            + $"{withoutRuntime.Ms:F1}\t{pauses[^1].Ms:F1} {pauses[^1].Cause}";
     }
 
     public void Dispose()
@@ -30,7 +30,7 @@ internal sealed class Bystander(EtcdServers server) : IDisposable
         _heap.Dispose();
     }
 
-    private List<(double Ms, string Collection)> GetUntil(Task end)
+    private List<(double Ms, string Cause)> GetUntil(Task end)
     {
         var pauses = new List<(double, string)>();
         var before = _heap.Read();
@@ -42,10 +42,11 @@ internal sealed class Bystander(EtcdServers server) : IDisposable
             _http.Send(get).EnsureSuccessStatusCode().Dispose();
             var pause = _clock.Now - began;
             var after = _heap.Read();
-            var collection = after.FullCollections > before.FullCollections ? "full collection"
+            var cause = after.FullCollections > before.FullCollections ? "full collection"
                 : after.Collections > before.Collections ? "young collection"
+                : after.Compiled > before.Compiled ? "compiling"
                 : "";
-            pauses.Add((pause.TotalMilliseconds, collection));
+            pauses.Add((pause.TotalMilliseconds, cause));
             before = after;
             Thread.Sleep(2);
         }

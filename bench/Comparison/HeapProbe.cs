@@ -1,9 +1,10 @@
 using System.IO.Pipes;
+using System.Runtime;
 using System.Runtime.InteropServices;
 
 namespace RaftKv.Bench.Comparison;
 
-/// <summary>Reads the counters of a server's garbage collector, in any release that runs on the .NET runtime.</summary>
+/// <summary>Reads the counters of a server's garbage collector and compiler, if it runs on the .NET runtime.</summary>
 internal sealed class HeapProbe : IDisposable
 {
     private readonly NamedPipeClientStream _pipe;
@@ -32,7 +33,9 @@ internal sealed class HeapProbe : IDisposable
         pipe.WaitForConnection();
         while (pipe.ReadByte() >= 0)
         {
-            var counts = new Counts(GC.GetTotalAllocatedBytes(), GC.CollectionCount(0), GC.CollectionCount(2));
+            var counts = new Counts(
+                GC.GetTotalAllocatedBytes(), GC.CollectionCount(0), GC.CollectionCount(2),
+                JitInfo.GetCompiledMethodCount());
             pipe.Write(MemoryMarshal.AsBytes(new Span<Counts>(ref counts)));
         }
     }
@@ -51,5 +54,5 @@ internal sealed class HeapProbe : IDisposable
 
     private static string NameOf(int processId) => $"raftkv-bench-{processId}";
 
-    public readonly record struct Counts(long AllocatedBytes, int Collections, int FullCollections);
+    public readonly record struct Counts(long AllocatedBytes, int Collections, int FullCollections, long Compiled);
 }

@@ -27,7 +27,8 @@ internal sealed class PauseBench(EtcdServers server)
             var bench = new PauseBench(server);
             // A small store first, so that the runtime compiles each request.
             await bench.MeasureAsync(bystander, FewestKeys, TextWriter.Null);
-            Console.WriteLine($"{program}\n{"",-36}\tCPU s\tpauses in ms: median, longest without collection, longest");
+            Console.WriteLine(program);
+            Console.WriteLine($"{"",-36}\tCPU s\tpauses in ms: median, longest without the runtime, longest");
             await bench.MeasureAsync(bystander, keys, Console.Out);
         }
     }
@@ -40,6 +41,9 @@ internal sealed class PauseBench(EtcdServers server)
         var filled = await RevisionAsync();
         foreach (var (name, request) in Reads(empty))
             await RowAsync(name, () => CallAsync(request is TxnRequest ? "KV/Txn" : "KV/Range", request));
+        var keysOnly = new RangeRequest(_all) { KeysOnly = true };
+        await RowAsync("4 lists of keys at once", () =>
+            Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CallAsync("KV/Range", keysOnly))));
         await RowAsync("1,000 watches resume", () => ResumeWatchesAsync(filled - (FewestKeys / 128), keys));
         await RowAsync("hash", () => CallAsync("Maintenance/HashKV", new HashKVRequest()));
         await RowAsync("snapshot", () => CallAsync("Maintenance/Snapshot", new SnapshotRequest()));

@@ -65,7 +65,9 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     {
         IMessage[] responses = [.. _responses];
         _responses.Clear();
-        return OnPoolAsync(async () =>
+        return OnPoolAsync(LongEncoding.IsNeededFor(responses) ? LongEncoding.Aside(SendAsync) : SendAsync);
+
+        async Task SendAsync()
         {
             foreach (var response in responses)
             {
@@ -74,12 +76,16 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             }
 
             await http.FlushAsync(Cancellation);
-        });
+        }
     }
 
     public override ValueTask WriteListAsync(
-        IMessage response, ICollection<Protocol.KeyValue> list, int field, IEnumerable<Protocol.KeyValue> keys) =>
-        OnPoolAsync(() => http.WriteListAsync(response, field, keys, Cancellation));
+        IMessage response, ICollection<Protocol.KeyValue> list, int field, IEnumerable<Protocol.KeyValue> keys)
+    {
+        return OnPoolAsync(LongEncoding.IsNeededForList(keys) ? LongEncoding.Aside(SendAsync) : SendAsync);
+
+        Task SendAsync() => http.WriteListAsync(response, field, keys, Cancellation);
+    }
 
     protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
     {

@@ -218,31 +218,3 @@ internal sealed class HistoryBlock
         return (byte[])[.. record.Span, .. value.Peek().AsSpan(0, value.Length)];
     }
 }
-
-/// <summary>
-/// Describes a record, so that it need not be read from the disk. The numbers are those of other records of the same
-/// key; 0: none. They may have been dropped.
-/// </summary>
-internal struct HistoryLinks
-{
-    public long Previous;
-    public long Next;
-
-    /// <summary>An earlier record, see <see cref="KvHistory.FirstFrom"/>.</summary>
-    public long Jump;
-
-    /// <summary><see cref="Jump"/> leads 2^Rank - 1 records back.</summary>
-    public byte Rank;
-
-    /// <summary>The rank of the record at <see cref="Jump"/>, which is rarely in the processor's cache.</summary>
-    public byte JumpRank;
-
-    /// <summary>The difference to the revision of the block's first record.</summary>
-    public ushort Revision;
-
-    /// <summary>See <see cref="HistoryRecord.Form"/>.</summary>
-    public byte Form;
-
-    /// <summary>See <see cref="HistoryRecord.IsDelete"/>.</summary>
-    public bool IsDelete;
-}

@@ -375,7 +375,6 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         var links = new HistoryLinks
         {
             Previous = previous,
-            Jump = previous,
             Revision = (ushort)(revision - block.FirstRevision),
             Form = form,
             IsDelete = isDelete,
@@ -384,16 +383,10 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         {
             ref var last = ref LinksOf(previous);
             last.Next = number;
-            links.Rank = 1;
-            links.JumpRank = last.Rank;
-            if (last.Rank == last.JumpRank && last.Jump >= _first)
-            {
-                // Two jumps of equal length and the step to the first make a longer one.
-                ref var far = ref LinksOf(last.Jump);
-                links.Jump = far.Jump;
-                links.Rank += last.Rank;
-                links.JumpRank = far.JumpRank;
-            }
+            if (last.HasTwinJump && last.Jump >= _first)
+                links.JumpOver(LinksOf(last.Jump));
+            else
+                links.JumpTo(last);
         }
 
         work.Visit();
