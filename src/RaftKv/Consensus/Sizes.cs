@@ -65,6 +65,12 @@ internal sealed record Sizes
     /// <summary>The most reads that keep a part of their result from one turn to the next.</summary>
     public int PausedReads { get; init; } = 16;
 
+    /// <summary>The most compacted history for a slow reader, in a store without a quota: etcd's default one.</summary>
+    public long BacklogBytes { get; init; } = 2L << 30;
+
+    /// <summary>The values that give way in a turn: at most 128, because those below 1 KiB stay in memory.</summary>
+    public int EvictedBytes { get; init; } = 128 * 1024;
+
     /// <summary>The most changed keys whose records a watch merges. With more, it reads all records.</summary>
     public int MergedKeys { get; init; } = 1_024;
 

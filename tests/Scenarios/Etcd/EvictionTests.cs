@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
 
@@ -67,6 +69,34 @@ public sealed class EvictionTests
     });
 
     [Fact]
+    public void The_values_give_way_to_watches_although_nobody_writes_or_lists() => RunFull(async member =>
+    {
+        await member.BeginAllAsync(500, _ => Watch(Below("k")));
+        await member.Rig.SleepAsync(LabCluster.ElectionTimeout);
+
+        Assert.InRange(_account.BytesOf(MemoryUse.Watches), 200_000, LimitBytes);
+        Assert.InRange(ExcessBytes, -100_000, 0);
+    });
+
+    [Fact]
+    public void Another_store_takes_over_from_a_shard_that_stops_while_it_evicts() => Run(
+        async member =>
+        {
+            await member.FillAsync("k", keys: 100, 30 * ValueBytes);
+            var replica = new LabCluster(member.Rig, 1).OptionsOf(1).Replica;
+            var options = new KvOptions { ValueMemory = member.Server.StateMachine.State.Scratch!.Memory };
+            var shard = await KvServer.StartAsync(member.Server.Node, new GroupId(7), replica, options);
+
+            _account.Add(MemoryUse.Watches, LimitBytes / 5);
+            shard.Evictor!.Schedule();
+            shard.Dispose();
+            await member.Rig.SleepAsync(Rig.Moment);
+
+            Assert.InRange(ExcessBytes, -100_000, 0);
+        },
+        LimitedOptions());
+
+    [Fact]
     public void A_write_that_fails_between_requests_stops_the_member()
     {
         MeteredMember? failed = null;
@@ -110,9 +140,11 @@ public sealed class EvictionTests
             Assert.InRange(_file.Writes, 1, 1_000);
             await test(member);
         },
-        new KvOptions
-        {
-            Memory = _account,
-            ValueMemory = new ValueMemory(long.MaxValue, () => _file) { Account = _account },
-        });
+        LimitedOptions());
+
+    private KvOptions LimitedOptions() => new()
+    {
+        Memory = _account,
+        ValueMemory = new ValueMemory(long.MaxValue, () => _file) { Account = _account },
+    };
 }

@@ -18,6 +18,7 @@ internal sealed record MeteredMember(Rig Rig, KvServer Server, EtcdServices Serv
     {
         var cluster = new LabCluster(rig, 1)
         {
+            Adapt = platform => platform with { LiveHeapBytes = _ => 0 },
             Configure = options => options with
             {
                 KeyValue = store ?? new(),

@@ -7,8 +7,8 @@ namespace RaftKv.KeyValue;
 /// <param name="machine">The store. The backlog means nothing after a snapshot has replaced its state.</param>
 internal sealed class ReaderBacklog(KvStateMachine machine)
 {
-    /// <summary>The default quota of etcd.</summary>
-    private const long BytesWithoutQuota = 2L << 30;
+    /// <summary>The beginning of the error, which the manual quotes.</summary>
+    public const string TooSlow = "the read is too slow";
 
     private readonly long _recordsBefore = machine.History.Total;
     private readonly long _bytesBefore = machine.History.TotalBytes;
@@ -22,7 +22,7 @@ internal sealed class ReaderBacklog(KvStateMachine machine)
         var compacted = written - history.Count;
         if (compacted <= 0)
             return null;
-        var mostBytes = machine.QuotaBytes > 0 ? machine.QuotaBytes : BytesWithoutQuota;
+        var mostBytes = machine.QuotaBytes > 0 ? machine.QuotaBytes : machine.Sizes.BacklogBytes;
         if (history.TotalBytes - _bytesBefore - history.Bytes > mostBytes)
             return Describe($"{mostBytes} bytes");
         var memory = machine.State.Memory;
@@ -33,5 +33,5 @@ internal sealed class ReaderBacklog(KvStateMachine machine)
     }
 
     private static string Describe(string limit) =>
-        $"the read is too slow: the compacted key history that this member keeps for it takes more than {limit}";
+        $"{TooSlow}: the compacted key history that this member keeps for it takes more than {limit}";
 }

@@ -1,3 +1,5 @@
+using RaftKv.Consensus;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
@@ -22,9 +24,6 @@ public sealed class ValueMemory(
     /// <summary>A new value also evicts for its key and its entry in the log, which saves most puts a turn.</summary>
     private const int ExtraEvictedBytes = 4 * 1024;
 
-    /// <summary>The values that one turn looks at to find those of closed stores.</summary>
-    private const int CheckedPerSlice = 3_000;
-
     // In the order in which they move, except that a value that was read since gets a second chance.
     private readonly LinkedList<MovableBytes> _inMemory = [];
 
@@ -37,6 +36,8 @@ public sealed class ValueMemory(
     internal long MaxBytes => maxBytes;
 
     internal int SmallestBytes => smallestBytes;
+
+    internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>
     internal MemoryAccount Account { get; init; } = new();
@@ -63,7 +64,7 @@ public sealed class ValueMemory(
     {
         if (Evictors.Count == 0)
             Evict(Bytes);
-        else if (!Evict(addedBytes + ExtraEvictedBytes))
+        else if (!Evict(addedBytes + Math.Min(ExtraEvictedBytes, Sizes.EvictedBytes)))
             Evictors[^1]();
     }
 
@@ -94,13 +95,13 @@ public sealed class ValueMemory(
     internal void ReleaseClosed()
     {
         _unchecked = _inMemory.First;
-        ContinueReleasing(Evictors.Count == 0 ? int.MaxValue : CheckedPerSlice);
+        ContinueReleasing(Evictors.Count == 0 ? int.MaxValue : Sizes.SliceWork);
         if (_unchecked is not null)
             Evictors[^1]();
     }
 
     /// <summary>Goes on with <see cref="ReleaseClosed"/>.</summary>
-    internal void ContinueReleasing(int mostValues = CheckedPerSlice)
+    internal void ContinueReleasing(int mostValues)
     {
         for (; mostValues > 0 && _unchecked is not null; mostValues--)
         {

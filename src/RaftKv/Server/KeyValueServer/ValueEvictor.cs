@@ -8,9 +8,6 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ValueEvictor : IDisposable
 {
-    /// <summary>At most 128 writes, because shorter values than 1 KiB stay in memory.</summary>
-    private const int SliceBytes = 128 * 1024;
-
     private readonly KvServer _server;
     private readonly ValueMemory _values;
     private bool _isScheduled;
@@ -23,6 +20,8 @@ internal sealed class ValueEvictor : IDisposable
         _server = server;
         _values = values;
         values.Evictors.Add(Schedule);
+        // Watches, connections and requests grow without telling the values, some of them on other threads.
+        server.Node.Heap.Looked += Schedule;
     }
 
     /// <summary>Evicts from the next turn on, until the values fit.</summary>
@@ -35,14 +34,19 @@ internal sealed class ValueEvictor : IDisposable
         _server.Node.Loop.Post(_ => EvictSlice(), null);
     }
 
-    public void Dispose() => _values.Evictors.Remove(Schedule);
+    /// <summary>Leaves the rest of the work to another store of the node.</summary>
+    public void Dispose()
+    {
+        _server.Node.Heap.Looked -= Schedule;
+        _values.Evictors.Remove(Schedule);
+        _values.Evictors.LastOrDefault()?.Invoke();
+    }
 
     private void EvictSlice()
     {
         _isScheduled = false;
         if (_server.Replica.IsStopped)
         {
-            // Another store of the node takes over.
             Dispose();
             return;
         }
@@ -51,8 +55,8 @@ internal sealed class ValueEvictor : IDisposable
         {
             // It does not wait for room in the share: the reads that use it up may be those that need the memory.
             using var slice = _server.Turns.LongReads.BeginSlice();
-            _values.ContinueReleasing();
-            _values.Evict(SliceBytes + Math.Max(0, _values.Account.TotalBytes - _mostTotalBytes));
+            _values.ContinueReleasing(_values.Sizes.SliceWork);
+            _values.Evict(_values.Sizes.EvictedBytes + Math.Max(0, _values.Account.TotalBytes - _mostTotalBytes));
             Schedule();
         }
         catch (IOException fault)

@@ -22,6 +22,9 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
     private TimeSpan _interval;
     private ITimer? _timer;
 
+    /// <summary>Raised after each look at the heap.</summary>
+    public event Action? Looked;
+
     /// <summary>Looks at the heap regularly, if the node has a limit and the platform a figure.</summary>
     public void Start(TimeSpan interval)
     {
@@ -70,6 +73,7 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
         if (account.IsHeapFull)
             node.Links.NotifyLeaders(ServiceId.FullHeap, sinceVersion: ProtocolVersions.WithParts);
         _timer!.FireIn(_interval);
+        Looked?.Invoke();
     }
 
     [LoggerMessage(
