@@ -81,6 +81,9 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>The account of the node's memory. Any thread may use it.</summary>
     public KeyValue.MemoryAccount Memory => _store.Server.Node.Memory;
 
+    /// <inheritdoc cref="UserDirectory.Changes"/>
+    public int ChangesOfUsers => _users.Changes;
+
     /// <summary>Asks the other members.</summary>
     public OtherMembers Others => _others;
 

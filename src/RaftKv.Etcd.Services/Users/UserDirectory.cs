@@ -32,6 +32,9 @@ internal sealed class UserDirectory : IDisposable
         // After "no leader", etcd's clients end their watches. After this error, they try again.
         ?? throw Failures.TimedOut();
 
+    /// <summary>The number of changes that run or wait.</summary>
+    public int Changes => _changes.Count;
+
     /// <summary>A present user; <see langword="null"/> if there is no such user.</summary>
     public User? UserOf(string name) => _rules.AccessOf(name)?.User;
 

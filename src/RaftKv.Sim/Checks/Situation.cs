@@ -38,6 +38,9 @@ internal enum Situation
     /// <summary>A server moves values to its disk, because they take too much memory.</summary>
     ValuesOnDisk,
 
+    /// <summary>Values must give way to another use of the memory.</summary>
+    ValuesGiveWay,
+
     /// <summary>A leader gets replies to the requests of its earlier leadership.</summary>
     RepliesToEarlierLeadership,
 
@@ -67,6 +70,9 @@ internal enum Situation
 
     /// <summary>A client wants a revision that was compacted.</summary>
     RevisionCompacted,
+
+    /// <summary>A long read fails, because it keeps too much compacted history.</summary>
+    ReadTooSlow,
 
     /// <summary>A client gets a lock that another one has not released, because the lease has ended.</summary>
     LockOutlivesItsOwner,

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -52,8 +53,14 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         var waitingReads = servers.Select(server => server.Replica.PendingReads);
         var calls = new LivingCalls(machine.OpenCalls.Concat<object>(waitingReads).Append(first.Turns.LongReads));
         var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls);
+        if (machine.Node?.Options.KeyValue.ValueMemory is { NeedsEvictor: true } values)
+            found ??= $"{values.Bytes} bytes of values, some of which have no room or no store";
         foreach (var server in servers)
+        {
             found ??= InReplica(server.Replica) ?? ForWrites(server) ?? ForReads(server, calls);
+            found ??= BacklogCheck.ExcessOf(server.StateMachine);
+        }
+
         var slots = servers.Sum(server => server.Reader.LongReads);
         if (slots != 0)
             found ??= Excess(slots, "slots for long reads", calls.Inside(_longRead), "reads that have paused");

@@ -1,3 +1,4 @@
+using RaftKv.Etcd;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
@@ -38,6 +39,7 @@ internal static class Leftovers
         var machine = cluster.Machines[host];
         var found = servers.Select(InServer).FirstOrDefault(each => each is not null)
             ?? InAccount(servers)
+            ?? FirstOf(((machine.Services as EtcdServices)?.ChangesOfUsers ?? 0, "changes of users that wait"))
             ?? OnDisk(machine, servers, cluster.Machines.Count)
             ?? InLogFiles(machine, servers, cluster.Situations)
             ?? InProcess(machine.Host, servers[0].Node, cluster.Machines.Count);

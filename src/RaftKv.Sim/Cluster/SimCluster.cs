@@ -271,7 +271,14 @@ internal sealed class SimCluster
     {
         if ((_configuration.Storage.ValuesOnDisk >> machine.Id & 1) == 0)
             return null;
-        return new ValueMemory(30 * machine.Id, CreateScratchFile, smallestBytes: 1);
+        if (_configuration.Storage.MemoryPressureEvery == TimeSpan.Zero)
+            return new ValueMemory(30 * machine.Id, CreateScratchFile, smallestBytes: 1);
+        return new ValueMemory(long.MaxValue, CreateScratchFile, smallestBytes: 1)
+        {
+            // Not the node's account, which would refuse all work at such a limit.
+            Account = new MemoryAccount(limitBytes: 400 * machine.Id),
+            Sizes = _configuration.Sizes,
+        };
 
         IScratchFile CreateScratchFile()
         {

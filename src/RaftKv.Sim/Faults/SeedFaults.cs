@@ -42,6 +42,7 @@ internal sealed class SeedFaults
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),
             new FullHeapFaults(world, cluster, configuration),
+            new MemoryPressureFaults(world, cluster, configuration),
             new PoorLinkFaults(world, cluster, configuration),
             new IdleStretches(world, cluster, configuration),
             new StrangerFaults(world, cluster, configuration),

@@ -30,7 +30,7 @@ internal static class ClusterSimplifications
         Storage(old => old with { UnlikeServers = 0, Limits = new KvLimits() }),
         Storage(old => old with { Store = KvStoreKind.HashMap }),
         Workload(old => old with { LongValuePercent = 0 }),
-        Storage(old => old with { ValuesOnDisk = 0 }),
+        Storage(old => old with { ValuesOnDisk = 0, MemoryPressureEvery = default }),
         old => old with { Sizes = Sizes.Default },
         Workload(old => old with { Keys = 1 }),
     ];

@@ -25,6 +25,9 @@ internal sealed record EtcdSettings
     /// <summary>The time between two turns of a long read.</summary>
     public TimeSpan TurnTime { get; init; }
 
+    /// <summary>Added to some turns during the faults, so that compactions overtake a read.</summary>
+    public TimeSpan StallTime { get; init; }
+
     /// <summary>Whether the last leases expire, which takes seconds. Otherwise a client revokes them.</summary>
     public bool AwaitsExpiry { get; init; }
 
@@ -143,6 +146,7 @@ internal sealed record EtcdSettings
             TurnTime = mix == EtcdMix.LongReads
                 ? timeout / 30
                 : TimeSpan.FromMicroseconds(Pick(choose, "turn time", 0, 500, 3000)) / (keys > FewKeys ? 20 : 1),
+            StallTime = mix.Compactions > 0 && seed.Operator is null ? timeout * 1.5 : default,
             AwaitsExpiry = choose.Choose("awaits expiry", 6) == 5,
             ChangesMembers = mix.Members > 0 && Often(choose, "etcd changes members"),
             HasAllKeys = choose.Choose("all keys", 3) == 2,

@@ -116,7 +116,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             ClusterFaults = faults,
             Workload = workload,
             Raft = raft,
-            Storage = DrawStorage(choose, limits, raft),
+            Storage = DrawStorage(choose, limits, raft, duration),
             Sizes = Kind is null ? Sizes : SmallSizes.Draw(Sizes, choose),
             GivesUpSoon = Kind is not (null or SeedKind.Hours) && choose.Choose("gives up soon", 5) > 0,
             TearsMessages = TestsServers,
@@ -185,7 +185,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         };
     }
 
-    private StorageSettings DrawStorage(IDecisions choose, KvLimits limits, RaftSettings raft)
+    private StorageSettings DrawStorage(IDecisions choose, KvLimits limits, RaftSettings raft, TimeSpan duration)
     {
         // Snapshots contain the history. At a low rate, a long one would take more time than the run.
         var mostHistoryBytes = raft.SnapshotBytesPerSecond > 0 && Etcd is null ? 10_000 : int.MaxValue;
@@ -201,6 +201,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Limits = limits,
             UnlikeServers = choose.Servers(UnlikeServers),
             ValuesOnDisk = choose.Servers(ValuesOnDisk),
+            MemoryPressureEvery = TestsServers && Often(choose, "memory pressure") ? duration / 15 : default,
         };
     }
 }

@@ -32,6 +32,8 @@ internal static class SmallSizes
             PausedReads = Pick(old.PausedReads, 1, 2),
             MergedKeys = Pick(old.MergedKeys, 1, 3),
             WaitingReplies = Pick(old.WaitingReplies, 1),
+            EvictedBytes = Pick(old.EvictedBytes, 1, 1, 50),
+            BacklogBytes = Swarm.Pick(choose, "size", old.BacklogBytes, 1, 1, 40),
         };
 
         int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "size", values);

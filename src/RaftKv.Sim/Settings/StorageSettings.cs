@@ -30,6 +30,9 @@ internal sealed record StorageSettings
     /// <summary>The servers that have most of their values on the disk: bit n for server n.</summary>
     public int ValuesOnDisk { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.MemoryPressureFaults"/> of those servers; zero: none.</summary>
+    public TimeSpan MemoryPressureEvery { get; init; }
+
     /// <summary>The store and the limits of a server.</summary>
     public KvOptions OptionsOf(NodeId server) => (UnlikeServers >> server.Value & 1) == 0
         ? new() { Store = Store, Limits = Limits, MaxHistoryBytes = MaxHistoryBytes }

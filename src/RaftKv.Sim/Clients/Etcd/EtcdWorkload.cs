@@ -218,6 +218,23 @@ internal sealed class EtcdWorkload : IWorkload
             await new SnapshotOperations(operation).RunAsync();
     }
 
+    /// <summary>Some compactions remove history that was written while a long read goes on.</summary>
+    private async Task CompactAsync(Operation operation, KeyRequests keys)
+    {
+        var reading = Task.CompletedTask;
+        if (_notes.Settings is { TurnTime.Ticks: > 0, StallTime.Ticks: > 0 } && operation.OneIn(4))
+        {
+            reading = operation.OneIn(3)
+                ? new SnapshotOperations(operation).RunAsync()
+                : operation.CallAsync(new RangeRequest { Key = KeyRequests.Zero, RangeEnd = KeyRequests.Zero });
+            for (var puts = 0; puts < 4; puts++)
+                await operation.CallAsync(keys.Put(lease: 0));
+        }
+
+        await operation.CallAsync(keys.Compaction(Math.Min(_witness.Revision, _judgedRevision)));
+        await reading;
+    }
+
     private IEnumerable<PlannedIncident> Draw(int lane)
     {
         var (think, configuration) = (_world.Decisions.Stream(Concern.Workload, lane), _notes.Configuration);
@@ -239,13 +256,12 @@ internal sealed class EtcdWorkload : IWorkload
             return new UserOperations(operation).SetUpAsync();
         if (_notes.Configuration.Workload.Keys > EtcdSettings.FewKeys && (incident.Number == 1 || operation.OneIn(12)))
             return keys.FillAsync(incident);
-        var compactable = Math.Min(_witness.Revision, _judgedRevision);
         return operation.Weighted<Func<Task>>(
             (mix.Ranges, () => RangeOperations.RunAsync(operation, keys.Range())),
             (mix.Puts, () => operation.CallAsync(keys.Put(operation.Lease()))),
             (mix.Deletes, () => operation.CallAsync(keys.Delete())),
             (mix.Transactions, () => operation.CallAsync(keys.Transaction())),
-            (mix.Compactions, () => operation.CallAsync(keys.Compaction(compactable))),
+            (mix.Compactions, () => CompactAsync(operation, keys)),
             (mix.Leases, () => new LeaseOperations(operation).RunAsync()),
             (mix.Watches, () => operation.InBackground(Activity.Watch, new Watcher(operation).RunAsync)),
             (mix.Locks, () => new LockOperations(operation).RunAsync()),

@@ -27,6 +27,7 @@ internal sealed class EtcdMembers
     private readonly SimCluster _cluster;
     private readonly EtcdSettings _settings;
     private readonly TimeSpan _electionTimeout;
+    private readonly TimeSpan _lastStall;
     private readonly bool _hasEtcdFlags;
     private readonly Dictionary<int, Port> _ports = [];
     private readonly List<Served> _calls = [];
@@ -37,6 +38,7 @@ internal sealed class EtcdMembers
     {
         (_run, _cluster, _settings) = (run, cluster, configuration.Etcd!);
         _electionTimeout = configuration.ElectionTimeout;
+        _lastStall = configuration.Faults.Duration - _settings.StallTime;
         _hasEtcdFlags = configuration.Operator is { UsesEtcdFlags: true };
         cluster.ServerStarted += Serve;
     }
@@ -73,6 +75,7 @@ internal sealed class EtcdMembers
         var before = port.Snapshots;
         var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
+        var backlog = new BacklogCheck(port.Server.StateMachine, _cluster.Situations);
         var call = new ServedCall(client, port.Loop, _settings.Window)
         {
             Sending = () =>
@@ -81,6 +84,7 @@ internal sealed class EtcdMembers
                 exchange.WasUpgraded = port.Server.Versions.AreRecorded == wasUpgraded ? wasUpgraded : null;
             },
             Writing = response => RequireCurrent(exchange, response, port.Server, revision),
+            Failing = failure => backlog.Judge(exchange, failure.Message),
         };
         call.Receive(request);
         _calls.Add(new Served(call, raft));
@@ -169,7 +173,16 @@ internal sealed class EtcdMembers
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
             server.Turns.LongReads.PostTurn = turn =>
-                _run.World.After(_settings.TurnTime, () => port.Loop.Post(_ => turn(), null));
+                _run.World.After(NextTurnTime(port), () => port.Loop.Post(_ => turn(), null));
+    }
+
+    private TimeSpan NextTurnTime(Port port)
+    {
+        var now = _run.World.Now;
+        if (now < port.NextStall || now > _lastStall || port.Server.StateMachine.State.Pins.Count == 0)
+            return _settings.TurnTime;
+        port.NextStall = now + (2 * _settings.StallTime);
+        return _settings.TurnTime + _settings.StallTime;
     }
 
     private void LookLater()
@@ -209,6 +222,8 @@ internal sealed class EtcdMembers
     private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop)
     {
         public int Snapshots { get; set; }
+
+        public TimeSpan NextStall { get; set; }
     }
 
     private sealed record Served(ServedCall Call, Raft Raft)

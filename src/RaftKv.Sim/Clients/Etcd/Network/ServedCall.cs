@@ -34,6 +34,9 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     /// <summary>Called with each response when the server has made it.</summary>
     public required Action<IMessage> Writing { private get; init; }
 
+    /// <summary>Called when the server ends the call with an error.</summary>
+    public required Action<EtcdException> Failing { private get; init; }
+
     public override string? Token => client.Exchange.Login?.Token;
 
     public override string? CertificateName => client.Exchange.Login is { Token: null } login ? login.User : null;
@@ -47,6 +50,8 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
         Work = services.RunAsync(client.Exchange.Path, this);
         var failure = await Work;
         HasEnded = true;
+        if (failure is not null)
+            Failing(failure);
         Sending();
         client.Finish(failure is null ? null : new EtcdError((int)failure.Status, failure.Message), [.. _responses]);
     }
