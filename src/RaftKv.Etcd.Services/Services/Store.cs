@@ -149,7 +149,7 @@ internal sealed class Store
         foreach (var item in items)
         {
             if (!share.HasRoom)
-                await share.WaitAsync();
+                await share.WaitUnlessCancelledAsync(queue: null, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
             step(item);
             share.Spend(StepWork);

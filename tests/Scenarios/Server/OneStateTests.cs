@@ -34,7 +34,7 @@ public sealed class OneStateTests
 
             using (await lab.BeginInstallAsync())
             {
-                await lab.Rig.SleepAsync(TimeSpan.FromSeconds(4));
+                await lab.Rig.SleepAsync(Rig.Moment);
                 GC.Collect();
 
                 Assert.All(old, part => Assert.False(part.IsAlive));

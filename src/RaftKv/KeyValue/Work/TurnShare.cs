@@ -60,6 +60,17 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
         return room.Task;
     }
 
+    /// <summary>Ends early, and without an exception, if the token is cancelled on the loop.</summary>
+    public async Task WaitUnlessCancelledAsync(Queue<Action>? queue, CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource();
+        using var onCancel = cancellationToken.Register(End);
+        WhenRoom(End, queue);
+        await ended.Task;
+
+        void End() => ended.TrySetResult();
+    }
+
     private void Renew()
     {
         _spent = 0;

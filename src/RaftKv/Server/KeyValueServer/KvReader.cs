@@ -56,10 +56,12 @@ internal sealed class KvReader(KvServer server, Referral referral)
         {
             if (!server.Replica.Snapshots.IsStateWhole)
                 await WaitForStateAsync(cancellationToken);
-            else if (!share.HasRoom)
-                await share.WaitAsync(queue);
-            else
+            else if (share.HasRoom)
                 return true;
+            else if (cancellationToken.CanBeCanceled)
+                await share.WaitUnlessCancelledAsync(queue, cancellationToken);
+            else
+                await share.WaitAsync(queue);
         }
 
         return false;
