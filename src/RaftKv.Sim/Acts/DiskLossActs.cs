@@ -69,6 +69,9 @@ internal sealed class DiskLossActs(Site site, MemberActs members, ShardActs shar
         site.Insist("a write", () =>
             site.Ask(clerk => clerk.PutAsync("after the copy", "").AsTask()) is null or KvRejectedException);
         site.Settle();
+        // If it was elected meanwhile, its stop begins an election, in which the copy would vote.
+        if (site.Cluster.LeaderOf(0)?.Machine == node)
+            return;
         node.Stop();
         node.Directory = copy;
         RequireReport(node, joins: false);

@@ -40,7 +40,14 @@ internal sealed class MemberActs(Site site)
     }
 
     /// <summary>Adds a new node. If that fails, the operator removes it and begins again with another id.</summary>
-    public void Add(Machine machine) => site.Insist("client member add", () =>
+    public void Add(Machine machine)
+    {
+        var attempts = 0;
+        site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts));
+    }
+
+    /// <summary>A far node may not catch up within one time-out. The command then advises to promote again.</summary>
+    private bool TryAdd(Machine machine, int promotions)
     {
         machine.Stop();
         (machine.Id, machine.Directory) = (site.NewId(), site.NewDirectory());
@@ -52,7 +59,8 @@ internal sealed class MemberActs(Site site)
         site.Ask(async clerk =>
         {
             await SettledChange.MakeAsync(clerk, added, force: false, default);
-            members = await SettledChange.PromoteAsync(clerk, added.Id, TextWriter.Null, default);
+            for (; members is null && promotions > 0; promotions--)
+                members = await SettledChange.PromoteAsync(clerk, added.Id, TextWriter.Null, default);
         });
         if (members is null)
         {
@@ -67,7 +75,7 @@ internal sealed class MemberActs(Site site)
         Promise.Placement.Require(members.IsVoter(added.Id), $"after `member add`, {added.Id} is not in {members}");
         Nodes.Add(machine);
         return true;
-    });
+    }
 
     public void Remove(Machine machine)
     {

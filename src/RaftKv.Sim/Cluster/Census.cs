@@ -66,7 +66,7 @@ internal sealed class Census
         type.Assembly == typeof(Raft).Assembly || type.Assembly == typeof(EtcdServices).Assembly;
 
     /// <summary>Other checks hold these to their options, or to the oracle.</summary>
-    private static bool IsData(object part) => part is RaftLog or KvHistory or IKvStore;
+    private static bool IsData(object part) => part is RaftLog or KvHistory or IKvStore or ClientSession.Remembered;
 
     private void Reach(object? value, FieldInfo? owner)
     {

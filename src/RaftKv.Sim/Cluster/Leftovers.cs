@@ -26,6 +26,9 @@ internal static class Leftovers
     /// <summary>The headers and checksums of a snapshot, and members that have left since.</summary>
     private const int SnapshotOverheadBytes = 500;
 
+    /// <summary>A record of the history with a short key and no old value.</summary>
+    private const int ShortItemBytes = 8;
+
     // Beside these, a node may have a timer for each machine to which it connects.
     private const int TimersOfNode = 8;
     private const int TimersPerGroup = 3;
@@ -97,6 +100,8 @@ internal static class Leftovers
         var stored = server.Replica.Snapshots.NewestWholeBytes;
         var members = Consensus.ConfigurationCodec.Encode(server.Replica.Raft.Configuration).Length;
         var most = (2 * (store.StateBytes + members)) + store.Sizes.ShrunkBytes + SnapshotOverheadBytes;
+        // Each block begins with its length. Some seeds have a block for each item.
+        most += most / Math.Max(store.Sizes.SnapshotBlockBytes, ShortItemBytes) * sizeof(int);
         return stored > most && !server.Disk.LackedRoom
             ? $"a snapshot of {stored} bytes for a store of {store.StateBytes}"
             : null;

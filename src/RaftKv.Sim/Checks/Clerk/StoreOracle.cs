@@ -149,7 +149,7 @@ internal sealed class StoreOracle
         Index = index;
         var before = Present;
         var state = before with { NowMs = Math.Clamp(command.TimeMs, before.NowMs, before.NowMs + DayMs) };
-        if (_start is { } start && state.NowMs > LatestMs(start, _world.Now + LeaseLife.Rounding))
+        if (!ClocksSkip && _start is { } start && state.NowMs > LatestMs(start, _world.Now + LeaseLife.Rounding))
             Fail("a lease never ends early", $"the time of the log has advanced by {state.NowMs - start.Ms} ms in the "
                 + $"{Seconds.Duration(_world.Now - start.At)} since a call that could have renewed a lease");
         Sessions.Advance(state.NowMs);
