@@ -13,6 +13,8 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     /// <summary>The lease for a client that has none, in seconds. Nobody renews it.</summary>
     private const long OwnLeaseTtl = 60;
 
+    private readonly SharedLineReads _reads = new(store);
+
     /// <summary>The keys of a name.</summary>
     public static KvScan RangeOf(ByteString name) => new() { Prefix = PrefixOf(name) };
 
@@ -141,6 +143,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         return new LockLine(NameOf(name), ReadAsync)
         {
             CountsEveryKey = true,
+            ReadShared = isPatient ? ticket => _reads.ReadAsync(NameOf(name), ticket, call) : null,
             WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call.Cancellation),
         };
 

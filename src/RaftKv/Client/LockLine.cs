@@ -20,6 +20,9 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     /// <summary>Waits without polling until one of some keys may have changed after a revision.</summary>
     public Func<KvKey[], long, Task>? WaitForChange { get; init; }
 
+    /// <summary>Finds a caller's place with a read that others share.</summary>
+    public Func<Ticket, Task<Place>>? ReadShared { get; init; }
+
     /// <summary>All keys below the name.</summary>
     public KvScan Range { get; } = new() { Prefix = new KvKey([.. name.Span, (byte)'/']) };
 
@@ -32,28 +35,34 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     /// <param name="token">The revision that has created that key.</param>
     public async Task<Place> ReadAsync(KvKey? own = null, long token = 0)
     {
-        var (range, place) = (Range, default(Place));
+        var ticket = new Ticket(own, token);
+        return ReadShared is { } read ? await read(ticket) : (await ReadForAsync([ticket])).Of(ticket);
+    }
+
+    /// <summary>Reads the line at one revision, for several callers.</summary>
+    public async Task<LinePlaces> ReadForAsync(IReadOnlyList<Ticket> tickets)
+    {
+        var range = Range;
+        var places = new LinePlaces(tickets);
         while (true)
         {
             if (await UnlessCompactedAsync(KvRequest.Scan(range)) is not { Page: { } page } result)
             {
-                (range, place) = (Range, default);
+                range = Range;
+                places = new LinePlaces(tickets);
                 continue;
             }
 
             foreach (var item in page.Items.Where(item => CountsEveryKey || item.Key == KeyOf(name, item.Lease)))
+                places.Add(item);
+            var revision = range.Revision > 0 ? range.Revision : result.Revision;
+            if (page.Next is null)
             {
-                if (item.CreateRevision < (place.First?.CreateRevision ?? long.MaxValue))
-                    place.First = item;
-                if (item.CreateRevision < token && item.CreateRevision > (place.Before?.CreateRevision ?? 0))
-                    place.Before = item;
-                place.IsInLine |= item.CreateRevision == token && item.Key == own;
+                places.Complete(revision);
+                return places;
             }
 
-            place.Revision = range.Revision > 0 ? range.Revision : result.Revision;
-            if (page.Next is null)
-                return place;
-            range = range with { From = page.Next, Revision = place.Revision };
+            range = range with { From = page.Next, Revision = revision };
         }
     }
 
@@ -108,9 +117,12 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
         }
     }
 
+    /// <summary>A caller's key, if it has one, and the revision that has created it.</summary>
+    public readonly record struct Ticket(KvKey? Own, long Token);
+
     /// <summary>A caller's view of the line.</summary>
     /// <param name="First">The key that has the lock.</param>
-    /// <param name="Before">The key right before the caller's.</param>
+    /// <param name="Before">The key right before the caller's, without its value.</param>
     /// <param name="IsInLine">Whether the caller's key exists.</param>
     /// <param name="Revision">The revision at which this is so.</param>
     public record struct Place(KvItem? First, KvItem? Before, bool IsInLine, long Revision);

@@ -62,12 +62,43 @@ public sealed class TurnLengthTests
         await member.CallAsync(new PutRequest { Key = Bytes("k/999/k"), Value = Bytes("other") });
 
         Assert.DoesNotContain(readers, reader => reader.End.IsCompleted);
-        Assert.Equal(member.Server.StateMachine.Sizes.PausedReads, member.Server.StateMachine.State.Pins.Count);
+        Assert.Equal(member.Server.StateMachine.Sizes.PausedReads / 2, member.Server.StateMachine.State.Pins.Count);
         Array.ForEach(readers[1..], reader => reader.Cancel());
         // It takes longer than a request may wait for the cluster, and it does not see the put.
         Assert.Null(await readers[0].End);
         Assert.True(((TxnResponse)readers[0].Responses[0]).Succeeded);
         Assert.Empty(member.Server.StateMachine.State.Pins);
+    });
+
+    [Fact]
+    public void Long_transactions_leave_places_for_other_reads() => Run(async member =>
+    {
+        await member.FillAsync("k", keys: 4_000);
+        var past = new RangeRequest(_all) { Revision = member.Revision - 3_000, Limit = 10 };
+        member.Server.Turns.LongReads.PostTurn =
+            turn => member.Rig.World.After(Rig.Ms(1), () => member.Rig.Host.Post(turn));
+        var compares = new TxnRequest { Compare = { Enumerable.Repeat(CompareAll(_all), 30) } };
+        LabCall[] readers = [.. Enumerable.Range(0, 20).Select(_ => member.Begin(compares))];
+
+        Assert.Null(await member.Begin(past).End);
+
+        Assert.DoesNotContain(readers, reader => reader.End.IsCompleted);
+    });
+
+    [Fact]
+    public void A_get_overtakes_a_burst_of_lists_and_those_cost_nothing_once_cancelled() => Run(async member =>
+    {
+        await member.FillAsync("k", keys: 900);
+        var turns = member.Server.Turns;
+        turns.Reads.PostTurn = turn => member.Rig.World.After(Rig.Ms(1), () => member.Rig.Host.Post(turn));
+        var before = turns.Total;
+        LabCall[] lists = [.. Enumerable.Range(0, 300).Select(_ => member.Begin(_all))];
+
+        Assert.Null(await member.Begin(new RangeRequest { Key = Bytes("k/1/k") }).End);
+        Array.ForEach(lists, list => list.Cancel());
+        await member.Rig.SleepAsync(Rig.Ms(1_000));
+
+        Assert.InRange(turns.Total - before, 1, 6 * turns.SliceWork);
     });
 
     [Fact]

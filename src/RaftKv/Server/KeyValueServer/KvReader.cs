@@ -11,11 +11,16 @@ internal sealed class KvReader(KvServer server, Referral referral)
     private static readonly KvReply _tooMany = new(KvStatus.Busy, "too many reads are waiting for this server");
 
     // A paused read holds up to a page of memory, so only a few may exist. The others wait without their pages.
-    private readonly Queue<TaskCompletionSource> _waitingForPlace = [];
-    private int _freePlaces = server.StateMachine.Sizes.PausedReads;
+    private readonly ReadPlaces _places = new(server.StateMachine.Sizes.PausedReads);
+
+    // A transaction can pass over all keys many times, so transactions get only half of the places.
+    private readonly ReadPlaces _transactions = new((server.StateMachine.Sizes.PausedReads + 1) / 2);
+
+    // Callers inside the node have no connection with a queue. Their gets must not wait for a burst of ranges.
+    private readonly Queue<Action> _localGets = [];
 
     /// <summary>The number of reads that have a place for their later slices.</summary>
-    public int LongReads => Machine.Sizes.PausedReads - _freePlaces;
+    public int LongReads => _places.Taken;
 
     private KvStateMachine Machine => server.StateMachine;
 
@@ -32,11 +37,13 @@ internal sealed class KvReader(KvServer server, Referral referral)
         if (outcome.Status != ReadStatus.Ready)
             return outcome.Status == ReadStatus.Busy ? _tooMany : referral.To(outcome.Leader);
         var share = server.Turns.Reads;
-        if (client is not null && share.Waiting + _waitingForPlace.Count >= Machine.Sizes.WaitingReplies)
+        var waiting = share.Waiting + _places.Waiting + _transactions.Waiting;
+        if (client is not null && waiting >= Machine.Sizes.WaitingReplies)
             return _tooMany;
-        if (!await WaitForRoomAsync(share, client?.WaitingReads))
+        var queue = client?.WaitingReads ?? (command.Request.Range?.Single is null ? null : _localGets);
+        if (!await WaitForRoomAsync(share, queue))
             return referral.To(NodeId.None);
-        if (client is { IsUnwanted: true })
+        if (IsUnwanted(command.Request, client))
             return _disconnected;
         if (server.Gates.LacksHistory(command.Request))
             return UpgradeGates.NoHistory;
@@ -118,8 +125,11 @@ internal sealed class KvReader(KvServer server, Referral referral)
     {
         var request = command.Request;
         request.Views?.IsLongRead = true;
-        if (TakePlace() is { } place)
+        ReadPlaces[] needed = request.Transaction is null ? [_places] : [_transactions, _places];
+        foreach (var places in needed)
         {
+            if (places.Take() is not { } place)
+                continue;
             Abandon(ref paused);
             await place;
         }
@@ -135,7 +145,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
                     continue;
                 }
 
-                if (client is { IsUnwanted: true } || request.Views is { IsDisposed: true })
+                if (IsUnwanted(request, client))
                     return _disconnected;
                 if (paused is null)
                     backlog = new ReaderBacklog(Machine);
@@ -152,35 +162,16 @@ internal sealed class KvReader(KvServer server, Referral referral)
         finally
         {
             Abandon(ref paused);
-            FreePlace();
+            Array.ForEach(needed, places => places.Free());
         }
     }
+
+    private static bool IsUnwanted(KvRequest request, RpcReply? client) =>
+        client is { IsUnwanted: true } || request.Views is { IsDisposed: true };
 
     private static void Abandon(ref KvExecution? paused)
     {
         paused?.Slices.Release();
         paused = null;
-    }
-
-    /// <returns>The wait for a place; <see langword="null"/> if one was free.</returns>
-    private Task? TakePlace()
-    {
-        if (_freePlaces > 0)
-        {
-            _freePlaces--;
-            return null;
-        }
-
-        var place = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _waitingForPlace.Enqueue(place);
-        return place.Task;
-    }
-
-    private void FreePlace()
-    {
-        if (_waitingForPlace.TryDequeue(out var next))
-            next.SetResult();
-        else
-            _freePlaces++;
     }
 }
