@@ -51,7 +51,8 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
             return;
         KvServer[] servers = [.. cluster.ServersOn(host).Where(each => !each.Replica.IsStopped)];
         var waitingReads = servers.Select(server => server.Replica.PendingReads);
-        var calls = new LivingCalls(machine.OpenCalls.Concat<object>(waitingReads).Append(first.Turns.LongReads));
+        var lines = first.Node.Rpc.Accepted.All.Select(connection => connection.Line);
+        var calls = new LivingCalls([.. machine.OpenCalls, .. waitingReads, .. lines, first.Turns.LongReads]);
         var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls);
         if (machine.Node?.Options.KeyValue.ValueMemory is { NeedsEvictor: true } values)
             found ??= $"{values.Bytes} bytes of values, some of which have no room or no store";

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 using RaftKv.Server;
 
 namespace RaftKv.Sim.Cluster;
@@ -22,6 +23,7 @@ internal sealed class LivingCalls(IEnumerable<object> roots)
         typeof(TurnShare), typeof(PendingReads), typeof(RangeReader), typeof(KvViews), typeof(KvView),
         typeof(KvExecution), typeof(KvSlices), typeof(SnapshotExport), typeof(KvRevisionReader), typeof(WatchSet),
         typeof(Watch), typeof(WaitingWatches.Waiting), typeof(KvEventReader), typeof(EventPage), typeof(MemoryHold),
+        typeof(ReplyLine),
     ];
 
     private static readonly ConditionalWeakTable<Type, FieldInfo[]?> _fields = [];

@@ -9,7 +9,7 @@ internal static class SmallSizes
     /// <summary>Draws the sizes that change no result of a command. A quarter of the seeds keep all of them.</summary>
     public static Sizes Draw(Sizes old, IDecisions choose)
     {
-        return choose.Choose("small sizes", 4) == 0 ? old : old with
+        var sizes = choose.Choose("small sizes", 4) == 0 ? old : old with
         {
             LogChunkBits = Pick(old.LogChunkBits, 1, 3, 6),
             MovedBytes = Pick(old.MovedBytes, 1, 500),
@@ -35,6 +35,8 @@ internal static class SmallSizes
             EvictedBytes = Pick(old.EvictedBytes, 1, 1, 50),
             BacklogBytes = Swarm.Pick(choose, "size", old.BacklogBytes, 1, 1, 40),
         };
+        // Reads that wait for their places also wait for their connections.
+        return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;
 
         int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "size", values);
     }

@@ -45,7 +45,7 @@ public sealed record ClerkOptions
     /// The time-out of one attempt at one server. It is a quarter of this until the server has welcomed the Clerk, so
     /// that a hanging server costs little time; a server whose last connection opened slowly gets up to all of it. If
     /// the leader answers nothing for a tenth of this, the Clerk asks the other servers whether it has a successor.
-    /// Default 1 s.
+    /// For a read or a watch, it begins anew while large replies arrive from that server. Default 1 s.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -64,7 +64,7 @@ internal sealed class RetryLoop : IDisposable
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand command, OperationBudget budget, Func<bool>? isNeeded = null) =>
         SettleAsync(
-            (channel, timeout) => channel.CallAsync(WithWaitLeft(command, budget), timeout, budget.Stop), budget,
+            (channel, timeout) => SendAsync(channel, WithWaitLeft(command, budget), timeout, budget), budget,
             isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
@@ -137,6 +137,11 @@ internal sealed class RetryLoop : IDisposable
         var toOpenAndAnswer = 2 * channel.TimeToOpen;
         return TimeSpan.FromTicks(Math.Clamp(toOpenAndAnswer.Ticks, (whole / 4).Ticks, whole.Ticks));
     }
+
+    private static Task<RpcResult> SendAsync(
+        IKvChannel channel, KvCommand command, TimeSpan timeout, OperationBudget budget) => command.Request.IsReadOnly
+        ? channel.ReadAsync(command, timeout, budget.TimeLeft, budget.Stop)
+        : channel.CallAsync(command, timeout, budget.Stop);
 
     /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>
     private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait <= TimeSpan.Zero

@@ -77,6 +77,9 @@ internal sealed record Sizes
     /// <summary>The most reads that wait for a turn with room for their replies.</summary>
     public int WaitingReplies { get; init; } = 16 * 1024;
 
+    /// <summary>While a connection has more unsent bytes, its reads and watches wait.</summary>
+    public int UnsentReplyBytes { get; init; } = 2 * 1024 * 1024;
+
     /// <summary>After so many keys, the other leases wait for the next command, so that a turn is not long.</summary>
     public int ExpiredKeys { get; init; } = 1_000;
 

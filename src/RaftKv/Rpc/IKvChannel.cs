@@ -18,6 +18,14 @@ internal interface IKvChannel : IDisposable
     /// </summary>
     Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Sends a command that changes nothing. Its time-out begins anew while large replies arrive, but it ends after
+    /// <paramref name="longest"/>. The read may be in line behind them, and a retry would double the work.
+    /// </summary>
+    Task<RpcResult> ReadAsync(
+        KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken) =>
+        CallAsync(command, timeout, cancellationToken);
+
     /// <summary>Sends an administrator's request once, like a command.</summary>
     Task<RpcResult> CallAsync(
         AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken);

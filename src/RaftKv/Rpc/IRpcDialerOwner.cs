@@ -11,6 +11,11 @@ internal interface IRpcDialerOwner
     /// <summary>A frame has arrived on a connection that was welcomed.</summary>
     void Received(in Frame frame);
 
+    /// <summary>More of a large frame has arrived, perhaps all of it.</summary>
+    void ReceivedPartOfLargeFrame()
+    {
+    }
+
     /// <summary>
     /// Whether a frame that was queued before the welcome must still be sent. It must not if its call has ended and
     /// reported that the request was not sent.

@@ -21,7 +21,7 @@ internal sealed class LocalCalls(NodePlatform platform) : IDisposable
             return Task.FromResult(RpcResult.Replied(reply.Result));
         var number = ++_last;
         var call = _calls.Add(number);
-        _calls.Limit(number, timeout, cancellationToken);
+        _calls.Limit(number, timeout, extension: TimeSpan.Zero, cancellationToken);
         Complete(number, reply);
         return call;
     }

@@ -15,6 +15,7 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
     private readonly Dictionary<ulong, PendingCall> _calls = [];
     private readonly PriorityQueue<ulong, (long Deadline, ulong Correlation)> _deadlines = new();
     private ITimer? _timer;
+    private long? _progressAt;
     private long _timerDue = long.MaxValue;
 
     /// <summary>The number of calls.</summary>
@@ -35,11 +36,15 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         return call.Task;
     }
 
+    /// <summary>Lets the time-out of each call begin anew, as far as its extension allows.</summary>
+    public void NoteProgress() => _progressAt = platform.Time.GetTimestamp();
+
     /// <summary>Ends a call after a time, or when the caller cancels. Does nothing if it has a result.</summary>
-    public void Limit(ulong correlation, TimeSpan timeout, CancellationToken cancellationToken)
+    public void Limit(ulong correlation, TimeSpan timeout, TimeSpan extension, CancellationToken cancellationToken)
     {
         if (!_calls.TryGetValue(correlation, out var call))
             return;
+        (call.Timeout, call.Extension) = (timeout, extension);
         var deadline = Deadline.After(platform.Time, timeout);
         // Drop the deadlines of calls that have ended, or they would pile up for a whole time-out.
         _ = TryPeekDeadline(out _, out _);
@@ -100,8 +105,24 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
             }
 
             _deadlines.Dequeue();
-            Complete(correlation, expired());
+            if (!TryExtend(correlation, deadline))
+                Complete(correlation, expired());
         }
+    }
+
+    private bool TryExtend(ulong correlation, long deadline)
+    {
+        if (_progressAt is not { } progressAt)
+            return false;
+        var call = _calls[correlation];
+        var allowed = call.Extension - platform.Time.GetElapsedTime(deadline);
+        var wanted = call.Timeout - platform.Time.GetElapsedTime(progressAt);
+        var granted = wanted < allowed ? wanted : allowed;
+        if (granted <= TimeSpan.Zero)
+            return false;
+        call.Extension = allowed - granted;
+        _deadlines.Enqueue(correlation, (Deadline.After(platform.Time, granted), correlation));
+        return true;
     }
 
     /// <summary>Finds the earliest deadline of the calls in progress.</summary>
@@ -140,6 +161,11 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
 
         /// <summary>The group of a command; <see langword="null"/> for other requests.</summary>
         public GroupId? CommandOf { get; init; }
+
+        public TimeSpan Timeout { get; set; }
+
+        /// <summary>How much later the deadline may still become.</summary>
+        public TimeSpan Extension { get; set; }
 
         public CancellationTokenRegistration Cancellation { get; set; }
 

@@ -55,16 +55,21 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     /// If the server was unreachable a moment ago, the call fails at once, so that the caller can try another server.
     /// </remarks>
     public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
-        CallAsync(_group, command, timeout, cancellationToken);
+        CallAsync(_group, command, timeout, longest: timeout, cancellationToken);
 
-    /// <summary>Sends a command to a group, like the other overload.</summary>
+    /// <inheritdoc/>
+    public Task<RpcResult> ReadAsync(
+        KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken) =>
+        CallAsync(_group, command, timeout, longest, cancellationToken);
+
+    /// <summary>Sends a command to a group. <see cref="IKvChannel.ReadAsync"/> explains the two times.</summary>
     public Task<RpcResult> CallAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
     {
         if (command.Request.IsOfEtcd && !IsOpen
             && (AllKeysRules.AreNeededBy(command.Request) || AllKeysRules.PutsLowKey(command.Request)))
             return SendWhenOpenAsync(group, command, timeout, cancellationToken);
-        var call = SendAsync(group, command, timeout, cancellationToken);
+        var call = SendAsync(group, command, timeout, cancellationToken, longest - timeout);
         return command.Request.IsOfEtcd && !IsOpen ? RepeatIfTooNewAsync() : call;
 
         // The server's version is known only when the connection is open.
@@ -92,7 +97,8 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     }
 
     private Task<RpcResult> SendAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken,
+        TimeSpan extension = default)
     {
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
@@ -110,7 +116,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
         return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)
-            ? Call(correlation, frame, timeout, cancellationToken, commandOf: group)
+            ? Call(correlation, frame, timeout, cancellationToken, commandOf: group, extension: extension)
             : Failed(RpcOutcome.TooLarge, problem);
     }
 
@@ -165,13 +171,13 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
 
     private Task<RpcResult> Call(
         ulong correlation, ReadOnlySpan<byte> frame, TimeSpan timeout, CancellationToken cancellationToken,
-        bool isBytes = false, GroupId? commandOf = null)
+        bool isBytes = false, GroupId? commandOf = null, TimeSpan extension = default)
     {
         // Add the call before sending. The dial may fail during Send, and that must end the call.
         var call = _calls.Add(correlation, isBytes, commandOf);
         if (!_dialer.Send(frame))
             _calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
-        _calls.Limit(correlation, timeout, cancellationToken);
+        _calls.Limit(correlation, timeout, extension, cancellationToken);
         return call;
     }
 
@@ -208,6 +214,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         if (error is not null)
             _dialer.Abandon(error);
     }
+
+    /// <inheritdoc/>
+    public void ReceivedPartOfLargeFrame() => _calls.NoteProgress();
 
     /// <inheritdoc/>
     public bool Wants(ulong correlation) => _calls.Contains(correlation);

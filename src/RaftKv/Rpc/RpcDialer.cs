@@ -12,6 +12,8 @@ namespace RaftKv.Rpc;
 /// </summary>
 internal sealed class RpcDialer : IConnectionHandler, IDisposable
 {
+    private const int LargeFrameBytes = 16 * 1024;
+
     private readonly NodePlatform _platform;
     private readonly RpcIdentity _self;
     private readonly string _address;
@@ -111,6 +113,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         var connection = _connection;
         while (_reader.TryRead(ref bytes, out var frame))
         {
+            if (frame.Body.Length >= LargeFrameBytes)
+                _owner.ReceivedPartOfLargeFrame();
             if (!IsReady)
                 HandleHelloReply(frame);
             else if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out var again, out _, out _))
@@ -120,6 +124,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
             if (_connection != connection)
                 return;
         }
+        if (_reader.BufferedBytes >= LargeFrameBytes)
+            _owner.ReceivedPartOfLargeFrame();
         if (_reader.Error is { } error)
             Fail(error);
     }

@@ -6,12 +6,17 @@ namespace RaftKv.Rpc;
 /// <summary>Sends the response to one request. Drops it if the connection has closed.</summary>
 internal sealed class RpcReply
 {
+    /// <summary>The memory of a waiting request beside its bytes: the command, and the methods that wait.</summary>
+    private const int ObjectsBytes = 2048;
+
     private readonly ulong _correlation;
+    private readonly int _memoryBytes;
     private RpcServerConnection? _connection;
     private bool _isLongPoll;
+    private bool _isInLine;
 
-    internal RpcReply(RpcServerConnection connection, ulong correlation) =>
-        (_connection, _correlation) = (connection, correlation);
+    internal RpcReply(RpcServerConnection connection, ulong correlation, int requestBytes) =>
+        (_connection, _correlation, _memoryBytes) = (connection, correlation, ObjectsBytes + requestBytes);
 
     /// <summary>The client, for logs. Read it before the response is sent.</summary>
     public string Client => _connection?.PeerText ?? "";
@@ -43,6 +48,23 @@ internal sealed class RpcReply
 
     /// <summary>The queue in which the reads of this connection wait for a <see cref="TurnShare"/>.</summary>
     public Queue<Action>? WaitingReads => _connection?.WaitingReads;
+
+    /// <summary>Call this before a read begins, and again after each wait. See <see cref="ReplyLine"/>.</summary>
+    /// <returns>The wait until the client has taken earlier replies; <see langword="null"/> if it has.</returns>
+    public Task? Congestion() => _connection is { IsCongested: true } connection && !_isInLine
+        ? connection.CountWhileAsync(connection.Line.DrainAsync(), _memoryBytes)
+        : null;
+
+    /// <summary>Enters the <see cref="ReplyLine"/>, if it is not in it yet. Sending the response leaves it.</summary>
+    /// <returns>The wait for the front of the line; <see langword="null"/> if the request is there.</returns>
+    public Task? EnterLine()
+    {
+        if (_isInLine || _connection is not { IsClosed: false } connection)
+            return null;
+        _isInLine = true;
+        var front = connection.Line.EnterAsync();
+        return front.IsCompleted ? null : connection.CountWhileAsync(front, _memoryBytes);
+    }
 
     /// <summary>
     /// Says that this request waits as long as its client likes. So it must not keep other clients from getting its
@@ -114,6 +136,8 @@ internal sealed class RpcReply
         _connection = null;
         if (_isLongPoll && connection is not null)
             connection.LongPolls--;
+        if (_isInLine)
+            connection?.Line.Leave();
         return connection is { IsClosed: false } ? connection : null;
     }
 }

@@ -16,12 +16,14 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private readonly ITimer _strangerTimer;
     private readonly CancellationTokenSource _closing = new();
     private Queue<Action>? _waitingReads;
+    private ReplyLine? _line;
     private MemoryShare? _share;
     private StallWatch _stalls;
     private Hello? _peer;
     private long? _welcomedAt;
     private ulong _lastRequest;
     private int _unanswered;
+    private long _waitingBytes;
     private long _queuedBytes;
     private long _countedBytes;
     private long _checkedActivity;
@@ -75,6 +77,12 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Reads that wait for a later turn, see <see cref="KeyValue.TurnShare"/>.</summary>
     public Queue<Action> WaitingReads => _waitingReads ??= [];
 
+    /// <summary>Where reads wait for the large replies before them.</summary>
+    public ReplyLine Line => _line ??= new ReplyLine(this, _server.Platform.Time);
+
+    /// <summary>Whether so much is unsent that further reads must wait.</summary>
+    public bool IsCongested => !_closed && _connection.UnsentBytes > _server.Options.Sizes.UnsentReplyBytes;
+
     /// <summary>See <see cref="IConnection.RemoteAddress"/>.</summary>
     public string RemoteAddress => _connection.RemoteAddress;
 
@@ -104,8 +112,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Builds the frames of responses.</summary>
     public FrameWriter Frames => _server.Frames;
 
-    /// <summary>The memory in use for an unfinished message and unread replies.</summary>
-    public int BufferedBytes => _reader.BufferedBytes + _connection.UnsentBytes;
+    /// <summary>The memory in use for an unfinished message, requests in the line, and unread replies.</summary>
+    public long BufferedBytes => _reader.BufferedBytes + _waitingBytes + _connection.UnsentBytes;
 
     /// <summary>
     /// The limit that <see cref="BufferedBytes"/> counts towards; <see langword="null"/> after the connection has
@@ -131,6 +139,16 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         var bytes = BufferedBytes;
         _share.Bytes += bytes - _countedBytes;
         _countedBytes = bytes;
+    }
+
+    /// <summary>Counts the memory of a request for as long as it waits in the <see cref="Line"/>.</summary>
+    public async Task CountWhileAsync(Task wait, int bytes)
+    {
+        _waitingBytes += bytes;
+        _server.Accepted.LimitMemory(this);
+        await wait;
+        _waitingBytes -= bytes;
+        UpdateShare();
     }
 
     /// <summary>Closes the connection if it stalls or is idle. Called once per StallTimeout.</summary>
@@ -195,6 +213,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _strangerTimer.Dispose();
         _connection.Dispose();
         _server.Accepted.Remove(this);
+        _line?.Dispose();
         _closing.Cancel();
         _closing.Dispose();
     }
@@ -278,7 +297,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_server.Self.HasOtherLife(_peer!))
             return RpcIdentity.OtherLife(_server.Self.Node);
         _lastRequest = frame.Correlation;
-        var reply = new RpcReply(this, frame.Correlation);
+        var reply = new RpcReply(this, frame.Correlation, frame.Body.Length);
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)
             reply.Reject($"{_unanswered - 1} requests of this connection are in flight");
         else if (_server.Find(frame.Route) is { } service)

@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -15,10 +16,7 @@ public sealed class LargeReadTests
 {
     private const int Requests = 100;
 
-    private readonly SimWorld _world = new(1, new WorldOptions
-    {
-        Network = new NetworkOptions { SendBufferBytes = 64 * 1024 * 1024 },
-    });
+    private readonly SimWorld _world = new(1, new WorldOptions());
     private readonly Member _self = new(new NodeId(1), "n1", MemberRole.Voter);
     private KvServer? _server;
 
@@ -49,6 +47,88 @@ public sealed class LargeReadTests
         // Each answer has 300 kB, more than a turn may send. The small one can share a turn with a large one.
         Assert.InRange(most, 1, 2);
         Assert.InRange(othersBeforeModest, 0, 20);
+    }
+
+    /// <summary>The replies exceed the send buffer, and take several times as long as an attempt may.</summary>
+    [Theory]
+    [InlineData(KvOperation.Watch, 3000, 200)]
+    [InlineData(KvOperation.Watch, 1, 600_000)]
+    [InlineData(KvOperation.Scan, 1000, 600)]
+    [InlineData(KvOperation.Scan, 1, 600_000)]
+    public void Large_replies_to_one_Clerk_arrive_in_turn_without_a_retry(KvOperation operation, int keys, int bytes)
+    {
+        const int calls = 30;
+        var range = new KvScan { Prefix = "k" };
+        RunClerk(new ClerkOptions { Endpoints = ["n1"], ClusterId = "c" }, async clerk =>
+        {
+            var revision = 0L;
+            for (var key = 0; key < keys; key++)
+                revision = await clerk.PutAsync($"k{key}", new byte[bytes]);
+            if (operation == KvOperation.Watch)
+                await clerk.ExecuteAsync(KvRequest.DeleteRange(range));
+            LimitReplies(bytesPerSecond: 4_000_000);
+            var before = Answered();
+
+            var counts = await Task.WhenAll(Enumerable.Range(0, calls).Select(async _ => operation == KvOperation.Watch
+                ? (await clerk.ReadEventsAsync(range, revision + 1, TimeSpan.Zero)).Changes.Count
+                : (await clerk.ScanAsync(range)).Items.Count));
+
+            Assert.All(counts, count => Assert.Equal(keys, count));
+            Assert.Equal(calls, Answered() - before);
+        });
+    }
+
+    [Fact]
+    public void A_read_behind_large_replies_ends_at_the_time_out_of_its_operation()
+    {
+        var timeout = TimeSpan.FromSeconds(3);
+        RunClerk(new ClerkOptions { Endpoints = ["n1"], ClusterId = "c", OperationTimeout = timeout }, async clerk =>
+        {
+            LimitReplies(bytesPerSecond: 1_000_000);
+            var began = _world.Scheduler.NowTicks;
+            var scans = Enumerable.Range(0, Requests).Select(_ => clerk.ScanAsync("large").AsTask());
+
+            await Assert.ThrowsAnyAsync<ClerkException>(() => Task.WhenAll(scans));
+
+            Assert.InRange(TimeSpan.FromTicks(_world.Scheduler.NowTicks - began), timeout, 1.02 * timeout);
+        });
+    }
+
+    [Fact]
+    public void A_client_that_takes_no_replies_holds_little_memory_and_loses_its_connection()
+    {
+        Start();
+        var client = Client("c1");
+        client.Send(KvRequest.Scan(new KvScan()), ReadConsistency.Stale, Requests);
+        Assert.True(_world.RunUntil(() => client.Replies > 0, TimeSpan.FromSeconds(1)));
+        client.Node.Pause();
+
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.InRange(_server!.Node.Memory.BytesOf(MemoryUse.Connections), 2_000_000, 3_000_000);
+        _world.RunFor(2 * new RpcOptions().StallTimeout);
+        Assert.Equal(0, _server.Node.Memory.BytesOf(MemoryUse.Connections));
+        Assert.Equal(0, _server.Reader.LongReads);
+    }
+
+    private void LimitReplies(int bytesPerSecond)
+    {
+        var link = _world.Network.Link(0, 1);
+        link.Conditions = link.Conditions with { BytesPerSecond = bytesPerSecond };
+    }
+
+    private void RunClerk(ClerkOptions options, Func<Clerk, Task> test)
+    {
+        Start();
+        Task? run = null;
+        _world.AddNode("clerk", platform => run = RunAsync(platform)).Start();
+        Assert.True(_world.RunUntil(() => run is { IsCompleted: true }, TimeSpan.FromMinutes(5)));
+        run!.GetAwaiter().GetResult();
+
+        async Task RunAsync(NodePlatform platform)
+        {
+            using var clerk = new Clerk(platform, options);
+            await test(clerk);
+        }
     }
 
     private long Answered()

@@ -37,6 +37,14 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     /// <summary>Passes over revisions that have nothing in the range, after all earlier ones were read.</summary>
     public void SkipTo(long next) => Next = next;
 
+    /// <summary>Goes back to the first change of a revision.</summary>
+    public void RewindTo(long next)
+    {
+        Dispose();
+        Next = next;
+        _returned = 0;
+    }
+
     /// <summary>
     /// Reads the next changes, if there is no <see cref="Refusal"/>. There may be none yet. It ends within a revision
     /// only if that revision alone fills a slice.

@@ -29,6 +29,16 @@ internal sealed class EventPage(KvServer server, KvEventReader reader) : IDispos
         return _memory.TryResize(memory) ? null : new KvReply(KvStatus.Busy, "other large replies fill the memory");
     }
 
+    /// <summary>Frees the changes that were read. The next slice begins with them again.</summary>
+    public void Rewind()
+    {
+        reader.RewindTo(_changes[0].Revision);
+        _changes.Clear();
+        _changes.TrimExcess();
+        _bytes = 0;
+        _memory.Resize(0);
+    }
+
     public KvReply ToReply() =>
         new(KvResult.Applied(server.StateMachine.Revision) with { Events = new KvEvents(_changes, reader.Next - 1) });
 

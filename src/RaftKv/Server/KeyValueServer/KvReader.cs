@@ -41,7 +41,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
         if (client is not null && waiting >= Machine.Sizes.WaitingReplies)
             return _tooMany;
         var queue = client?.WaitingReads ?? (command.Request.Range?.Single is null ? null : _localGets);
-        if (!await WaitForRoomAsync(share, queue))
+        if (!await WaitForRoomAsync(share, queue, client))
             return referral.To(NodeId.None);
         if (IsUnwanted(command.Request, client))
             return _disconnected;
@@ -57,12 +57,15 @@ internal sealed class KvReader(KvServer server, Referral referral)
     /// <summary>Waits until a share has room, and the state is that of an applied entry. Then read at once.</summary>
     /// <returns>False if the server has stopped, or if the caller has cancelled the wait.</returns>
     public async ValueTask<bool> WaitForRoomAsync(
-        TurnShare share, Queue<Action>? queue = null, CancellationToken cancellationToken = default)
+        TurnShare share, Queue<Action>? queue = null, RpcReply? client = null,
+        CancellationToken cancellationToken = default)
     {
         while (!server.Replica.IsStopped && !cancellationToken.IsCancellationRequested)
         {
             if (!server.Replica.Snapshots.IsStateWhole)
                 await WaitForStateAsync(cancellationToken);
+            else if (client?.Congestion() is { } congestion)
+                await congestion;
             else if (share.HasRoom)
                 return true;
             else if (cancellationToken.CanBeCanceled)
@@ -85,7 +88,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
         using var page = new EventPage(server, reader);
         while (true)
         {
-            var isReady = await WaitForRoomAsync(server.Turns.Watches);
+            var isReady = await WaitForRoomAsync(server.Turns.Watches, client: client);
             if (disconnected.IsCancellationRequested)
                 return _disconnected;
             // Without a leader, another server may know more.
@@ -93,6 +96,12 @@ internal sealed class KvReader(KvServer server, Referral referral)
                 return referral.To(NodeId.None);
             if (page.ReadSlice() is { } reply)
                 return reply;
+            if (reader.IsWithinRevision && client?.EnterLine() is { } front)
+            {
+                page.Rewind();
+                await front;
+            }
+
             if (reader.Next <= Machine.Revision)
                 continue;
             if (server.Node.Time.GetTimestamp() >= deadline)
@@ -125,6 +134,13 @@ internal sealed class KvReader(KvServer server, Referral referral)
     {
         var request = command.Request;
         request.Views?.IsLongRead = true;
+        // The line comes first, so that no place waits for a slow client.
+        if (client?.EnterLine() is { } front)
+        {
+            Abandon(ref paused);
+            await front;
+        }
+
         ReadPlaces[] needed = request.Transaction is null ? [_places] : [_transactions, _places];
         foreach (var places in needed)
         {

@@ -21,6 +21,8 @@ internal static class LargeReply
         // A result shares its leases and their keys with the store.
         var resultBytes = answer.Result.Leases is null ? KvEvent.ObjectsBytes * ItemsOf(answer.Result) : 0;
         using var memory = new MemoryHold(server.Node.Memory, MemoryUse.Answers);
+        if (caller.IsRead && memory.TryResize(resultBytes) && caller.EnterLine() is { } front)
+            await front;
         var encoder = new ReplyEncoder();
         foreach (var bytes in encoder.Steps(answer))
         {

@@ -1,0 +1,68 @@
+namespace RaftKv.Rpc;
+
+/// <summary>
+/// Keeps the reads of one connection from making replies faster than its peer takes them. No read begins while the
+/// connection is congested, and those of several slices run one after the other. <see cref="StallWatch"/> bounds the
+/// waits: they end when the connection closes.
+/// </summary>
+internal sealed class ReplyLine(RpcServerConnection connection, TimeProvider time) : IDisposable
+{
+    /// <summary>A connection does not report that it has sent something, so the line looks at this interval.</summary>
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(2);
+
+    private readonly Queue<TaskCompletionSource> _waiting = [];
+    private TaskCompletionSource? _drained;
+    private ITimer? _poll;
+    private bool _isTaken;
+
+    /// <summary>Waits until the connection is not congested. Another waiter may congest it again at once.</summary>
+    public Task DrainAsync()
+    {
+        if (!connection.IsCongested)
+            return Task.CompletedTask;
+        _poll ??= time.CreateTimer(_ => EndPollIfDrained(), null, _pollInterval, _pollInterval);
+        _drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return _drained.Task;
+    }
+
+    /// <summary>Waits until all who entered earlier have left, and the peer has taken most of their replies.</summary>
+    public async Task EnterAsync()
+    {
+        if (_isTaken)
+        {
+            var front = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiting.Enqueue(front);
+            await front.Task;
+        }
+
+        _isTaken = true;
+        await DrainAsync();
+    }
+
+    /// <summary>Lets the next read go on, after the running callback of the loop.</summary>
+    public void Leave()
+    {
+        if (_waiting.TryDequeue(out var next))
+            next.SetResult();
+        else
+            _isTaken = false;
+    }
+
+    /// <summary>Ends all waits. Call it when the connection has closed.</summary>
+    public void Dispose()
+    {
+        EndPollIfDrained();
+        while (_waiting.Count > 0)
+            Leave();
+    }
+
+    private void EndPollIfDrained()
+    {
+        if (connection.IsCongested)
+            return;
+        _poll?.Dispose();
+        _poll = null;
+        _drained?.SetResult();
+        _drained = null;
+    }
+}
