@@ -121,9 +121,18 @@ internal sealed class LockLine(KvKey name, Func<KvRequest, ValueTask<KvResult>> 
     public readonly record struct Ticket(KvKey? Own, long Token);
 
     /// <summary>A caller's view of the line.</summary>
-    /// <param name="First">The key that has the lock.</param>
-    /// <param name="Before">The key right before the caller's, without its value.</param>
-    /// <param name="IsInLine">Whether the caller's key exists.</param>
-    /// <param name="Revision">The revision at which this is so.</param>
-    public record struct Place(KvItem? First, KvItem? Before, bool IsInLine, long Revision);
+    public readonly struct Place(KvItem? first, KvItem? before, bool isInLine, long revision)
+    {
+        /// <summary>The key that has the lock.</summary>
+        public KvItem? First => first;
+
+        /// <summary>The key right before the caller's, without its value.</summary>
+        public KvItem? Before => before;
+
+        /// <summary>Whether the caller's key exists.</summary>
+        public bool IsInLine => isInLine;
+
+        /// <summary>The revision at which this is so.</summary>
+        public long Revision => revision;
+    }
 }
