@@ -68,6 +68,9 @@ internal sealed class LivingCalls(IEnumerable<object> roots)
         // A task that has ended releases nothing more.
         if (value is null or Task { IsCompleted: true })
             return;
+        // A task with several waiters keeps them in such a list.
+        if (value is List<object> waiters && _found.Add(waiters))
+            waiters.ForEach(Reach);
         var fields = _fields.GetValue(value.GetType(), type => IsFollowed(type) ? [.. FieldsOf(type)] : null);
         // A subscription leads to its neighbours, which belong to other calls.
         if (fields is null || !_found.Add(value) || value is WaitingWatches.Waiting)
