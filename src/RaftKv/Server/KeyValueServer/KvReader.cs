@@ -42,7 +42,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
             return _tooMany;
         var queue = client?.WaitingReads ?? (command.Request.Range?.Single is null ? null : _localGets);
         if (!await WaitForRoomAsync(share, queue, client))
-            return referral.To(NodeId.None);
+            return SendElsewhere();
         if (IsUnwanted(command.Request, client))
             return _disconnected;
         if (server.Gates.LacksHistory(command.Request))
@@ -93,7 +93,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
                 return _disconnected;
             // Without a leader, another server may know more.
             if (!isReady || server.Replica.Raft.Leader == NodeId.None)
-                return referral.To(NodeId.None);
+                return SendElsewhere();
             if (page.ReadSlice() is { } reply)
                 return reply;
             if (reader.IsWithinRevision && client?.EnterLine() is { } front)
@@ -173,7 +173,7 @@ internal sealed class KvReader(KvServer server, Referral referral)
                     return ReplyTo(command, result);
             }
 
-            return referral.To(NodeId.None);
+            return SendElsewhere();
         }
         finally
         {
@@ -181,6 +181,12 @@ internal sealed class KvReader(KvServer server, Referral referral)
             Array.ForEach(needed, places => places.Free());
         }
     }
+
+    /// <summary>While a read has waited, its group may have stopped on this node and started again.</summary>
+    private KvReply SendElsewhere() =>
+        server.Replica.IsStopped && server.Node.Find(server.Group) is { IsStopped: false } successor
+            ? new Referral(server.Node, successor).To(successor.Raft.Leader)
+            : referral.To(NodeId.None);
 
     private static bool IsUnwanted(KvRequest request, RpcReply? client) =>
         client is { IsUnwanted: true } || request.Views is { IsDisposed: true };
