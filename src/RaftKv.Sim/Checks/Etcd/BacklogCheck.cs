@@ -11,7 +11,7 @@ internal sealed class BacklogCheck(KvStateMachine store, Situations situations)
     // A command that is applied in part may still take its records back.
     private readonly long _bytesBefore = BytesUpTo(store, store.Revision);
 
-    /// <summary>What an etcd snapshot keeps beyond the limit. Other reads fail only at their next slice.</summary>
+    /// <summary>Reports an etcd snapshot that exceeds the limit. Other reads fail only at their next slice.</summary>
     public static string? ExcessOf(KvStateMachine store) => store.State.Pins
         .Select(pin => pin.Owner).OfType<KvRevisionReader>()
         .Any(reader => CompactedBytes(store) - BytesUpTo(store, reader.Revision) > LimitOf(store))
