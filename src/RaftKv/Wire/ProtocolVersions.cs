@@ -33,8 +33,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose nodes drop their state before they restore a snapshot.</summary>
     public const int WithOneState = 6;
 
+    /// <summary>The first version whose servers check and convert the arguments of a class's timers.</summary>
+    public const int WithCheckedTimers = 7;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithParts);
+    public static ProtocolVersions Supported { get; } = new(1, WithCheckedTimers);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

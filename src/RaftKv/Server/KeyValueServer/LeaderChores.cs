@@ -2,7 +2,6 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -143,8 +142,8 @@ internal sealed class LeaderChores : IDisposable
         if (request.Operation != KvOperation.BeginHistory)
             Moments.Reach(request.Operation == KvOperation.ExpireLeases ? Moment.LeasesExpire : Moment.HistoryCompacts);
         var command = new KvCommand(request, default, new RequestId(1), new RequestId(1));
-        if (_server.Gates.IsRecordDue)
-            command = command with { Parts = new CommandParts { Protocol = ProtocolVersions.WithParts } };
+        if (_server.Versions.DueRecord is > 0 and var protocol)
+            command = command with { Parts = new CommandParts { Protocol = protocol } };
         var reply = await _server.ProposeAsync(command);
         _isBusy = false;
         LookSoon();

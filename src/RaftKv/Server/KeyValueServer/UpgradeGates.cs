@@ -31,8 +31,8 @@ internal sealed class UpgradeGates
     /// <summary>Whether all members can apply commands with etcd's rules, and alarms.</summary>
     public bool AllowEtcdRules => _server.StateMachine.HasHistory && _server.Versions.AllowEtcdRules;
 
-    /// <summary>Whether all members have this release's formats, and the log does not say so yet.</summary>
-    public bool IsRecordDue => _server.Versions is { AwaitRecord: true, AllowParts: true };
+    /// <summary>Whether all members have newer formats than the log has recorded.</summary>
+    public bool IsRecordDue => _server.Versions.DueRecord > 0;
 
     /// <summary>Gives a valid command a form that all members can apply.</summary>
     /// <returns>The answer if the command cannot enter the log now; otherwise <see langword="null"/>.</returns>
@@ -109,7 +109,7 @@ internal sealed class UpgradeGates
     /// </summary>
     private bool MayHaveMissedRecord()
     {
-        if (_server.Node.Access is null || !_server.Versions.AwaitRecord)
+        if (_server.Node.Access is null || _server.Versions is not { AwaitRecord: true, AreRecorded: false })
             return false;
         var raft = _server.Replica.Raft;
         var applied = _server.Replica.Applied;

@@ -17,11 +17,25 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft, int recorded)
     public bool AreRecorded => recorded >= ProtocolVersions.WithParts;
 
     /// <summary>
-    /// Whether the log lacks that record, and is to get it. A shard gets none, because it may move to a node that is
-    /// not upgraded yet.
+    /// Whether the log has yet to record the version of this node. A shard gets no record, because it may move to a
+    /// node that is not upgraded yet.
     /// </summary>
     public bool AwaitRecord =>
-        !AreRecorded && !node.Options.NodesReturn && VersionOf(raft.Id) >= ProtocolVersions.WithParts;
+        recorded < VersionOf(raft.Id) && !node.Options.NodesReturn && VersionOf(raft.Id) >= ProtocolVersions.WithParts;
+
+    /// <summary>The version that all members have, if the log can record it and has not done so; otherwise 0.</summary>
+    public int DueRecord
+    {
+        get
+        {
+            if (!AwaitRecord)
+                return 0;
+            var common = VersionOf(raft.Id);
+            foreach (var member in raft.Configuration.Members)
+                common = Math.Min(common, VersionOf(member.Id));
+            return common > recorded && common >= ProtocolVersions.WithParts ? common : 0;
+        }
+    }
 
     /// <summary>Whether commands may have etcd's rules, forbidden ranges and alarms.</summary>
     public bool AllowEtcdRules => AllHave(ProtocolVersions.WithEtcdRules);
