@@ -5,7 +5,7 @@ using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;
 
-/// <summary>Keys of 40 bytes with values of 200, the example of docs/sizing.md.</summary>
+/// <summary>Keys of 40 bytes with values of 200, the example of docs/operate/sizing.md.</summary>
 internal static class NumberedKeys
 {
     /// <summary>The keys in one transaction.</summary>

@@ -13,7 +13,7 @@ public sealed partial class GuaranteeTests
         var checks = string.Concat(Repository.Sources
             .Where(file => file.StartsWith("src/RaftKv.Sim/", StringComparison.Ordinal))
             .Where(file => Path.GetFileName(file) != "PropertyText.cs").Select(Repository.Read));
-        var rows = LastCell().Matches(Repository.Read("docs/guarantees.md"));
+        var rows = LastCell().Matches(Repository.Read("docs/use/guarantees.md"));
         var names = rows.SelectMany(row => row.Groups[1].Value.Split("`, `")).Select(name => name.Trim('`'));
 
         Assert.NotEmpty(rows);

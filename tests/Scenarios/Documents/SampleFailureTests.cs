@@ -11,6 +11,7 @@ public sealed class SampleFailureTests
         var result = new ShopScenario(flushesFirst: false).ScheduleOf(2).Run();
 
         Assert.Contains(
-            $"seed 2 failed: {result.Violation}\n", Repository.Read("docs/simulation.md"), StringComparison.Ordinal);
+            $"seed 2 failed: {result.Violation}\n", Repository.Read("docs/test/simulator.md"),
+            StringComparison.Ordinal);
     }
 }

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Node;
 
-/// <summary>The steps of docs/backups.md: back up a running cluster, and found a new one from it.</summary>
+/// <summary>The steps of docs/operate/backups.md: back up a running cluster, and found a new one from it.</summary>
 [Collection(nameof(RealProcesses))]
 public sealed class BackupTests : IDisposable
 {

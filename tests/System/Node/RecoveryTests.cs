@@ -15,7 +15,9 @@ public sealed class RecoveryTests : IDisposable
 
     public void Dispose() => _nodes.Dispose();
 
-    /// <summary>The steps of docs/troubleshooting.md, and an old node that comes back against its advice.</summary>
+    /// <summary>
+    /// The steps of docs/operate/troubleshooting.md, and an old node that comes back against its advice.
+    /// </summary>
     [Fact]
     public async Task One_surviving_node_can_found_a_new_cluster()
     {

@@ -13,7 +13,7 @@ namespace RaftKv.Server;
 /// This is safe because the other members first commit a new entry without the node, and the snapshot contains that
 /// entry. So the node has every committed entry that it ever acknowledged. A vote from before the damage elects nobody
 /// any more: the candidate lacks the new entry, and needs the vote of a member that has it
-/// (<c>docs/design.md</c>).
+/// (<c>docs/internals/design.md</c>).
 /// </remarks>
 public static class NodeRepair
 {

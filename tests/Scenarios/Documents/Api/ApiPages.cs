@@ -7,7 +7,7 @@ using static RaftKv.Scenarios.Reference.Markdown;
 
 namespace RaftKv.Scenarios.Reference;
 
-/// <summary>Writes docs/api from the XML comments of the libraries: a page for each namespace.</summary>
+/// <summary>Writes docs/reference/api from the XML comments of the libraries: a page for each namespace.</summary>
 internal static class ApiPages
 {
     public const BindingFlags AllMembers =

@@ -5,7 +5,7 @@ namespace RaftKv.Scenarios.Reference;
 
 public sealed class ApiReferenceTests
 {
-    private static readonly string _folder = Path.Combine(Repository.Root, "docs", "api");
+    private static readonly string _folder = Path.Combine(Repository.Root, "docs", "reference", "api");
     private static readonly Lazy<Dictionary<string, string>> _pages = new(ApiPages.Write);
 
     [Fact]
@@ -21,7 +21,7 @@ public sealed class ApiReferenceTests
             .ToArray();
         Assert.True(
             outdated.Length == 0,
-            $"Out of date in docs/api: {string.Join(", ", outdated)}. Run: {ReferencePage.RewriteCommand}");
+            $"Out of date in docs/reference/api: {string.Join(", ", outdated)}. Run: {ReferencePage.RewriteCommand}");
     }
 
     [Theory]

@@ -9,7 +9,7 @@ using static RaftKv.Scenarios.Reference.Markdown;
 
 namespace RaftKv.Scenarios.Reference;
 
-/// <summary>Writes docs/reference.md from the code.</summary>
+/// <summary>Writes docs/reference/commands.md from the code.</summary>
 internal static partial class ReferencePage
 {
     public const string RewriteVariable = "RAFTKV_REWRITE_REFERENCE";
@@ -18,7 +18,7 @@ internal static partial class ReferencePage
     /// <summary>The meanings of the names that have no description in the code. The names come from the code.</summary>
     private static readonly Dictionary<string, string> _meanings = new()
     {
-        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](monitoring.md#traces).",
+        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](../operate/monitoring.md#traces).",
         ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "`grpc` or `http/protobuf`.",
         ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "The whole URL for traces. It overrides the general endpoint.",
         ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "Overrides the general protocol.",
@@ -30,7 +30,7 @@ internal static partial class ReferencePage
         ["/"] = "A status page for browsers: all nodes, and the load and last events of this one.",
         ["/status"] = "The data of that page, as JSON.",
         ["/livez"] = "200 while the node's loop answers. Use it to restart a process that hangs.",
-        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](monitoring.md).",
+        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](../operate/monitoring.md).",
         ["/health"] = "The checks of `/readyz`, in etcd's format. Every alarm fails it, too.",
         ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
         ["Good"] = "Success.",
@@ -67,7 +67,8 @@ internal static partial class ReferencePage
 
             {NodeOptionTable()}## Flags of etcd
 
-            [`raftkv etcd`](etcd.md#etcds-command-line) takes these. Each has a variable, too, such as `ETCD_DATA_DIR`.
+            [`raftkv etcd`](../use/etcd.md#etcds-command-line) takes these. Each has a variable, too,
+            such as `ETCD_DATA_DIR`.
 
             {EtcdFlagTable(FlagUse.Used, "meaning")}These have no effect, and are logged:
 

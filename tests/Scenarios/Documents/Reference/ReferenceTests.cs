@@ -5,7 +5,7 @@ namespace RaftKv.Scenarios.Reference;
 
 public sealed class ReferenceTests
 {
-    private const string Page = "docs/reference.md";
+    private const string Page = "docs/reference/commands.md";
 
     [Fact]
     public async Task The_reference_says_what_the_code_has()

@@ -7,10 +7,10 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
-/// <summary>The servers do what the lessons say, and <c>docs/learn.md</c> follows the lessons.</summary>
+/// <summary>The servers do what the lessons say, and <c>docs/learn/raft.md</c> follows the lessons.</summary>
 public sealed partial class LessonTests
 {
-    private static readonly string _page = Repository.Read("docs/learn.md");
+    private static readonly string _page = Repository.Read("docs/learn/raft.md");
 
     public static TheoryData<string> Names => [.. Lesson.All.Select(lesson => lesson.Name)];
 
@@ -111,7 +111,7 @@ public sealed partial class LessonTests
     {
         Assert.Contains($". {LessonOf(name).Title}\n", _page, StringComparison.Ordinal);
         Assert.Contains($"raftkv-sim play --lesson {name}\n", _page, StringComparison.Ordinal);
-        Assert.Contains($"(images/lessons/{name}.png)", _page, StringComparison.Ordinal);
+        Assert.Contains($"(../images/lessons/{name}.png)", _page, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -5,7 +5,8 @@ using RaftKv.Sim.Oracle;
 namespace RaftKv.Scenarios.Etcd.Comparison;
 
 /// <summary>
-/// Every difference from etcd that RaftKv keeps on purpose. docs/etcd.md shows this table. A row that generated calls
+/// Every difference from etcd that RaftKv keeps on purpose. docs/use/etcd.md shows this table.
+/// A row that generated calls
 /// can reach has a rule, which says exactly what RaftKv answers instead.
 /// </summary>
 internal static class Differences
@@ -70,10 +71,12 @@ internal static class Differences
             "expires after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
             "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
-            + "memory](sizing.md#memory-and-disk). A call that has written says \"the request was applied\""),
+            + "memory](../operate/sizing.md#memory-and-disk). A call that has written says \"the request was"
+            + " applied\""),
         new("a watch of many old events", "one response, which may exceed the client's limit",
             "responses of about 1 MiB, each with whole revisions"),
-        new("a watch whose permission ends", "goes on", "[is cancelled](security.md#when-a-permission-ends)"),
+        new("a watch whose permission ends", "goes on",
+            "[is cancelled](../operate/security.md#when-a-permission-ends)"),
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
@@ -89,7 +92,8 @@ internal static class Differences
         new("ids of members", "differ between clusters",
             "repeat in other clusters, and follow from the id that `raftkv` commands take"),
         new("the quota", "limits the file. A write that exceeds it can be applied and still fail",
-            "limits keys, values and key history. [The memory](sizing.md#how-much-memory-a-store-needs) may set"
+            "limits keys, values and key history."
+            + " [The memory](../operate/sizing.md#how-much-memory-a-store-needs) may set"
             + " a lower limit. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),

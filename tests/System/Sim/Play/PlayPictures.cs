@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
-/// <summary>Takes the pictures of the README and of <c>docs/learn.md</c>, on request.</summary>
+/// <summary>Takes the pictures of the README and of <c>docs/learn/raft.md</c>, on request.</summary>
 public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDisposable
 {
     private const int MicrosPerFrame = 12_000;
