@@ -15,6 +15,8 @@ public sealed class SavedScheduleTests
         { "fdd79b6", "consensus" }, { "fdd79b6", "etcd" }, { "fdd79b6", "operations" }, { "fdd79b6", "operator" },
         { "e9dd8e5", "consensus" }, { "e9dd8e5", "etcd" }, { "e9dd8e5", "operations" }, { "e9dd8e5", "operator" },
         { "e9dd8e5", "parts" }, { "e9dd8e5", "class" },
+        { "19f6340", "consensus" }, { "19f6340", "etcd" }, { "19f6340", "operations" }, { "19f6340", "operator" },
+        { "19f6340", "class" },
     };
 
     [Theory]

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Releases;
 
-/// <summary>Real nodes start on the directories and backups that fdd79b6 and e9dd8e5 wrote.</summary>
+/// <summary>Real nodes start on the directories and backups that fdd79b6, e9dd8e5 and 19f6340 wrote.</summary>
 public sealed class LaterReleasesNodeTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -42,10 +42,12 @@ public sealed class LaterReleasesNodeTests : IDisposable
         await PostAsync("auth/authenticate", """{"name":"root","password":"secret"}""");
     }
 
-    [Fact]
-    public async Task The_member_with_a_log_directory_opens_with_its_users_in_force()
+    [Theory]
+    [InlineData("e9dd8e5")]
+    [InlineData("19f6340")]
+    public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
-        var files = Unpack("e9dd8e5-etcd");
+        var files = Unpack($"{release}-etcd");
         using var node = StartEtcd("http://127.0.0.1:30381", "--wal-dir", _directory.File("wal"));
         await AwaitReadinessAsync(node);
 
@@ -81,6 +83,37 @@ public sealed class LaterReleasesNodeTests : IDisposable
         var sold = Enumerable.Range(1, 50).Select(number => new Ticket(number, number, $"guest {number}"));
         Assert.Equal(sold, await bookings.CallAsync(b => b.Tickets()));
         Assert.Equal(51, (await bookings.CallAsync(b => b.Book(0, "late"))).Number);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(bool fromBackup)
+    {
+        Unpack("19f6340-class");
+        if (fromBackup)
+        {
+            Directory.Delete(_directory.File("data"), recursive: true);
+            await RunAsync(["snapshot", "restore", _directory.File("class.backup"), .. NodeFlags()]);
+        }
+
+        using var node = new ProgramProcess(
+            ["dotnet", SampleRunTests.ProgramOf("samples/Jobs/JobService")],
+            [
+                $"--urls={ClientUrl}", $"--contentRoot={_directory.Path}", "--Jobs:Id=1",
+                $"--Jobs:DataDirectory={_directory.File("data")}", $"--Jobs:Members:1={Address}",
+            ]);
+        await node.PrintsAsync("Application started");
+
+        const string AllReady = """{"added":50,"ready":40,"running":0,"paused":0,"done":10,"dead":0}""";
+        await Eventually.HoldsAsync("the running jobs are ready again", async () =>
+        {
+            using var counts = await _http.GetAsync(new Uri($"{ClientUrl}/jobs"));
+            return await counts.Content.ReadAsStringAsync() == AllReady;
+        });
+        using var delivery = await _http.PostAsync(new Uri($"{ClientUrl}/deliveries?seconds=60"), null);
+        var job = JsonNode.Parse(await delivery.Content.ReadAsStringAsync())!["job"]!;
+        Assert.Equal((40, 2), ((int)job["id"]!, (int)job["attempts"]!));
     }
 
     [Fact]
