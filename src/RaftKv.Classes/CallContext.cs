@@ -8,6 +8,10 @@ namespace RaftKv.Classes;
 /// <summary>Gives <see cref="Replicated"/> its answers on this thread, until it is disposed.</summary>
 internal sealed class CallContext : IDisposable
 {
+    public const string OnlyCommands =
+        "Only a command on a server has the time, chance and timers, and only while a [ClassVersion] is in force. "
+        + "A query must use what commands have stored. In a unit test, use ReplicatedTestStore.";
+
     /// <summary>The least delay of a timer that a timer sets. Otherwise it could write entries without end.</summary>
     private const int RepetitionMs = 100;
 
@@ -25,9 +29,10 @@ internal sealed class CallContext : IDisposable
     /// <summary>The context of a command.</summary>
     public static CallContext Command => Current is { Version: > 0, Request.IsReadOnly: false } context
         ? context
-        : throw new InvalidOperationException(
-            "Only a command on a server has the time, chance and timers, and only while a [ClassVersion] is in force. "
-            + "A query must use what commands have stored. In a unit test, use ReplicatedTestStore.");
+        : throw new InvalidOperationException(OnlyCommands);
+
+    /// <summary>The context that has the time and chance: that of a command, or of a constructor's run.</summary>
+    public static CallContext WithChance => Current is { IsMadeUp: true } context ? context : Command;
 
     public int Version { get; }
 
@@ -41,6 +46,28 @@ internal sealed class CallContext : IDisposable
     public LogRandom Random => field ??= new LogRandom(Input);
 
     public (ILogger Logger, Meter Meter)? Telemetry => Input.IsReplay ? null : Instance?.Class.Telemetry;
+
+    /// <summary>Whether the time and chance are made up, for constructors that only the serializer runs.</summary>
+    private bool IsMadeUp { get; init; }
+
+    /// <summary>
+    /// Lets initializers use the time and chance while a value is read. The stored fields then replace what they got.
+    /// </summary>
+    /// <returns><see langword="null"/> in a command, whose own time and chance they get.</returns>
+    public static CallContext? ForReading() =>
+        Current is { Version: > 0, Request.IsReadOnly: false } or { IsMadeUp: true } ? null : ForSample(0);
+
+    /// <summary>Gives each number its own time and chance, so that samples show which fields depend on those.</summary>
+    public static CallContext ForSample(int number)
+    {
+        // The times differ in each part of a date.
+        var time = DateTimeOffset.UnixEpoch + (number * new TimeSpan(400, 1, 1, 1, 1));
+        return new CallContext(Replicated.Version)
+        {
+            Input = new CallInput(0, time.ToUnixTimeMilliseconds(), Seed: (ulong)number),
+            IsMadeUp = true,
+        };
+    }
 
     /// <inheritdoc cref="Replicated.CallAt"/>
     public long CallAt(DateTimeOffset time, Expression<Action> call)
@@ -58,8 +85,26 @@ internal sealed class CallContext : IDisposable
         if (LeaderCalls.Include(Request!))
             dueMs = Math.Max(dueMs, Input.TimeMs + RepetitionMs);
         var request = method.Encode([.. body.Arguments.Select(CallExpressions.Evaluate)], Instance.Rules);
+        if (Input.ChecksTimers && Instance.Rules.Has(method) && WhyUnfit(method, request) is { } problem)
+            throw new ArgumentException($"The timer does not fit {method}: {problem}.", nameof(call));
         return Instance.Timers.Add(dueMs, request);
     }
 
     public void Dispose() => Current = _outer;
+
+    private string? WhyUnfit(ClassMethod method, KvRequest request)
+    {
+        // The constructors of the arguments must not take random numbers from the command.
+        using var checking = new CallContext(Version);
+        try
+        {
+            method.Check(request, Instance!.Rules);
+            return null;
+        }
+        catch (Exception unfit) when (unfit is InvalidDataException or NotSupportedException
+            && !LocalFailures.Include(unfit))
+        {
+            return unfit.Message;
+        }
+    }
 }

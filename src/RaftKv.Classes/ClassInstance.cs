@@ -15,6 +15,8 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     /// <summary>The most timers that one entry runs. All servers must agree on it.</summary>
     private const int TimersPerEntry = 100;
 
+    private readonly TimerCalls _timerCalls = new(replicated, rules);
+
     public object Value => value;
 
     public ReplicatedClass Class => replicated;
@@ -29,6 +31,9 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public CallOutcome Run(KvRequest request, CallInput input = default)
     {
+        // A new cluster answers queries before its first version begins.
+        if (!request.IsReadOnly)
+            replicated.RequireKnown(rules.Number);
         using var context = new CallContext(rules.Number) { Instance = this, Request = request, Input = input };
         return request.Key == LeaderCalls.Timers.Key
             ? RunTimers(input.TimeMs)
@@ -50,8 +55,11 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     /// Passes the state through a snapshot of the old version. So new fields begin with their initial values on every
     /// server, whatever the new code has written to them before.
     /// </summary>
-    public ClassInstance Upgrade(HostedVersion version)
+    /// <exception cref="IOException">This code cannot convert the arguments of a timer.</exception>
+    public ClassInstance Upgrade(HostedVersion version, bool convertsTimers)
     {
+        if (convertsTimers)
+            ConvertTimers(version);
         try
         {
             return replicated.Load(Save(), version);
@@ -63,27 +71,65 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         }
     }
 
-    IHostedInstance IHostedInstance.Upgrade(HostedVersion version) => Upgrade(version);
+    public string? WhyTimerIsLost(HostedVersion version)
+    {
+        try
+        {
+            _timerCalls.Convert(timers, replicated.RulesOf(version));
+            return null;
+        }
+        catch (InvalidDataException loss)
+        {
+            return loss.Message;
+        }
+    }
+
+    /// <summary>Refuses newer code that would stop when one of the pending timers is due.</summary>
+    /// <exception cref="InvalidDataException">The message names the timer.</exception>
+    public ClassInstance RequireReadableTimers()
+    {
+        if (rules.Number < replicated.Newest.Number)
+            _timerCalls.RequireReadable(timers);
+        return this;
+    }
+
+    IHostedInstance IHostedInstance.Upgrade(HostedVersion version, bool convertsTimers) =>
+        Upgrade(version, convertsTimers);
+
+    private void ConvertTimers(HostedVersion version)
+    {
+        try
+        {
+            foreach (var (number, call) in _timerCalls.Convert(timers, replicated.RulesOf(version)))
+                timers.Replace(number, call);
+        }
+        catch (InvalidDataException loss)
+        {
+            // The leader has converted all of them, so it has other code.
+            throw new IOException($"{replicated.Name} cannot begin version {version.Number}: {loss.Message}", loss);
+        }
+    }
 
     /// <summary>Runs due timers until one throws. The result is a hash of their numbers and results.</summary>
     private CallOutcome RunTimers(long timeMs)
     {
         var all = default(CallOutcome);
         var hash = 0UL;
+        List<EndedTimer> endedTimers = [];
         for (var count = 0; count < TimersPerEntry && all.Failure is null && timers.Next?.DueMs <= timeMs; count++)
         {
-            var (number, _, call) = timers.Next;
-            timers.Remove(number);
-            // A version that removes a method also ends its timers.
-            if (replicated.Find(call.Key) is not { } method || !rules.Has(method))
+            var timer = timers.Next;
+            timers.Remove(timer.Number);
+            var (ended, run) = _timerCalls.Run(value, timer);
+            endedTimers.Add(ended);
+            if (run is not { } outcome)
                 continue;
-            var outcome = method.Run(value, call, rules);
-            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)number, KvResultCodec.Digest(outcome.Result)));
+            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)timer.Number, KvResultCodec.Digest(outcome.Result)));
             all = outcome with { GrowthBytes = all.GrowthBytes + outcome.GrowthBytes };
         }
 
         var result = new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded = true };
-        return all with { Result = result };
+        return all with { Result = result, Timers = endedTimers };
     }
 
     private byte[] Serialize() => Storing(() => rules.State.Serialize(value, replicated.Type));

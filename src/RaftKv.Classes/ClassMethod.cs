@@ -76,24 +76,28 @@ internal sealed class ClassMethod
     /// <summary>Creates the request of a call.</summary>
     public KvRequest Encode(IReadOnlyList<object?> arguments, ClassRules rules)
     {
-        var value = new ArrayBufferWriter<byte>();
         var count = _parameters.Length;
         while (count > 0 && IsUnneeded(_parameters[count - 1], arguments[count - 1], rules))
             count--;
-        foreach (var parameter in _parameters.AsSpan(0, count))
-        {
-            var bytes = Serialize(arguments[parameter.Position], parameter, rules);
-            var writer = new SpanWriter(value.GetSpan(SpanWriter.MaxVarintBytes + bytes.Length));
-            writer.Bytes(bytes);
-            value.Advance(writer.Written);
-        }
-
-        return new KvRequest(_operation, Key, value.WrittenMemory);
+        return Encode(arguments, count, rules);
     }
 
     /// <summary>Reads the arguments of a request. An older one may lack those that have a default.</summary>
     /// <exception cref="InvalidDataException">The request does not fit the method.</exception>
     public object?[] ArgumentsOf(KvRequest request, ClassRules rules)
+    {
+        var arguments = StoredArgumentsOf(request, rules);
+        return UnexpectedNullIn(arguments) is { } name
+            ? throw new InvalidDataException($"the argument {name} is null")
+            : arguments;
+    }
+
+    /// <summary>
+    /// Like <see cref="ArgumentsOf"/>, but accepts every null. The schema does not say which parameters are nullable,
+    /// so servers could disagree about a stored one.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The request does not fit the method.</exception>
+    public object?[] StoredArgumentsOf(KvRequest request, ClassRules rules)
     {
         if (request.Operation != _operation)
             throw new InvalidDataException($"it is a {(_operation == KvOperation.Query ? "query" : "command")} here");
@@ -109,11 +113,32 @@ internal sealed class ClassMethod
 
             var bytes = request.Value[reader.Bytes(parameter.Name!)];
             arguments[position] = Decode(rules.Arguments, bytes, parameter.ParameterType);
-            if (arguments[position] is null && !_takesNull[position])
-                throw new InvalidDataException($"the argument {parameter.Name} is null");
         }
 
         return reader.Remaining == 0 ? arguments : throw new InvalidDataException("the call has too many arguments");
+    }
+
+    /// <summary>The name of a parameter that gets null although it is not nullable.</summary>
+    public string? UnexpectedNullIn(object?[] arguments)
+    {
+        for (var position = 0; position < arguments.Length; position++)
+        {
+            if (arguments[position] is null && !_takesNull[position])
+                return _parameters[position].Name;
+        }
+
+        return null;
+    }
+
+    /// <summary>Writes the call of a timer as a version would: without removed fields, and with the new ones.</summary>
+    /// <exception cref="InvalidDataException">The version cannot read an argument.</exception>
+    /// <exception cref="NotSupportedException">The version cannot store an argument.</exception>
+    public KvRequest Convert(KvRequest call, ClassRules rules)
+    {
+        var arguments = StoredArgumentsOf(call, rules);
+        var values = _parameters.TakeWhile(parameter => rules.HasArgument(this, parameter.Position))
+            .Zip(arguments, (parameter, value) => value == Type.Missing ? DefaultOf(parameter) : value).ToArray();
+        return Encode(values, values.Length, rules);
     }
 
     /// <summary>Checks that every server of a version can read a request, and can keep its arguments.</summary>
@@ -133,15 +158,14 @@ internal sealed class ClassMethod
         }
     }
 
-    /// <summary>Runs the method on a server.</summary>
+    /// <summary>Runs the method on a server. It reads the arguments, unless the caller has done so.</summary>
     /// <exception cref="InvalidOperationException">A command has thrown an exception that is no answer.</exception>
-    public CallOutcome Run(object instance, KvRequest request, ClassRules rules)
+    public CallOutcome Run(object instance, KvRequest request, ClassRules rules, object?[]? arguments = null)
     {
-        object?[]? arguments = null;
         long allocatedBefore = 0;
         try
         {
-            arguments = ArgumentsOf(request, rules);
+            arguments ??= ArgumentsOf(request, rules);
             allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
             var value = Info.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, arguments, null);
             var growth = Growth();
@@ -185,7 +209,7 @@ internal sealed class ClassMethod
     /// <summary>Describes a call as in C#, with its arguments as JSON.</summary>
     public string Describe(KvRequest request, ClassRules rules)
     {
-        var arguments = ArgumentsOf(request, rules).TakeWhile(value => value != Type.Missing).Zip(
+        var arguments = StoredArgumentsOf(request, rules).TakeWhile(value => value != Type.Missing).Zip(
             _parameters,
             (value, parameter) => GraphWriter.TextOf(value, parameter.ParameterType, rules.Answers.Format));
         return $"{Info.Name}({string.Join(", ", arguments)})";
@@ -206,6 +230,7 @@ internal sealed class ClassMethod
     /// <exception cref="InvalidDataException">The bytes do not fit the type.</exception>
     public static object? Decode(ClassSerializer serializer, ReadOnlyMemory<byte> bytes, Type type)
     {
+        using var context = CallContext.ForReading();
         try
         {
             return serializer.Deserialize(bytes, type);
@@ -221,6 +246,29 @@ internal sealed class ClassMethod
 
     private static string? ExceptionIn(in KvResult result) =>
         result is { Succeeded: false, Value.Span: [FailureMark, .. var type] } ? Encoding.UTF8.GetString(type) : null;
+
+    /// <summary>Reflection gives null for <c>default</c> of a struct, and a number for a nullable enum.</summary>
+    private static object? DefaultOf(ParameterInfo parameter) => parameter.DefaultValue switch
+    {
+        null when parameter.ParameterType.IsValueType => Activator.CreateInstance(parameter.ParameterType),
+        { } number when Nullable.GetUnderlyingType(parameter.ParameterType) is { IsEnum: true } type =>
+            Enum.ToObject(type, number),
+        var value => value,
+    };
+
+    private KvRequest Encode(IReadOnlyList<object?> arguments, int count, ClassRules rules)
+    {
+        var value = new ArrayBufferWriter<byte>();
+        foreach (var parameter in _parameters.AsSpan(0, count))
+        {
+            var bytes = Serialize(arguments[parameter.Position], parameter, rules);
+            var writer = new SpanWriter(value.GetSpan(SpanWriter.MaxVarintBytes + bytes.Length));
+            writer.Bytes(bytes);
+            value.Advance(writer.Written);
+        }
+
+        return new KvRequest(_operation, Key, value.WrittenMemory);
+    }
 
     private bool IsUnneeded(ParameterInfo parameter, object? argument, ClassRules rules) =>
         !rules.HasArgument(this, parameter.Position) && Equals(argument, parameter.DefaultValue);

@@ -12,6 +12,12 @@ public sealed class ClassVersionAttribute(int version) : Attribute
     public int Version { get; } = version;
 
     /// <summary>
+    /// The oldest version whose behaviour this code still has. A server refuses the data of an older one, so nobody can
+    /// skip a release. Default 0: it refuses none, also not the data of the class before it had a version.
+    /// </summary>
+    public int OldestVersion { get; set; }
+
+    /// <summary>
     /// Whether an exception in a command stops the servers until new code repairs it. By default, the caller gets a
     /// <see cref="MethodFailedException"/>, and what the command has changed stays.
     /// </summary>

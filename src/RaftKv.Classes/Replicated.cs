@@ -8,7 +8,8 @@ namespace RaftKv.Classes;
 /// <summary>What a method of a replicated class may ask. All servers and all replays get the same answers.</summary>
 /// <remarks>
 /// The time, chance and timers come from the log. So they throw an <see cref="InvalidOperationException"/> outside a
-/// command, and while <see cref="Version"/> is 0.
+/// command, and while <see cref="Version"/> is 0. The initializers of an object that a command creates may use the
+/// time and chance.
 /// </remarks>
 public static class Replicated
 {
@@ -27,7 +28,7 @@ public static class Replicated
     public static TimeProvider Time { get; } = new LogTime();
 
     /// <summary>Random numbers for this command. They are no secrets: the log has their seed.</summary>
-    public static Random Random => CallContext.Command.Random;
+    public static Random Random => CallContext.WithChance.Random;
 
     /// <summary>The host's logger for the class. Each server logs, except in a replay. Do not keep it.</summary>
     public static ILogger Logger => CallContext.Current?.Telemetry?.Logger ?? NullLogger.Instance;
@@ -38,7 +39,7 @@ public static class Replicated
     public static Meter Meter => CallContext.Current?.Telemetry?.Meter ?? _silent;
 
     /// <summary>A new id of version 7, from <see cref="Time"/> and <see cref="Random"/>. It is no secret.</summary>
-    public static Guid NewGuid() => CallContext.Command.Random.NextGuid();
+    public static Guid NewGuid() => CallContext.WithChance.Random.NextGuid();
 
     /// <summary>Asks for one call at a time, or as soon as possible after it. The timer is part of the state.</summary>
     /// <param name="time">The earliest time. A timer that another timer sets waits at least 100 ms.</param>
@@ -47,7 +48,9 @@ public static class Replicated
     /// The arguments are evaluated and copied now.
     /// </param>
     /// <returns>The number of the timer, from 1 on.</returns>
-    /// <exception cref="ArgumentException">The expression has another form.</exception>
+    /// <exception cref="ArgumentException">
+    /// The expression has another form, or a client could not pass such arguments.
+    /// </exception>
     public static long CallAt(DateTimeOffset time, Expression<Action> call)
     {
         ArgumentNullException.ThrowIfNull(call);
@@ -72,7 +75,7 @@ public static class Replicated
 
         public override long TimestampFrequency => TimeSpan.MillisecondsPerSecond;
 
-        public override long GetTimestamp() => CallContext.Command.Input.TimeMs;
+        public override long GetTimestamp() => CallContext.WithChance.Input.TimeMs;
 
         public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(GetTimestamp());
 

@@ -13,6 +13,7 @@ namespace RaftKv.Classes;
 internal sealed class ReplicatedClass : IHostedClass
 {
     private readonly Type? _serializer;
+    private readonly int _oldestVersion;
     private readonly ConcurrentDictionary<HostedVersion, ClassRules> _rules = [];
     private readonly Dictionary<string, ClassMethod> _byNameInCode = [];
     private readonly Dictionary<KvKey, ClassMethod> _methods = [];
@@ -37,6 +38,13 @@ internal sealed class ReplicatedClass : IHostedClass
         {
             if (declared.Version < 1)
                 throw new NotSupportedException($"{Name} has the version {declared.Version}; versions begin at 1");
+            if (declared.OldestVersion < 0 || declared.OldestVersion > declared.Version)
+            {
+                throw new NotSupportedException(
+                    $"{Name} has the OldestVersion {declared.OldestVersion}; give one from 0 to {declared.Version}");
+            }
+
+            _oldestVersion = declared.OldestVersion;
             Schema = new ClassSchema(type, Methods, HasOwnSerializer);
             Newest = new HostedVersion(declared.Version, Schema.Text);
             StopsOnException = declared.StopsOnException;
@@ -87,6 +95,13 @@ internal sealed class ReplicatedClass : IHostedClass
             throw new NotSupportedException(
                 $"{problem.Message}. Change it, mark a field that is no state with [NonSerialized], or give the class "
                 + "a [Serializer].");
+        }
+        catch (TargetInvocationException thrown) when (thrown.InnerException is { Message: CallContext.OnlyCommands })
+        {
+            throw new NotSupportedException(
+                $"The constructor or an initializer of {type.Name} uses the time, chance or timers. No command creates "
+                + "the class itself, so let its first command set that field.",
+                thrown);
         }
     }
 
@@ -140,9 +155,22 @@ internal sealed class ReplicatedClass : IHostedClass
         }
     }
 
+    /// <exception cref="IOException">The code declares that it no longer has the behaviour of a version.</exception>
+    public void RequireKnown(int version)
+    {
+        if (version < _oldestVersion)
+        {
+            throw new IOException(
+                $"The data has version {version} of {Name}, but this program knows only the versions from "
+                + $"{_oldestVersion} on. Run a release with version {_oldestVersion} on all servers first.");
+        }
+    }
+
     /// <inheritdoc cref="IHostedClass.Create"/>
     public ClassInstance Create(HostedVersion? version = null)
     {
+        if (version is { Number: > 0 })
+            RequireKnown(version.Number);
         var rules = RulesOf(version ?? Newest).RequireFit();
         using var context = new CallContext(rules.Number);
         return new ClassInstance(this, rules, Activator.CreateInstance(Type)!, new ClassTimers());
@@ -151,6 +179,7 @@ internal sealed class ReplicatedClass : IHostedClass
     /// <inheritdoc cref="IHostedClass.Load"/>
     public ClassInstance Load(ReadOnlyMemory<byte> state, HostedVersion? version = null)
     {
+        RequireKnown((version ?? Newest).Number);
         var rules = RulesOf(version ?? Newest).RequireFit();
         using var context = new CallContext(rules.Number);
         var timers = rules.Number > 0 ? ClassTimers.Take(ref state) : new ClassTimers();
@@ -160,7 +189,8 @@ internal sealed class ReplicatedClass : IHostedClass
 
     IHostedInstance IHostedClass.Create(HostedVersion version) => Create(version);
 
-    IHostedInstance IHostedClass.Load(ReadOnlyMemory<byte> state, HostedVersion version) => Load(state, version);
+    IHostedInstance IHostedClass.Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
+        Load(state, version).RequireReadableTimers();
 
     private static bool IsCallable(MethodInfo method) =>
         !method.IsSpecialName && method.GetBaseDefinition().DeclaringType != typeof(object)

@@ -41,6 +41,9 @@ public sealed class ReplicatedClient<T>
     /// <summary>The address of the server in this program; <see langword="null"/> if it has none.</summary>
     internal IReadOnlyList<string>? LocalServer { get; init; }
 
+    /// <summary>Ends the open waits when the program begins to stop. Its web server would wait for them.</summary>
+    internal CancellationToken Stopping { get; init; }
+
     /// <summary>Runs a command or a query on the servers, and returns its result.</summary>
     /// <param name="call">
     /// One call of a public method, such as <c>shop => shop.Buy(item, DateTime.UtcNow)</c>. The arguments are evaluated
@@ -77,6 +80,7 @@ public sealed class ReplicatedClient<T>
 
     /// <summary>Waits until a query is true. It may be false again when the caller goes on.</summary>
     /// <inheritdoc cref="WatchAsync{TResult}"/>
+    /// <exception cref="OperationCanceledException">The token is canceled, or the host begins to stop.</exception>
     public async Task WaitUntilAsync(Expression<Func<T, bool>> query, CancellationToken cancellationToken = default)
     {
         await foreach (var isTrue in WatchAsync(query, cancellationToken))
@@ -84,11 +88,14 @@ public sealed class ReplicatedClient<T>
             if (isTrue)
                 return;
         }
+
+        throw new OperationCanceledException("The program is stopping.", Stopping);
     }
 
     /// <summary>
     /// Gives the result of a query, and again when it has changed. It may skip results that do not last. Waiting writes
-    /// nothing to the log, and goes on after a failover.
+    /// nothing to the log, and goes on after a failover. With the client that a host provides, the sequence ends when
+    /// that host begins to stop.
     /// </summary>
     /// <param name="query">One call of a query of a class with a version. Its arguments are evaluated once.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
@@ -102,9 +109,22 @@ public sealed class ReplicatedClient<T>
         KvResult? known = null;
         var sender = new CallSender(
             _class, (request, token) => _clerk.ExecuteAsync(WaitingQuery.Of(request, known, _longestWait), token));
+        // A service may still begin to wait while it stops.
+        var stopping = Stopping.IsCancellationRequested ? CancellationToken.None : Stopping;
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopping);
         while (true)
         {
-            var result = await sender.SendAsync(method, arguments, cancellationToken);
+            KvResult result;
+            try
+            {
+                result = await sender.SendAsync(method, arguments, ending.Token);
+            }
+            catch (OperationCanceledException) when (ending.IsCancellationRequested)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield break;
+            }
+
             if (known is { } former && WaitingQuery.HashOf(former) == WaitingQuery.HashOf(result))
                 continue;
             known = result;

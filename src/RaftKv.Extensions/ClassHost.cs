@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
@@ -17,8 +18,11 @@ namespace RaftKv.Extensions;
 /// <summary>Runs the server of a replicated class in a .NET host. It starts and stops like any node.</summary>
 internal sealed partial class ClassHost(
     ClassHostOptions options, KvServerOptions server, ILoggerFactory logging, IHostApplicationLifetime lifetime)
-    : IHostedService, IHealthCheck, IDisposable
+    : IHostedLifecycleService, IHealthCheck, IDisposable
 {
+    /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
+    private const int TimeoutsToStop = 10;
+
     private readonly string _name = server.KeyValue.Class!.Name;
     private readonly ILogger _log = logging.CreateLogger("RaftKv.Node");
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,11 +32,14 @@ internal sealed partial class ClassHost(
     private KvServerMeter? _meter;
     private Meter? _ownMeter;
     private StoreNode? _node;
+    private bool _waitsForCluster;
 
     /// <summary>The program's own client of the cluster.</summary>
     public Clerk Clerk { get; } = RaftKvClient.Connect(
         new ClerkOptions { ClusterId = server.ClusterId, Endpoints = [.. options.Members.Values], Tls = options.Tls() },
         logging);
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -43,25 +50,39 @@ internal sealed partial class ClassHost(
             await OnLoopAsync(options.Start == ClassStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
                 .WaitAsync(cancellationToken);
         }
-        catch (MissingStorageException missing)
+        catch (MissingStorageException missing) when (options.Start != ClassStart.Auto)
         {
             throw new IOException(
                 $"{options.DataDirectory}: {missing.Message} To create a new cluster, set Start to Init, but never for "
-                + "a cluster that has run. To join a cluster, set it to Join.",
+                + "a cluster that has run. To join a cluster, set it to Join. With Auto, the server asks the others.",
                 missing);
         }
     }
 
-    public async Task StopAsync(CancellationToken cancellationToken)
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Stops the server after all other services. They may have used up the host's time, but a leader must still hand
+    /// over, so this has its own deadline.
+    /// </summary>
+    public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         await Clerk.DisposeAsync();
-        if (Interlocked.Exchange(ref _node, null) is { } node && !_fault.Task.IsCompleted)
-            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(cancellationToken);
+        if (Interlocked.Exchange(ref _node, null) is not { } node || _fault.Task.IsCompleted)
+            return;
+        var timeout = server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
+        await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None);
     }
 
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        if (_waitsForCluster && !_fault.Task.IsCompleted)
+            return HealthCheckResult.Unhealthy($"the server of {_name} waits for the other members; see its log");
         if (_health is null || _fault.Task.IsCompleted)
             return HealthCheckResult.Unhealthy($"the server of {_name} does not run");
         var report = await _health.ReadyPageAsync(query: "");
@@ -97,10 +118,24 @@ internal sealed partial class ClassHost(
         + "servers differ. Give it [ClassVersion(1)]")]
     private static partial void LogUnversioned(ILogger logger, string @class);
 
+    [LoggerMessage(
+        10, LogLevel.Warning,
+        "this server is no member of the running cluster. To add it, run `raftkv client member add {Id} {Address}`")]
+    private static partial void LogNoMember(ILogger logger, int id, string address);
+
+    [LoggerMessage(
+        11, LogLevel.Warning,
+        "KeepHistoryMegabytes is 0, but {Folder} still has the arguments of old commands. "
+        + "Delete it if you do not need them")]
+    private static partial void LogOldHistory(ILogger logger, string folder);
+
     private async Task ServeAsync(NodePlatform platform)
     {
         if (options.Start == ClassStart.Init)
             await FoundAsync(platform.Disk);
+        var history = HistoryFolder.PathIn(options.DataDirectory);
+        if (options.KeepHistoryMegabytes == 0 && Directory.Exists(history))
+            LogOldHistory(_log, history);
         if (server.KeyValue.Class!.Newest.Number == 0)
             LogUnversioned(_log, _name);
         var replicated = (ReplicatedClass)server.KeyValue.Class;
@@ -114,10 +149,47 @@ internal sealed partial class ClassHost(
         };
         var served = server with { KeyValue = server.KeyValue with { ClassServing = serving } };
         var store = new StoreNodeOptions(served, options.DataDirectory, Fail) { Members = options.Founders().Members };
-        _node = await _host!.StartAsync(store, platform);
-        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = _node.Server.Node.Health };
-        _meter = new KvServerMeter(_node.Server, scope: this);
-        LogServing(_log, server.Replica.Raft.Id, server.ClusterId, _name, server.Address);
+        if (options.Start != ClassStart.Auto)
+        {
+            await StartNodeAsync(store, platform);
+            return;
+        }
+
+        _waitsForCluster = true;
+        var hasData = NewStorage.HasData(await platform.Disk.ListAsync());
+        var plan = MemberPlan.OfClass(server.Replica.Raft.Id, store.Members);
+        var starting = StartNodeAsync(store with { Plan = plan }, platform);
+        // The others may start only when this program has started, so it must not wait for their answers.
+        if (hasData)
+            await starting;
+        WaitForCluster(starting);
+    }
+
+    private async Task<StoreNode> StartNodeAsync(StoreNodeOptions store, NodePlatform platform)
+    {
+        var node = await _host!.StartAsync(store, platform);
+        _node = node;
+        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = node.Server.Node.Health };
+        _meter = new KvServerMeter(node.Server, scope: this);
+        LogServing(_log, node.Options.Replica.Raft.Id, server.ClusterId, _name, server.Address);
+        return node;
+    }
+
+    /// <summary>Keeps the server unhealthy until the cluster would notice the loss of its data.</summary>
+    private async void WaitForCluster(Task<StoreNode> starting)
+    {
+        try
+        {
+            var node = await starting;
+            if (node.Server.Replica.Raft is { IsBlank: true, Id: var id })
+                LogNoMember(_log, id.Value, server.Address);
+            await node.Publisher!.WaitUntilKnownAsync();
+            _waitsForCluster = false;
+        }
+        catch (Exception fault)
+        {
+            Fail(fault);
+        }
     }
 
     /// <summary>Refuses existing data. If the option stayed, a server that lost its disk would vote twice.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
@@ -27,11 +28,17 @@ internal enum ClassStart
 
     /// <summary>Serves, and accepts that its stored entries give other results than they did.</summary>
     AcceptReplay,
+
+    /// <summary>Continues with its data. Without data, it asks the others, like <c>raftkv etcd</c>.</summary>
+    Auto,
 }
 
 /// <summary>The configuration of a class's server. Names and defaults are those of <c>raftkv serve</c>.</summary>
 internal sealed class ClassHostOptions
 {
+    /// <summary>One segment of the log has 16 MiB.</summary>
+    private const int LeastHistoryMegabytes = 32;
+
     public ClassStart Start { get; set; }
 
     public int Id { get; set; }
@@ -60,6 +67,9 @@ internal sealed class ClassHostOptions
 
     public int SnapshotEveryEntries { get; set; } = 10_000;
 
+    /// <summary>The most MiB of old segments and snapshots in the folder of the history; 0: none are kept.</summary>
+    public int KeepHistoryMegabytes { get; set; }
+
     /// <summary>The files for TLS; <see langword="null"/> if nothing is encrypted.</summary>
     public TlsOptions? Tls() => $"{CaFile}{CertFile}{KeyFile}{ClientCaFile}".Length == 0
         ? null
@@ -79,6 +89,9 @@ internal sealed class ClassHostOptions
             throw new ArgumentException($"Id {Id} is not among Members ({string.Join(", ", Members.Keys)}).");
         if (DataDirectory.Length == 0)
             throw new ArgumentException("DataDirectory is not set.");
+        if (KeepHistoryMegabytes is not (0 or >= LeastHistoryMegabytes))
+            throw new ArgumentException(
+                $"KeepHistoryMegabytes is {KeepHistoryMegabytes}; it must be 0, or at least {LeastHistoryMegabytes}.");
         Tls()?.Validate();
         if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(
@@ -100,11 +113,15 @@ internal sealed class ClassHostOptions
                 SnapshotEveryEntries = SnapshotEveryEntries,
                 FirstStart = Start == ClassStart.Join ? FirstStart.Joins : FirstStart.Refused,
             },
+            Storage = new StorageOptions { History = History() },
             KeyValue = new KvOptions { Class = hosted },
         };
         server.Validate();
         return NodeMemory.Fit(server);
     }
+
+    private HistoryOptions? History() =>
+        KeepHistoryMegabytes == 0 ? null : new(new HistoryFolder(DataDirectory), (long)KeepHistoryMegabytes << 20);
 
     private static NodeId IdOf(string key) => int.TryParse(key, CultureInfo.InvariantCulture, out var id) && id > 0
         ? new NodeId(id)

@@ -142,8 +142,8 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
     private object ReadObject(ref Utf8JsonReader json, ObjectShape declared, int offset, bool fillsLater)
     {
         Expect(json, JsonTokenType.StartObject);
-        var shape = TryEnter(ref json, GraphWriter.Subtype) ? declared.Subtype(json.GetString()!) : declared;
-        if (shape.Type.IsAbstract || (shape != declared && !format.Has(declared.Type, shape.Name)))
+        var shape = TryEnter(ref json, GraphWriter.Subtype) ? SubtypeOf(declared, json.GetString()!) : declared;
+        if (shape.Type.IsAbstract)
             throw format.Lacks(declared.Type, $"derived type {shape.Name}");
         var value = shape.Create();
         if (_shared.Add(value, offset, format.LayoutOf(shape).HasIdentity))
@@ -154,6 +154,11 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
             ReadFields(ref json, shape, value);
         return value;
     }
+
+    private ObjectShape SubtypeOf(ObjectShape declared, string name) =>
+        name == declared.Name || format.Has(declared.Type, name)
+            ? declared.Subtype(name)
+            : throw format.NotInSchema(declared.Type, $"derived type {name}");
 
     private void ReadFields(ref Utf8JsonReader json, ObjectShape shape, object value)
     {

@@ -23,6 +23,7 @@ internal sealed class InitialValues
         {
             foreach (var size in Enum.GetValues<SampleSize>())
             {
+                using var context = CallContext.ForSample((int)size);
                 if (TryConstruct(constructor, parameter => SampleOf(parameter, size)) is { } sample)
                     _samples.Add((constructor, size, sample));
             }
@@ -82,6 +83,7 @@ internal sealed class InitialValues
 
     private static object? TryConstruct(ConstructorInfo constructor, Converter<ParameterInfo, object?> argumentOf)
     {
+        using var context = CallContext.ForReading();
         try
         {
             return constructor.Invoke(Array.ConvertAll(constructor.GetParameters(), argumentOf));

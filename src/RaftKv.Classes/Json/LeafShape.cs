@@ -101,8 +101,10 @@ internal sealed class EnumShape : LeafShape
         var bits = 0UL;
         foreach (var name in json.GetString()!.Split(Separator))
         {
-            if (!Members.TryGetValue(name, out var member) || !format.Has(Type, name))
-                throw format.Lacks(Type, $"member {name}");
+            if (!format.Has(Type, name))
+                throw format.NotInSchema(Type, $"member {name}");
+            if (!Members.TryGetValue(name, out var member))
+                throw new InvalidDataException($"{Type.Name} has no member {name}");
             bits |= member;
         }
 

@@ -27,6 +27,8 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
     /// <summary>The member of a schema which says that the objects of a type stay shared.</summary>
     public const string Identity = "(identity)";
 
+    private const string NotInSchemaKey = "RaftKv.NotInSchema";
+
     private readonly ConcurrentDictionary<ObjectShape, Layout> _layouts = [];
     private readonly ConcurrentDictionary<(Type, string), bool> _members = [];
 
@@ -41,6 +43,9 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
 
     public StoredUse Use => use;
 
+    /// <summary>Whether a failure comes from <see cref="NotInSchema"/>.</summary>
+    public static bool IsNotInSchema(Exception failure) => failure.Data.Contains(NotInSchemaKey);
+
     public bool Has(Type type, string member) => has is null
         || _members.GetOrAdd((type, member), static (key, ask) => ask(key.Item1, key.Item2) ?? true, has);
 
@@ -49,6 +54,14 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
 
     public InvalidDataException Lacks(Type type, string member) =>
         new($"{Shape.NameOf(type)} has no {member}{(has is null ? "" : $" in version {version}")}");
+
+    /// <summary>Like <see cref="Lacks"/>, if the stored schema lacks the member. Then no code can read it.</summary>
+    public InvalidDataException NotInSchema(Type type, string member)
+    {
+        var failure = Lacks(type, member);
+        failure.Data[NotInSchemaKey] = true;
+        return failure;
+    }
 
     private Layout CreateLayout(ObjectShape shape)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Text.Json;
 using RaftKv.Classes;
@@ -66,17 +67,41 @@ public sealed class ClassTest<T>
     /// <summary>Uses only the drawn arguments. By default, a class with a version also gets awkward ones.</summary>
     public ClassTest<T> WithoutAwkwardArguments() => new(_tested with { DrawsAwkward = false });
 
+    /// <summary>
+    /// Chooses where warnings go: a use of time zones or of a culture's order, and what a recording has never run. By
+    /// default, they go to the standard error, which a test runner may hide.
+    /// </summary>
+    /// <param name="report">Gets each warning. Throw in it to fail the test.</param>
+    public ClassTest<T> OnWarning(Action<string> report)
+    {
+        ArgumentNullException.ThrowIfNull(report);
+        return new(_tested with { Warn = report });
+    }
+
     /// <summary>Records commands, results and snapshots of this version, for <see cref="Replay"/>.</summary>
     /// <returns>The text of a file to keep in your repository.</returns>
-    /// <exception cref="ClassTestException">A command has refused every call.</exception>
+    /// <exception cref="ClassTestException">A command has refused every call, or would stop a server.</exception>
     public string Record()
     {
         RequireCalls();
-        var recording = ClassRecording.Of(_tested, new SimWorld(1).Choose);
-        if (recording.AlwaysRefused() is not { } method)
-            return recording.ToJson();
-        throw new ClassTestException(
-            null, $"{method} has refused every call, so its work is not recorded. Draw arguments that it accepts.");
+        ClassRecording recording;
+        try
+        {
+            recording = ClassRecording.Of(_tested, new SimWorld(1).Choose);
+        }
+        catch (InvalidDataException stop)
+        {
+            throw new ClassTestException(null, stop.Message);
+        }
+
+        if (recording.AlwaysRefused() is { } method)
+        {
+            throw new ClassTestException(
+                null, $"{method} has refused every call, so its work is not recorded. Draw arguments that it accepts.");
+        }
+
+        recording.Warnings(_tested.Class).ForEach(Warn);
+        return recording.ToJson();
     }
 
     /// <summary>
@@ -90,9 +115,13 @@ public sealed class ClassTest<T>
     {
         ArgumentNullException.ThrowIfNull(recording);
         string? problem;
+        List<string> warnings = [];
         try
         {
-            problem = ClassRecording.Parse(recording.TrimStart('\uFEFF')).Replay(_tested);
+            var parsed = ClassRecording.Parse(recording.TrimStart('\uFEFF'));
+            problem = parsed.Replay(_tested);
+            if (problem is null)
+                warnings = parsed.Warnings(_tested.Class);
         }
         catch (JsonException malformed)
         {
@@ -105,6 +134,7 @@ public sealed class ClassTest<T>
 
         if (problem is not null)
             throw new ClassTestException(null, $"{_tested.Class.Name} does not fit the recording: {problem}");
+        warnings.ForEach(Warn);
     }
 
     /// <summary>Runs seeds one after the other on the current thread, until one fails.</summary>
@@ -144,6 +174,9 @@ public sealed class ClassTest<T>
             throw new ClassTestException(
                 null, $"{untested} has refused every call, so its work is not tested. Draw arguments that it accepts.");
         }
+
+        foreach (var warning in _tested.AllScans.SelectMany(ClassMistakes.WarningsOf))
+            Warn(warning);
     }
 
     /// <inheritdoc cref="Sim.Scenario.RunCommandLine"/>
@@ -161,6 +194,15 @@ public sealed class ClassTest<T>
         _tested.AllScans.SelectMany(scan => scan.StaticFields).FirstOrDefault(one => !one.IsInitOnly) is { } shared
             ? $"The class uses the static field {shared.Name}, which no snapshot has. If it is state, remove 'static'."
             : $"No check of {_tested.Class.Name} has failed: this may be a fault of RaftKv.";
+
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "No simulated world runs.")]
+    private void Warn(string warning)
+    {
+        if (_tested.Warn is { } report)
+            report(warning);
+        else
+            Console.Error.WriteLine($"warning: {warning}");
+    }
 
     private void RequireCalls()
     {

@@ -1,4 +1,5 @@
 using RaftKv.Sim.World;
+using RaftKv.Wire;
 using static RaftKv.Sim.Settings.Swarm;
 
 namespace RaftKv.Sim.Settings;
@@ -15,17 +16,21 @@ internal sealed record ClassSettings
     /// <summary>The length of a snapshot at which the state fills the memory; 0: there is no limit.</summary>
     public int RoomBytes { get; init; }
 
+    /// <summary>The most bytes of history that each server keeps; 0: none.</summary>
+    public int HistoryBytes { get; init; }
+
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode)
     {
         // Other kinds count on calm servers.
         var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members;
-        return faults.UpgradesFrom > 0 ? null : new ClassSettings
+        return faults.UpgradesFrom is > 0 and < ProtocolVersions.WithParts ? null : new ClassSettings
         {
             FirstRelease = Pick(choose, "release", 0, 1, 1, 2),
             DeployEvery = deploys ? timePerNode / 3 : default,
             RoomBytes = Pick(choose, "room", 0, 0, 300, 800),
+            HistoryBytes = Pick(choose, "history", 0, 30_000, 1_000_000),
         };
     }
 }

@@ -123,6 +123,9 @@ internal sealed record FaultChoices
         var keepsThreeVoters = nodes >= 3 && !seed.ClientsChangeMembers;
         var diskLossAfter = keepsThreeVoters ? choose.One(DiskLossAfter) : 0;
         var oldest = seed.HostsClass ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
+        // Release 0.4.0 is the first with versions and timers for a class.
+        if (seed is { HostsClass: true, TestsServers: true } && choose.Choose("release with timers", 3) > 0)
+            oldest = ProtocolVersions.WithParts;
         return Always with
         {
             MembershipEvery = timeout * membershipEvery,

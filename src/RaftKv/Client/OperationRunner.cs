@@ -22,7 +22,7 @@ internal sealed class OperationRunner(
         ClerkArguments.RequireSendable(request);
         // Only a command of the log has the time that tells how long a lease lives.
         var chosen = request.IsReadOnly && request.Operation != KvOperation.ReadLeases ? reads ?? options.Reads : null;
-        var trace = Tracing.IsWanted ? StartSpan(request.Operation) : null;
+        var trace = Tracing.IsWanted ? StartSpan(request.Operation)?.WithMethod(request.Method) : null;
         return platform.Loop.IsCurrent
             ? RunOnLoopAsync(request, chosen, timeout, trace, cancellationToken)
             : FromElsewhereAsync(request, chosen, timeout, trace, cancellationToken);

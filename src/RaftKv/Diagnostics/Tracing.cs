@@ -12,6 +12,12 @@ public static class Tracing
     /// <summary>The name of the <see cref="ActivitySource"/>.</summary>
     public const string SourceName = "RaftKv";
 
+    /// <summary>The tag with the method of a replicated class.</summary>
+    private const string MethodTag = "raftkv.method";
+
+    /// <summary>A server names a span before it knows whether the class has the method.</summary>
+    private const int LongestMethod = 200;
+
     /// <summary>The length of an id in the format of W3C Trace Context.</summary>
     private const int IdBytes = 55;
 
@@ -32,6 +38,21 @@ public static class Tracing
         // Many requests take turns on a loop, so none of them is the current one there.
         Activity.Current = current;
         return span is { Recorded: true } ? span : null;
+    }
+
+    /// <summary>Starts a span for a step of a request on its server. It names the request's method, too.</summary>
+    internal static Activity? StartStep(string name, Activity request) =>
+        Start(name, ActivityKind.Internal, request.Context)?.WithMethod(request.GetTagItem(MethodTag) as string);
+
+    /// <summary>Adds the method of a replicated class to the shown name and the tags of a span.</summary>
+    /// <param name="span">The span.</param>
+    /// <param name="method">The method; <see langword="null"/> if the request is for no class.</param>
+    internal static Activity WithMethod(this Activity span, string? method)
+    {
+        if (method is null || method.Length > LongestMethod || method.Any(char.IsControl))
+            return span;
+        span.DisplayName = $"{span.OperationName} {method}";
+        return span.SetTag(MethodTag, method);
     }
 
     /// <summary>Continues a trace from another process.</summary>

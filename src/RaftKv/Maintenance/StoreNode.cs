@@ -31,6 +31,12 @@ internal sealed partial class StoreNode(
     public static async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
+        if (options.Server.Storage is { History: { } history, SegmentBytes: var segmentBytes })
+        {
+            var kept = new KeptHistory(platform.Disk, platform.FreeDiskBytes, history, segmentBytes, log);
+            platform = platform with { Disk = kept };
+        }
+
         (options, var shards) = options.Plan is null
             ? (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk))
             : await MemberStart.PrepareAsync(options, platform, log);
@@ -46,7 +52,7 @@ internal sealed partial class StoreNode(
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
         server.Node.Health.Configured = options.Members;
-        server.Node.Health.HasEtcdFlags = options.Plan is not null;
+        server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         options.Started?.Invoke(server);
         return new StoreNode(
             server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,

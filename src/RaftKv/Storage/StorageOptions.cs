@@ -22,6 +22,9 @@ public sealed record StorageOptions
 
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
+    /// <summary>Lets a store's node keep its old segments and snapshots; <see langword="null"/>: none.</summary>
+    internal HistoryOptions? History { get; init; }
+
     /// <summary>Throws if a value is out of range.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The message names the option.</exception>
     public void Validate()

@@ -80,7 +80,7 @@ internal static class CommandCodec
                 request, new ClientId(clientId), new RequestId(requestId), new RequestId(firstUnacknowledged))
             {
                 Consistency = (ReadConsistency)consistency,
-                Trace = traceParent.IsEmpty ? null : Tracing.Continue(traceParent),
+                Trace = traceParent.IsEmpty ? null : Tracing.Continue(traceParent)?.WithMethod(request.Method),
             };
         return error;
     }

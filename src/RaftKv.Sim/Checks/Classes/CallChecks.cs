@@ -77,9 +77,15 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private void Judge(ObservedCall observed, InstanceState before, KvRequest call, Func<string> step)
     {
         var (result, _, failure) = observed.Outcome;
-        if (failure is not null && (result.Status != KvStatus.Ok || !tested.Expects(failure)))
+        if (observed.Stop is { } stop)
         {
-            var method = tested.Class.Find(call.Key)?.ToString() ?? "a timer";
+            Fail(
+                ClassMistakes.Throws,
+                $"in {step()}, {stop}\nThis stops a server, so MayThrow cannot accept it.\n{failure?.StackTrace}");
+        }
+        else if (failure is not null && (result.Status != KvStatus.Ok || !tested.Expects(failure)))
+        {
+            var method = tested.Class.Find((observed.Outcome.FailedTimer ?? call).Key);
             Fail(
                 ClassMistakes.Throws,
                 $"in {step()}, {method} has thrown {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}");
@@ -139,6 +145,7 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private static CallInput Following(CallInput input, PendingTimer? timer) => input with
     {
         Seed = input.Seed + 1,
+        ChecksTimers = true,
         TimeMs = Math.Clamp(timer?.DueMs ?? 0, input.TimeMs, input.TimeMs + (365 * TimeSpan.MillisecondsPerDay)),
     };
 

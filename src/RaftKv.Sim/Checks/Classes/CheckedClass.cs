@@ -30,7 +30,7 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
     }
 
     public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
-        new CheckedInstance(release.Load(state, version), checks, heapBytesPerByte);
+        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heapBytesPerByte);
 
     private sealed class CheckedInstance(ClassInstance instance, CallChecks checks, long heapBytesPerByte)
         : IHostedInstance
@@ -53,7 +53,9 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
         public StateSurvey Survey() => instance.Survey() with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
 
-        public IHostedInstance Upgrade(HostedVersion version) =>
-            new CheckedInstance(instance.Upgrade(version), checks, heapBytesPerByte);
+        public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers) =>
+            new CheckedInstance(instance.Upgrade(version, convertsTimers), checks, heapBytesPerByte);
+
+        public string? WhyTimerIsLost(HostedVersion version) => instance.WhyTimerIsLost(version);
     }
 }

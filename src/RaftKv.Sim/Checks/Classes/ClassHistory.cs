@@ -2,6 +2,7 @@ using RaftKv.Classes;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim.Checks;
 
@@ -28,6 +29,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     private bool _isNew = true;
     private LogIndex _applied;
     private long _timeMs;
+    private int _protocol;
 
     public int Initial => 0;
 
@@ -43,8 +45,10 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         && one.Value.GetValueOrDefault().Span.SequenceEqual(other.Value.GetValueOrDefault().Span);
 
     /// <summary>Lets the model begin with the state of a backup.</summary>
-    public void BeginWith(ClassState inherited, ReplicatedClass code)
+    public void BeginWith(KvState backup, ReplicatedClass code)
     {
+        var inherited = backup.Class;
+        _protocol = backup.Format.Protocol;
         _timeMs = inherited.TimeMs;
         _isNew = inherited.Commands == 0;
         _model = inherited.IsUsed
@@ -73,9 +77,12 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     /// <summary>Notes the place of a command in the log. Call it for each entry that a server applies.</summary>
     public void Applied(LogIndex index, KvCommand command, in KvResult result)
     {
-        if (command.Operation != KvOperation.Call || index <= _applied)
+        if (index <= _applied)
             return;
         _applied = index;
+        _protocol = Math.Max(_protocol, command.Parts.Protocol);
+        if (command.Operation != KvOperation.Call)
+            return;
         _timeMs = Math.Max(_timeMs, command.Parts.Class?.TimeMs ?? 0);
         if (result.Status != KvStatus.Ok || !LeaderCalls.MayChangeState(command.Request))
             return;
@@ -85,7 +92,9 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             : _sent[(command.ClientId, command.RequestId)];
         if (call.Position is not null)
             return;
-        call.Input = new CallInput(_logged.Count, _timeMs, command.Parts.Class?.Seed ?? 0);
+        call.Input = new CallInput(
+            _logged.Count, _timeMs, command.Parts.Class?.Seed ?? 0,
+            ChecksTimers: _protocol >= ProtocolVersions.WithCheckedTimers);
         call.Position = _logged.Count;
         _logged.Add(call);
     }
@@ -133,7 +142,12 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             var version = HostedVersion.Decode(call.Request.Value.Span);
             var code = tested.ReleaseOf(version);
             if (version.Number > _model.Rules.Number)
-                _model = _isNew ? code.Create(version) : code.Load(_model.Save(), version);
+            {
+                _model = _isNew
+                    ? code.Create(version)
+                    : code.Load(_model.Save(), _model.Rules.Version).Upgrade(version, call.Input.ChecksTimers);
+            }
+
             _states.Add(new InstanceState(_model));
             return default;
         }

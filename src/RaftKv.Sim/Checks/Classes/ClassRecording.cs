@@ -15,6 +15,10 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
 {
     private const string Returns = "returns ";
     private const int FirstFormat = 1;
+
+    /// <summary>From this format on, the commands have run with <see cref="CallInput.ChecksTimers"/>.</summary>
+    private const int WithCheckedTimers = 2;
+
     private const int StageCount = 4;
     private const int DrawsPerStage = 40;
 
@@ -30,6 +34,7 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
         RespectRequiredConstructorParameters = true,
     };
 
+    /// <exception cref="InvalidDataException">A command would stop a server.</exception>
     public static ClassRecording Of(ClassUnderTest tested, IDecisions choose)
     {
         var instance = tested.Class.Create();
@@ -49,7 +54,11 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
                 if ((instance.NextTimer?.DueMs <= timeMs ? LeaderCalls.Timers : draws.Draw(choose)) is not { } call)
                     continue;
                 var seed = choose.Choose("seed", int.MaxValue);
-                var result = ObservedCall.Run(instance, call, new CallInput(0, timeMs, (ulong)seed)).Outcome.Result;
+                var input = new CallInput(0, timeMs, (ulong)seed, ChecksTimers: true);
+                var observed = ObservedCall.Run(instance, call, input);
+                if (observed.Stop is { } stop)
+                    throw new InvalidDataException($"{tested.Describe(call)} stops a server: {stop}");
+                var result = observed.Outcome.Result;
                 draws.Returned(call, result);
                 var method = Encoding.UTF8.GetString(call.Key.Span);
                 if (!call.IsReadOnly)
@@ -59,18 +68,43 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
             stages.Add(new Stage([.. commands], TextOf(instance.Save())));
         }
 
-        return new ClassRecording(FirstFormat, tested.Class.Newest, [.. stages]);
+        return new ClassRecording(WithCheckedTimers, tested.Class.Newest, [.. stages]);
     }
 
     /// <exception cref="JsonException">The text is no recording.</exception>
     public static ClassRecording Parse(string text) =>
-        JsonSerializer.Deserialize<ClassRecording>(text, _json) is { Format: FirstFormat, Stages: [_, _, ..] } recording
+        JsonSerializer.Deserialize<ClassRecording>(text, _json)
+            is { Format: FirstFormat or WithCheckedTimers, Stages: [_, _, ..] } recording
             ? recording
             : throw new JsonException("it has no commands, or a newer release has written it");
 
     /// <summary>A command whose work the recording does not show; null if there is none.</summary>
     public string? AlwaysRefused() => Stages.SelectMany(stage => stage.Commands).GroupBy(command => command.Method)
         .FirstOrDefault(calls => !calls.Any(call => call.Result.StartsWith(Returns, StringComparison.Ordinal)))?.Key;
+
+    /// <summary>Says what a <see cref="Replay(ClassUnderTest)"/> that has passed leaves open.</summary>
+    public List<string> Warnings(ReplicatedClass code)
+    {
+        List<string> warnings = [];
+        HashSet<KvKey> run = [];
+        var instance = code.Create(Version);
+        foreach (var command in Stages.SelectMany(stage => stage.Commands))
+        {
+            var outcome = Run(instance, command).Outcome;
+            run.Add(command.Method);
+            run.UnionWith((outcome.Timers ?? []).Where(ended => ended.HasRun).Select(ended => ended.Timer.Call.Key));
+        }
+
+        var missed = code.Methods
+            .Where(method => !method.IsQuery && instance.Rules.Has(method) && !run.Contains(method.Key))
+            .Select(method => method.IsTimer ? $"the timer {method}" : $"the command {method}")
+            .Order(StringComparer.Ordinal).ToArray();
+        if (missed.Length > 0)
+            warnings.Add($"the recording has never run {string.Join(", ", missed)}, so it tests no change there.");
+        if (instance.WhyTimerIsLost(code.Newest) is { } loss)
+            warnings.Add($"version {code.Newest.Number} would not begin at the end of the recording, because {loss}");
+        return warnings;
+    }
 
     public string ToJson() => JsonSerializer.Serialize(this, _json) + "\n";
 
@@ -108,6 +142,13 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     private static string TextOf(in KvResult result) =>
         (result.Succeeded ? Returns : "throws ") + TextOf(result.Value.GetValueOrDefault().Span);
 
+    private static KvRequest CallOf(Command command) =>
+        new(KvOperation.Call, command.Method, Encoding.Latin1.GetBytes(command.Arguments));
+
+    private ObservedCall Run(ClassInstance instance, Command command) => ObservedCall.Run(
+        instance, CallOf(command),
+        new CallInput(0, command.TimeMs, (ulong)command.Seed, ChecksTimers: Format >= WithCheckedTimers));
+
     private ClassInstance Load(ReplicatedClass code, Stage stage) =>
         code.Load(Encoding.Latin1.GetBytes(stage.Snapshot), Version);
 
@@ -115,11 +156,10 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     {
         foreach (var command in stage.Commands)
         {
-            var call = new KvRequest(KvOperation.Call, command.Method, Encoding.Latin1.GetBytes(command.Arguments));
+            var call = CallOf(command);
             if (call.Key != LeaderCalls.Timers.Key && tested.Class.WhyUnknown(call, Version) is { } unknown)
                 return unknown;
-            var input = new CallInput(0, command.TimeMs, (ulong)command.Seed);
-            var result = TextOf(ObservedCall.Run(instance, call, input).Outcome.Result);
+            var result = TextOf(Run(instance, command).Outcome.Result);
             if (result != command.Result)
                 return $"{tested.Describe(call)} has another result: {InstanceState.Contrast(result, command.Result)}";
         }

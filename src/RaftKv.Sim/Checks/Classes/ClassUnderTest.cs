@@ -40,6 +40,9 @@ internal sealed record ClassUnderTest
     /// <summary>Is told when a run fails because of the class or its test, and not because of the servers.</summary>
     public Action? Blamed { get; init; }
 
+    /// <summary>Is told of each finding that fails no test; null: the standard error is.</summary>
+    public Action<string>? Warn { get; init; }
+
     /// <summary>The earlier releases of the class, oldest first. Servers may begin with one of them.</summary>
     public IReadOnlyList<ReplicatedClass> Older { get; init; } = [];
 

@@ -11,6 +11,9 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class CodeScan
 {
+    /// <summary>The code of a [GeneratedRegex] is .NET's own, although it is in the user's assembly.</summary>
+    private const string GeneratedRegexes = "System.Text.RegularExpressions.Generated";
+
     private static readonly Dictionary<short, OpCode> _opCodes = typeof(OpCodes).GetFields()
         .Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
 
@@ -62,6 +65,14 @@ internal sealed class CodeScan
     /// <summary>A hash function whose results differ between processes; null if there is none.</summary>
     public string? ProcessHash => Find("String.GetHashCode", "Object.GetHashCode", "HashCode.");
 
+    /// <summary>A member that reads the rules of a time zone from the machine; null if there is none.</summary>
+    public string? TimeZone => Find(
+        "TimeZoneInfo.FindSystem", "TimeZoneInfo.TryFindSystem", "TimeZoneInfo.GetSystem", "TimeZoneInfo.TryConvert",
+        "TimeZoneInfo.ConvertTimeBySystem");
+
+    /// <summary>A member that orders strings by a culture; null if there is none.</summary>
+    public string? CultureOrder => Methods.Where(CultureOrders.Include).Select(NameOf).FirstOrDefault();
+
     /// <summary>Whether the method lists the items of a collection, or hands them to code that does.</summary>
     public bool Enumerates => Methods.Any(method => method.Name is "GetEnumerator" or "CopyTo" or "RemoveWhere"
         || method.GetParameters().Any(parameter => parameter.ParameterType.Name == typeof(IEnumerable<>).Name));
@@ -69,6 +80,10 @@ internal sealed class CodeScan
     private IEnumerable<MethodBase> Methods => _used.Keys.OfType<MethodBase>();
 
     private static bool IsGenerated(Type type) => type.Name.StartsWith('<');
+
+    private static string NameOf(MethodBase method) =>
+        $"{method.DeclaringType!.Name.Split('`')[0]}.{method.Name}"
+            .Replace(".get_", ".", StringComparison.Ordinal).Replace("..ctor", "", StringComparison.Ordinal);
 
     private static bool IsSeededRandom(MethodBase method) =>
         method is { IsConstructor: true, DeclaringType.FullName: "System.Random" } && method.GetParameters().Length > 0
@@ -119,6 +134,8 @@ internal sealed class CodeScan
 
     private void Visit(MemberInfo member)
     {
+        if (member.DeclaringType?.Namespace == GeneratedRegexes)
+            return;
         var type = member.DeclaringType?.Name.Split('`')[0];
         var name = $"{type}.{member.Name.Replace("get_", "", StringComparison.Ordinal)}";
         if (_excused.Contains(type) || _excused.Contains(name) || !_used.TryAdd(member, true) || !IsOfUser(member))

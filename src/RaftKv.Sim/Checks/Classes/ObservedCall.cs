@@ -10,6 +10,9 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
     /// <summary>The cultures of the servers. The second has other letters, numbers and dates.</summary>
     public static IReadOnlyList<CultureInfo> Cultures { get; } = [CultureInfo.InvariantCulture, Turkish()];
 
+    /// <summary>The message with which a server would stop; null if it would go on.</summary>
+    public string? Stop { get; private init; }
+
     /// <summary>Runs a call. A class without a version keeps the culture of the test.</summary>
     /// <exception cref="NotSupportedException">The new state cannot be stored.</exception>
     public static ObservedCall Run(ClassInstance instance, KvRequest call, CallInput input, int culture = 0)
@@ -18,6 +21,7 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
         if (instance.Class.Schema is not null)
             CultureInfo.CurrentCulture = Cultures[culture % Cultures.Count];
         CallOutcome outcome;
+        string? stopMessage = null;
         try
         {
             outcome = instance.Run(call, input);
@@ -25,13 +29,14 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
         catch (InvalidOperationException stop)
         {
             outcome = new CallOutcome(KvResult.Rejected(stop.Message), Failure: stop.InnerException);
+            stopMessage = stop.Message;
         }
         finally
         {
             CultureInfo.CurrentCulture = own;
         }
 
-        return new ObservedCall(outcome, new InstanceState(instance));
+        return new ObservedCall(outcome, new InstanceState(instance)) { Stop = stopMessage };
     }
 
     /// <summary>Describes the first difference in the state or the result; null if there is none.</summary>

@@ -20,12 +20,16 @@ internal sealed class ClassServers : RepeatingFaults
     private readonly SeedConfiguration _configuration;
     private readonly CheckedClass[] _releases;
     private readonly IDecisions _delays;
+    private readonly ClassReplays _replays;
     private int _deployed;
 
-    public ClassServers(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested)
+    public ClassServers(
+        ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested,
+        ClassReplays replays)
         : base(run.World, configuration.Class?.DeployEvery ?? default, Concern.Workload, lane: 2)
     {
         _cluster = cluster;
+        _replays = replays;
         _configuration = configuration;
         _delays = run.World.Decisions.Stream(Concern.Workload, 3);
         var checks = new CallChecks(run, tested);
@@ -81,6 +85,7 @@ internal sealed class ClassServers : RepeatingFaults
     /// <summary>Some seeds allow short values only, which would reject most calls.</summary>
     private KvServerOptions WithClass(KvServerOptions options) => options with
     {
+        Storage = options.Storage with { History = _replays.HistoryOf(options.Address) },
         KeyValue = options.KeyValue with
         {
             Class = _releases[_deployed],

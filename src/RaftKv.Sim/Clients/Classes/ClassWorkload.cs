@@ -14,6 +14,7 @@ internal sealed class ClassWorkload : IWorkload
     private readonly SimCluster _cluster;
     private readonly ClassUnderTest _tested;
     private readonly ClassClocks _clocks;
+    private readonly ClassReplays _replays;
     private int _lastClient;
 
     // The position of a visitor's first call, if the state was far beyond its room then.
@@ -25,7 +26,8 @@ internal sealed class ClassWorkload : IWorkload
         _cluster = cluster;
         _configuration = configuration;
         _tested = tested;
-        Servers = new ClassServers(run, cluster, configuration, tested);
+        _replays = new ClassReplays(run.World, cluster, configuration);
+        Servers = new ClassServers(run, cluster, configuration, tested, _replays);
         var hasTime = configuration.Class is not null || Servers.Code.Newest.Number > 0;
         _clocks = new ClassClocks(run.World, cluster, configuration, hasTime);
         BeginHistory();
@@ -50,6 +52,7 @@ internal sealed class ClassWorkload : IWorkload
     {
         Servers.Start();
         _clocks.Start();
+        _replays.Start();
         _clients.ForEach(client => client.Start());
     }
 
@@ -57,6 +60,7 @@ internal sealed class ClassWorkload : IWorkload
     {
         Servers.Stop();
         _clocks.Stop();
+        _replays.Stop();
         _clients.ForEach(client => client.Close());
     }
 
@@ -102,9 +106,10 @@ internal sealed class ClassWorkload : IWorkload
         group.Class = () => Servers.Code;
         group.CommandApplied += (_, _, _) => Servers.RequireNoAlarm();
         group.Inherited += origin =>
-            history.BeginWith(LogStep.Replay(origin, _configuration.Sizes).State.Class, Servers.Code);
+            history.BeginWith(LogStep.Replay(origin, _configuration.Sizes).State, Servers.Code);
         group.CommandApplied += (index, command, result) => history.Applied(index, command, result);
         group.CommandApplied += (_, command, _) => _clocks.Applied(command);
+        group.CommandApplied += (index, _, _) => _replays.Applied(index);
         while (_clients.Count < _configuration.Workload.Clerks)
             AddClient(_configuration.Workload);
     }

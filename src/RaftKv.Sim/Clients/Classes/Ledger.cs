@@ -67,6 +67,9 @@ internal class Ledger
     {
         if (Replicated.Version == 0)
             return default;
+        // Its note may be null, which only the rules of release 0.4.0 accept.
+        if (delayMs % 4 == 0)
+            Replicated.CallAt(Replicated.Time.GetUtcNow().AddMilliseconds(delayMs), () => Remind(_notes[delayMs % 3]!));
         if (_orders.Count > 1 && _orders.Remove(_orders.Keys.First(), out var oldest) && !Replicated.Cancel(oldest))
             throw new InvalidOperationException($"timer {oldest} is lost");
         var id = Replicated.NewGuid();
@@ -83,6 +86,9 @@ internal class Ledger
             throw new InvalidOperationException($"the timer of {order} runs early, twice, or although it was canceled");
         Split(account: 0, parts: Replicated.Random.Next(3));
     }
+
+    [Timer]
+    public void Remind(string note) => Book(account: 1, amount: -1, note);
 
     [FreesMemory]
     public long? Undo()
@@ -104,7 +110,7 @@ internal class Ledger
     private static ClassUnderTest Releases() => new(typeof(Second))
     {
         Older = [new(typeof(Ledger)), new(typeof(First))],
-        Exceptions = [typeof(DivideByZeroException)],
+        Exceptions = [typeof(DivideByZeroException), typeof(ArgumentException)],
         DrawsAwkward = false,
     };
 

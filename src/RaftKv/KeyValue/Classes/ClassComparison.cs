@@ -27,6 +27,9 @@ internal sealed class ClassComparison
     /// <summary>The first difference, and the leader from which this server differs.</summary>
     public (NodeId Leader, string Place)? Difference { get; set; }
 
+    /// <summary>The first field that has differed, also if a result has differed before.</summary>
+    public string? DifferentField { get; private set; }
+
     /// <summary>Whether the log lacks some of this server's hashes.</summary>
     public bool HasUnconfirmed => _results.Count > 0 || _survey is not null;
 
@@ -74,6 +77,10 @@ internal sealed class ClassComparison
             return;
         _survey = null;
         foreach (var (own, _) in fields.Zip(stamp.Fields).Where(pair => pair.First.Hash != pair.Second))
-            Difference ??= (stamp.Leader, $"{own.Name} after entry {index}");
+        {
+            var place = $"{own.Name} after entry {index}";
+            DifferentField ??= place;
+            Difference ??= (stamp.Leader, place);
+        }
     }
 }

@@ -33,6 +33,9 @@ internal sealed class ClassObject(IHostedClass hosted)
     /// <summary>The earliest timer. The loop may read it while the worker is busy.</summary>
     public PendingTimer? NextTimer { get; private set; }
 
+    /// <summary>See <see cref="IHostedInstance.OldestReader"/>. The loop may read it at any time.</summary>
+    public int OldestReader { get; private set; }
+
     public bool WantsSnapshot { get; set; }
 
     public CallOutcome RunCommand(KvRequest request, CallInput input)
@@ -64,10 +67,21 @@ internal sealed class ClassObject(IHostedClass hosted)
     }
 
     /// <summary>Begins a version. A snapshot follows, so that no restart needs the older rules.</summary>
-    public void BeginUpgrade(HostedVersion version, bool isNew, Action<IReadOnlyList<FieldHash>> hashed)
+    public void BeginUpgrade(
+        HostedVersion version, bool isNew, bool convertsTimers, Action<IReadOnlyList<FieldHash>> hashed)
     {
         WantsSnapshot = true;
-        BeginSurvey(hashed, before: () => _instance = isNew ? hosted.Create(version) : Instance.Upgrade(version));
+        BeginSurvey(
+            hashed,
+            before: () => _instance = isNew ? hosted.Create(version) : Instance.Upgrade(version, convertsTimers));
+    }
+
+    /// <inheritdoc cref="IHostedInstance.WhyTimerIsLost"/>
+    public Task<string?> FindLostTimerAsync(HostedVersion version)
+    {
+        var found = new TaskCompletionSource<string?>();
+        Worker.Add(() => Instance.WhyTimerIsLost(version), found.SetResult);
+        return found.Task;
     }
 
     public void BeginSurvey(Action<IReadOnlyList<FieldHash>> hashed, Action? before = null)
@@ -84,6 +98,7 @@ internal sealed class ClassObject(IHostedClass hosted)
                 SnapshotProblem = survey.Problem ?? SnapshotProblem;
                 Size = survey.Value ?? new StateSurvey(Size.Bytes, Size.HeapBytes + GrowthBytes, []);
                 NextTimer = Instance.NextTimer;
+                OldestReader = Instance.OldestReader;
                 GrowthBytes = 0;
                 HasChanged = false;
                 hashed(Size.Fields);

@@ -24,6 +24,10 @@ internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IR
     /// <inheritdoc cref="StateSurvey.Fields"/>
     public IReadOnlyList<ulong> Fields { get; init; } = [];
 
+    /// <summary>Converts Unix milliseconds for a message. A clock may be beyond the last date.</summary>
+    public static DateTimeOffset TimeOf(long timeMs) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timeMs, 0, LatestTimeMs));
+
     public static ClassStamp Read(ref SpanReader reader) => new(
         (int)reader.Number("version of the class", 1, int.MaxValue),
         new NodeId((int)reader.Number("leader", 1, int.MaxValue)), reader.Number("first call"), ReadHashes(ref reader))

@@ -27,6 +27,7 @@ internal sealed class ClassState(KvOptions options)
     // These describe the entry that is being applied.
     private ulong _seed;
     private bool _isReplay;
+    private bool _checksTimers;
 
     /// <summary>The name of the class.</summary>
     public string Name => options.Class?.Name ?? _writer;
@@ -63,6 +64,9 @@ internal sealed class ClassState(KvOptions options)
     /// <summary>Is told of each exception that has become a result.</summary>
     public Action<KvRequest, Exception>? Threw { get; set; }
 
+    /// <summary>Is told of each command that the class has run.</summary>
+    public Action<KvRequest, CallOutcome>? Ran { get; set; }
+
     /// <summary>Why the version in force cannot run a request; <see langword="null"/> if it can.</summary>
     public string? WhyUnknown(KvRequest request) =>
         !request.IsOfClass ? null : options.Class is { } hosted ? hosted.WhyUnknown(request, Version) : NeedsHost;
@@ -82,8 +86,9 @@ internal sealed class ClassState(KvOptions options)
 
     /// <summary>Applies the stamp of an entry, and the entry itself if it is one of the leader's calls.</summary>
     /// <exception cref="IOException">This program is too old for the entry.</exception>
-    public void Apply(LogIndex index, ClassStamp? stamp, KvRequest request)
+    public void Apply(LogIndex index, ClassStamp? stamp, KvRequest request, bool checksTimers)
     {
+        _checksTimers = checksTimers;
         _isReplay = index <= ReplayEnd;
         _seed = _digest;
         if (stamp is null)
@@ -103,15 +108,16 @@ internal sealed class ClassState(KvOptions options)
     {
         if (request.IsReadOnly)
             return Object.Instance.Run(request, new CallInput(Commands)).Result;
-        var (result, _, failure) = Object.RunCommand(request, new CallInput(Commands, TimeMs, _seed, _isReplay));
+        var outcome = Object.RunCommand(request, new CallInput(Commands, TimeMs, _seed, _isReplay, _checksTimers));
         Commands++;
-        var hash = KvResultCodec.Digest(result);
+        var hash = KvResultCodec.Digest(outcome.Result);
         _digest = HashMixer.Mix(_digest, XxHash3.HashToUInt64(request.Value.Span, (long)hash));
         if (HasVersion)
             Comparison.AddResult(Commands, request.Key, hash);
-        if (failure is not null)
-            Threw?.Invoke(request, failure);
-        return result;
+        Ran?.Invoke(request, outcome);
+        if (outcome.Failure is { } failure)
+            Threw?.Invoke(outcome.FailedTimer ?? request, failure);
+        return outcome.Result;
     }
 
     /// <summary>Adds this part to the hash of a state.</summary>
@@ -173,6 +179,7 @@ internal sealed class ClassState(KvOptions options)
     public void Replace(ClassState former)
     {
         Threw = former.Threw;
+        Ran = former.Ran;
         ReplayEnd = former.ReplayEnd;
         _object?.Worker = former.Object.Worker;
         _storedBytes = _stored?.Length ?? _storedBytes;
@@ -197,7 +204,7 @@ internal sealed class ClassState(KvOptions options)
         else if (request.Key == LeaderCalls.Upgrade.Key && stamp.Version > Version.Number)
         {
             Version = HostedVersion.Decode(request.Value.Span);
-            Object.BeginUpgrade(Version, isNew: Commands == 0, Hashed);
+            Object.BeginUpgrade(Version, isNew: Commands == 0, _checksTimers, Hashed);
         }
 
         void Hashed(IReadOnlyList<FieldHash> fields) => Comparison.AddSurvey(index, fields);

@@ -48,7 +48,13 @@ internal interface IHostedInstance
     StateSurvey Survey();
 
     /// <summary>The state with which a newer version begins. It replaces this instance.</summary>
-    IHostedInstance Upgrade(HostedVersion version);
+    /// <param name="version">The newer version.</param>
+    /// <param name="convertsTimers">See <see cref="RecordedFormat.ChecksTimers"/>.</param>
+    /// <exception cref="IOException">This code cannot convert the arguments of a timer.</exception>
+    IHostedInstance Upgrade(HostedVersion version, bool convertsTimers);
+
+    /// <summary>Says which timer a newer version could not keep; <see langword="null"/> if it can keep all.</summary>
+    string? WhyTimerIsLost(HostedVersion version);
 }
 
 /// <summary>The input of a method beside its arguments.</summary>
@@ -56,7 +62,9 @@ internal interface IHostedInstance
 /// <param name="TimeMs">The time of a command, in Unix milliseconds.</param>
 /// <param name="Seed">The seed of its random numbers.</param>
 /// <param name="IsReplay">Whether the entry was in the log when this server started.</param>
-internal readonly record struct CallInput(long Commands, long TimeMs = 0, ulong Seed = 0, bool IsReplay = false);
+/// <param name="ChecksTimers">See <see cref="RecordedFormat.ChecksTimers"/>.</param>
+internal readonly record struct CallInput(
+    long Commands, long TimeMs = 0, ulong Seed = 0, bool IsReplay = false, bool ChecksTimers = false);
 
 /// <summary>A call that a class has asked for, with its time in Unix milliseconds.</summary>
 internal sealed record PendingTimer(long Number, long DueMs, KvRequest Call);
@@ -65,7 +73,20 @@ internal sealed record PendingTimer(long Number, long DueMs, KvRequest Call);
 /// <param name="Result">Its result.</param>
 /// <param name="GrowthBytes">The most by which <see cref="StateSurvey.MemoryBytes"/> has grown.</param>
 /// <param name="Failure">The exception that the result reports.</param>
-internal readonly record struct CallOutcome(KvResult Result, long GrowthBytes = 0, Exception? Failure = null);
+internal readonly record struct CallOutcome(KvResult Result, long GrowthBytes = 0, Exception? Failure = null)
+{
+    /// <summary>The timers that an entry of <see cref="LeaderCalls.Timers"/> has ended, in order.</summary>
+    public IReadOnlyList<EndedTimer>? Timers { get; init; }
+
+    /// <summary>The call of the timer that has thrown the <see cref="Failure"/>, if a timer has.</summary>
+    public KvRequest? FailedTimer => Failure is null ? null : Timers?[^1].Timer.Call;
+}
+
+/// <summary>A timer that was due.</summary>
+/// <param name="Timer">The timer.</param>
+/// <param name="HasRun">Whether its method was called.</param>
+/// <param name="Remark">What the log must say about it, as a sentence without its subject.</param>
+internal sealed record EndedTimer(PendingTimer Timer, bool HasRun, string? Remark = null);
 
 /// <summary>The size and the hashes of a state.</summary>
 /// <param name="Bytes">The length of its snapshot.</param>

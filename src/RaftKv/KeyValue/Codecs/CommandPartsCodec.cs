@@ -15,6 +15,9 @@ internal static class CommandPartsCodec
         NoRoom = 1 << 1,
         Caller = 1 << 2,
         Class = 1 << 3,
+
+        /// <summary>Has no field. Release 0.4.0 accepts any protocol version, but refuses this flag.</summary>
+        NewerProtocol = 1 << 5,
     }
 
     public static void Write(ref SpanWriter writer, CommandParts parts)
@@ -32,7 +35,7 @@ internal static class CommandPartsCodec
         var flags = (Part)reader.Number("parts", least: 1);
         var parts = new CommandParts
         {
-            Protocol = flags.HasFlag(Part.Protocol) ? (int)reader.Number("protocol", 1, int.MaxValue) : 0,
+            Protocol = flags.HasFlag(Part.Protocol) ? RecordedFormat.Read(ref reader) : 0,
             HasNoRoom = flags.HasFlag(Part.NoRoom),
             Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
             Class = flags.HasFlag(Part.Class) ? ClassStamp.Read(ref reader) : null,
@@ -45,6 +48,8 @@ internal static class CommandPartsCodec
         var flags = Part.None;
         if (parts.Protocol > 0)
             flags |= Part.Protocol;
+        if (parts.Protocol >= RecordedFormat.OfCheckedRecords)
+            flags |= Part.NewerProtocol;
         if (parts.HasNoRoom)
             flags |= Part.NoRoom;
         if (parts.Caller is not null)

@@ -24,7 +24,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
         _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
         _state.Format.Record(command.Parts.Protocol);
         if (command.Operation == KvOperation.Call)
-            _state.Class.Apply(index, command.Parts.Class, command.Request);
+            _state.Class.Apply(index, command.Parts.Class, command.Request, _state.Format.ChecksTimers);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)

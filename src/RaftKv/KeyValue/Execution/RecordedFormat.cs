@@ -6,11 +6,32 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class RecordedFormat
 {
+    /// <summary>The protocol version of release 0.5.0.</summary>
+    public const int OfCheckedRecords = 7;
+
+    /// <summary>The newest version whose rules this code knows.</summary>
+    public const int Newest = 7;
+
     /// <summary>The version; 0 until the log has recorded one.</summary>
     public int Protocol { get; private set; }
 
     /// <summary>Whether the rules of 0.4.0 apply, which is the first release that records a version.</summary>
     public bool IsRecorded => Protocol > 0;
+
+    /// <summary>Whether the arguments of a class's timers are checked, and converted for a new version.</summary>
+    public bool ChecksTimers => Protocol >= OfCheckedRecords;
+
+    /// <summary>Reads a recorded version. It refuses that of a later release, whose results may differ.</summary>
+    /// <exception cref="InvalidDataException">The version is malformed or too new.</exception>
+    public static int Read(ref SpanReader reader)
+    {
+        var protocol = (int)reader.Number("protocol", 1, int.MaxValue);
+        return protocol <= Newest
+            ? protocol
+            : throw new InvalidDataException(
+                $"The data has the rules of protocol version {protocol}, but this program knows only those up to "
+                + $"{Newest}. Start a newer release.");
+    }
 
     /// <summary>Raises the version. It never goes back.</summary>
     public void Record(int protocol) => Protocol = Math.Max(Protocol, protocol);

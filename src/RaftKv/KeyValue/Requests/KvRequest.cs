@@ -143,6 +143,9 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// <summary>Whether the request is for the store's <see cref="IHostedClass"/>.</summary>
     internal bool IsOfClass => Operation is KvOperation.Call or KvOperation.Query;
 
+    /// <summary>The stored name of the class's method; <see langword="null"/> for other requests.</summary>
+    internal string? Method => IsOfClass ? Key.ToString() : null;
+
     /// <summary>Whether the operation can be part of a transaction.</summary>
     internal bool CanBePart =>
         IsSimple || Operation is KvOperation.Scan or KvOperation.DeleteRange or KvOperation.Transaction;

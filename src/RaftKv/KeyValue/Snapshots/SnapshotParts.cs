@@ -18,6 +18,9 @@ internal static class SnapshotParts
         /// <summary>With it, each session ends with its owner, and each result begins with a hash.</summary>
         Protocol = 1 << 0,
         Class = 1 << 1,
+
+        /// <summary>Has no field. Release 0.4.0 accepts any protocol version, but refuses this flag.</summary>
+        NewerProtocol = 1 << 2,
     }
 
     public static bool AreIn(KvState state) => FlagsOf(state) != Part.None;
@@ -36,7 +39,7 @@ internal static class SnapshotParts
     {
         var flags = (Part)reader.Number("parts", least: 1);
         if (flags.HasFlag(Part.Protocol))
-            state.Format.Record((int)reader.Number("protocol", 1, int.MaxValue));
+            state.Format.Record(RecordedFormat.Read(ref reader));
         if (flags.HasFlag(Part.Class))
             state.Class.ReadHead(ref reader);
         if (FlagsOf(state) != flags)
@@ -48,6 +51,8 @@ internal static class SnapshotParts
         var flags = Part.None;
         if (state.Format.Protocol > 0)
             flags |= Part.Protocol;
+        if (state.Format.Protocol >= RecordedFormat.OfCheckedRecords)
+            flags |= Part.NewerProtocol;
         if (state.Class.HasVersion)
             flags |= Part.Class;
         return flags;

@@ -18,20 +18,19 @@ namespace RaftKv.Maintenance;
 /// </remarks>
 internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
 {
-    private const string Replace =
-        "To replace it, run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that "
-        + "this prints. That needs a majority with data. Without one, run `raftkv recover` on a member that has data.";
-
-    private const string WithoutLeader =
-        "Start the members that have data. If a majority has lost its data for good, no leader will come: keep the "
-        + "data of the survivors, and run `raftkv recover` on one of them, or restore a backup.";
-
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
     private readonly string[] _others =
         [.. plan.Initial.Members.Select(member => member.Address).Where(address => address != options.Address)];
 
     private string? _reason;
+
+    private string Replace => $"{plan.Advice.Replace} That needs a majority with data. Without one, "
+        + $"{plan.Advice.Recover} on a member that has data.";
+
+    private string WithoutLeader =>
+        "Start the members that have data. If a majority has lost its data for good, no leader will come: keep the "
+        + $"data of the survivors, and {plan.Advice.Recover} on one of them, or restore a backup.";
 
     private TimeSpan TimeToListen => BlankServer.TimeToListen(options);
 
@@ -106,23 +105,27 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private (NodeId Id, Configuration? Founders) Enter(Configuration members)
     {
         if (Find(members) is not { } self)
-            throw Refusal(
+            return plan.IsOfClass ? (UnusedId(members), null) : throw Refusal(
                 $"the running cluster has no member at {options.Address}. Check --data-dir and "
                 + "--initial-advertise-peer-urls. If the member is new, run `etcdctl member add` first.");
         if (MemberProfile.Of(self) is not { HasRun: true } && self.Role == MemberRole.Learner)
-            return plan.IsNew
+            return plan is { IsNew: true, IsOfClass: false }
                 ? throw Refusal("it was added to a running cluster. Give --initial-cluster-state=existing.")
                 : (self.Id, null);
         if (MemberProfile.Of(self) is not { HasRun: false })
             throw Refusal(
-                "the cluster knows that it has run. Look for its data: is --data-dir right, and the volume mounted? "
-                + $"If the data is lost, the member must not vote again. {Replace}");
+                $"the cluster knows that it has run. Look for its data: is {plan.Advice.Directory} right, and the "
+                + $"volume mounted? If the data is lost, the member must not vote again. {Replace}");
         return members.Founding == plan.Initial.Founding && self.Id == options.Replica.Raft.Id
             ? (self.Id, plan.Initial)
             : throw Refusal(
-                "the running cluster was restored, or created with another --initial-cluster or "
-                + $"--initial-cluster-token. Start the member like the others, or replace it. {Replace}");
+                $"the running cluster was restored, or created with another {plan.Advice.Founders}. Start the member "
+                + $"like the others, or replace it. {Replace}");
     }
+
+    /// <summary>No vote was ever given under this id, so the member is a new one.</summary>
+    private NodeId UnusedId(Configuration members) =>
+        new(Math.Max(options.Replica.Raft.Id.Value, members.HighestId.Value + 1));
 
     private Member? Find(Configuration members) => members.Members.Cast<Member?>().FirstOrDefault(
         member => options.Address.Equals(member!.Value.Address, StringComparison.OrdinalIgnoreCase));
@@ -137,7 +140,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             { Failure: { } failure } => failure.Message,
             { Status.IsStarting: true } => "is starting",
             { Status.Term.Value: > 0 } => "runs",
-            _ => IsReady(answer) ? "is new" : "has another --initial-cluster or --initial-cluster-token",
+            _ => IsReady(answer) ? "is new" : $"has another {plan.Advice.Founders}",
         });
         var reason = isFounding
             ? $"a majority of the initial members ({string.Join("; ", details)})"

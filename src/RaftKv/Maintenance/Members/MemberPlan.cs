@@ -16,8 +16,27 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
     /// <summary>Whether the flags leave out the member's address, so that the stored one counts.</summary>
     public bool LacksAddress { get; init; }
 
+    /// <summary>
+    /// Whether the member is the server of a class. Its options name its cluster and its first id. They never say that
+    /// the cluster exists, so it waits to be added if the running cluster has no member at its address.
+    /// </summary>
+    public bool IsOfClass { get; private init; }
+
+    public MemberAdvice Advice => IsOfClass ? MemberAdvice.ForClass : MemberAdvice.ForEtcd;
+
     /// <summary>The addresses of the members, as far as the node knows them.</summary>
     public MemberAddresses Addresses { get; } = new();
+
+    /// <summary>The plan of a class's server, whose options are the same at every start.</summary>
+    /// <param name="self">The id in its options.</param>
+    /// <param name="members">The members in its options.</param>
+    public static MemberPlan OfClass(NodeId self, IEnumerable<Member> members)
+    {
+        Member[] voters = [.. members.Select(member => member with { Note = ProfileOf(member.Id).ToNote() })];
+        return new MemberPlan(ProfileOf(self), WithFingerprint(voters, token: ""), IsNew: true) { IsOfClass = true };
+
+        static MemberProfile ProfileOf(NodeId id) => new($"{id.Value}", UsesTls: false);
+    }
 
     /// <summary>The first configuration. It is the same for every order of the members.</summary>
     /// <param name="members">The address and the profile of each founder.</param>
@@ -32,11 +51,16 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
                     Note = new MemberProfile(member.Profile.Name, member.Profile.UsesTls).ToNote(),
                 }),
         ];
-        return WithFingerprint(voters, XxHash3.HashToUInt64(
-            [.. ConfigurationCodec.Encode(new Configuration(voters)), .. Encoding.UTF8.GetBytes(token)]));
+        return WithFingerprint(voters, token);
     }
 
     /// <summary>The fingerprint is not 0, and lacks the mark of a restored cluster.</summary>
     public static Configuration WithFingerprint(IEnumerable<Member> members, ulong bits) =>
         new(members, founding: (bits >> 1) | 1);
+
+    private static Configuration WithFingerprint(Member[] voters, string token)
+    {
+        byte[] identity = [.. ConfigurationCodec.Encode(new Configuration(voters)), .. Encoding.UTF8.GetBytes(token)];
+        return WithFingerprint(voters, XxHash3.HashToUInt64(identity));
+    }
 }

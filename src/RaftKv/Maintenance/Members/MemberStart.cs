@@ -23,10 +23,15 @@ internal static class MemberStart
         if (NewStorage.HasData(names))
         {
             var owner = await ReadOwnerAsync(platform.Disk);
-            options = As(options, server with { ClusterId = owner.ClusterId }, owner.Node);
+            options = As(options, plan.IsOfClass ? server : server with { ClusterId = owner.ClusterId }, owner.Node);
             // Members that have lost their data must not take this one for absent while it reads.
             using var listener = new BlankServer(options.Server, platform) { HasSeenCluster = true };
             var stored = await ReadMembersAsync(owner, server.Storage, platform.Disk);
+            // A server that has replaced another has a new id at the same address.
+            if (plan.IsOfClass && owner.Node != server.Replica.Raft.Id
+                && stored?.Find(owner.Node) is { } known && known.Address != server.Address)
+                throw new ForeignStorageException(
+                    options.Directory, $"belongs to {owner.Node.Name} at {known.Address}, not to {server.Address}");
             plan.Addresses.Learn(stored ?? plan.Initial, LogIndex.Zero);
             var address = (plan.LacksAddress ? stored?.Find(owner.Node)?.Address : null) ?? server.Address;
             return await OpenAsync(options with { Server = options.Server with { Address = address } }, platform);

@@ -20,17 +20,21 @@ internal sealed partial class ClassHealth
     private readonly ClassMembers _members;
     private readonly ILogger _log;
     private readonly Dictionary<KvKey, long> _loggedAt = [];
+    private readonly Dictionary<KvKey, long> _timerLoggedAt = [];
+    private int _versionWithoutWayBack;
     private LogIndex? _acceptedThrough;
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
-    public ClassHealth(KvServer server, KvOptions options, ClassMembers members)
+    public ClassHealth(KvServer server, KvOptions options, ClassMembers members, ILogger log)
     {
         _server = server;
         _class = options.Class!;
         _members = members;
-        _log = server.Node.Platform.Logging.CreateLogger("RaftKv.Class");
+        _log = log;
         _acceptedThrough = options.ClassServing.AcceptsReplay ? server.Replica.Raft.LastIndex : null;
         State.Threw = Threw;
+        State.Ran = LogTimers;
+        WarnIfNoWayBack();
         server.Node.Health.Add(Check, () => OwnDifference ?? DifferenceOfAllOthers() ?? SnapshotFault);
     }
 
@@ -57,16 +61,17 @@ internal sealed partial class ClassHealth
             ? $"only commands with [FreesMemory] are accepted, because {fault}"
             : null;
 
-    /// <summary>Adds the warnings of the class to a status.</summary>
-    public ServerStatus WithWarnings(ServerStatus status)
+    /// <summary>Warns once if the code of the version in force could not load this program's snapshots.</summary>
+    public void WarnIfNoWayBack()
     {
-        var waiting = _class.Newest.Number > State.Version.Number
-            ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
-            : null;
-        return status with { Warnings = [.. status.Warnings, .. new[] { MemoryWarning(), waiting }.OfType<string>()] };
+        var version = State.Version.Number;
+        if (State.Object.OldestReader <= version || version == _versionWithoutWayBack)
+            return;
+        _versionWithoutWayBack = version;
+        LogNoWayBack(_log, State.Name, version);
     }
 
-    private string? MemoryWarning()
+    public string? MemoryWarning()
     {
         var share = (double)State.MemoryBytes + _server.Memory.RoomBytes;
         return State.MemoryBytes < share * WarningPercent / 100
@@ -86,11 +91,27 @@ internal sealed partial class ClassHealth
     private void Threw(KvRequest request, Exception failure)
     {
         Exceptions++;
+        if (MayLog(_loggedAt, request.Key))
+            LogException(_log, request.Key.Quoted(), State.Name, Exceptions, failure);
+    }
+
+    /// <summary>Logs what no caller is told of a timer. Each dropped one is logged, because its work is lost.</summary>
+    private void LogTimers(KvRequest request, CallOutcome outcome)
+    {
+        foreach (var (timer, hasRun, remark) in outcome.Timers ?? [])
+        {
+            if (remark is not null && (!hasRun || MayLog(_timerLoggedAt, timer.Call.Key)))
+                LogTimer(_log, timer.Number, timer.Call.Key.Quoted(), State.Name, remark);
+        }
+    }
+
+    private bool MayLog(Dictionary<KvKey, long> loggedAt, KvKey method)
+    {
         var time = _server.Node.Time;
-        if (_loggedAt.TryGetValue(request.Key, out var last) && time.GetElapsedTime(last) < _logInterval)
-            return;
-        _loggedAt[request.Key] = time.GetTimestamp();
-        LogException(_log, request.Key.Quoted(), State.Name, Exceptions, failure);
+        if (loggedAt.TryGetValue(method, out var last) && time.GetElapsedTime(last) < _logInterval)
+            return false;
+        loggedAt[method] = time.GetTimestamp();
+        return true;
     }
 
     public void OnApplied(LogIndex index)
@@ -127,6 +148,16 @@ internal sealed partial class ClassHealth
     [LoggerMessage(LogLevel.Warning, "the method {Method} of {Class} has thrown; exceptions so far: {Count}")]
     private static partial void LogException(
         ILogger logger, string method, string @class, long count, Exception failure);
+
+    [LoggerMessage(LogLevel.Warning, "timer {Number} for the method {Method} of {Class} {Remark}")]
+    private static partial void LogTimer(ILogger logger, long number, string method, string @class, string remark);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this code of {Class} has deleted members of version {Version}, which is in force. After its next snapshot, "
+        + "this server cannot go back to the older program, and a server with that program stops if it gets the "
+        + "snapshot")]
+    private static partial void LogNoWayBack(ILogger logger, string @class, int version);
 
     [LoggerMessage(LogLevel.Error, "{Fault}")]
     private static partial void LogFault(ILogger logger, string fault);

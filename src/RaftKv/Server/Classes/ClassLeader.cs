@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -8,11 +9,13 @@ namespace RaftKv.Server;
 /// What the leader does for a class with a version. It stamps the calls of clients, and makes the
 /// <see cref="LeaderCalls"/>, one at a time.
 /// </summary>
-internal sealed class ClassLeader : IDisposable
+internal sealed partial class ClassLeader : IDisposable
 {
     private readonly KvServer _server;
     private readonly IHostedClass _class;
     private readonly ClassMembers _members;
+    private readonly ClockWatch _clocks;
+    private readonly ILogger _log;
     private readonly SurveyPlan _surveys;
     private readonly HeldRequests _held = new();
     private readonly ITimer _timer;
@@ -24,8 +27,13 @@ internal sealed class ClassLeader : IDisposable
     private Term _term;
     private long _stampedAt;
 
-    public ClassLeader(KvServer server, KvOptions options, ClassMembers members)
+    // The version that would lose a timer, and why. The leader tries it again after the next survey.
+    private (int Version, string Reason, bool IsRecent)? _obstacle;
+
+    public ClassLeader(KvServer server, KvOptions options, ClassMembers members, ClockWatch clocks, ILogger log)
     {
+        _clocks = clocks;
+        _log = log;
         _server = server;
         _class = options.Class!;
         _members = members;
@@ -37,6 +45,11 @@ internal sealed class ClassLeader : IDisposable
         server.Replica.Notices.Changed += LookNow;
         LookNow();
     }
+
+    /// <summary>Names the timer that keeps a version from beginning; <see langword="null"/> if none does.</summary>
+    public string? Obstacle => _obstacle is var (version, reason, _)
+        ? $"version {version} of {State.Name} does not begin yet, because {reason}"
+        : null;
 
     private Raft Raft => _server.Replica.Raft;
 
@@ -126,6 +139,8 @@ internal sealed class ClassLeader : IDisposable
             var wait = UntilTimers();
             _timer.FireIn(wait > TimeSpan.Zero ? wait : _interval);
             _members.Ask();
+            if (State.HasVersion)
+                _clocks.Look(State.TimeMs);
             _server.Chores.BeginHistory();
             if (_proposed is null && IsCurrent && NextCall() is { } call)
                 Propose(call);
@@ -133,6 +148,8 @@ internal sealed class ClassLeader : IDisposable
         else
         {
             _members.ForgetAll();
+            _clocks.Forget();
+            _obstacle = null;
         }
 
         _held.Release();
@@ -153,7 +170,8 @@ internal sealed class ClassLeader : IDisposable
 
     private KvRequest? NextCall()
     {
-        if (_class.Newest.Number > State.Version.Number && _members.NextVersion(!State.IsUsed) is { Number: > 0 } next)
+        if (_class.Newest.Number > State.Version.Number && _members.NextVersion(!State.IsUsed) is { Number: > 0 } next
+            && !(_obstacle is (var blocked, _, IsRecent: true) && blocked == next.Number))
             return LeaderCalls.Upgrade with { Value = next.Encode() };
         if (_surveys.IsDue)
             return LeaderCalls.Survey;
@@ -170,11 +188,49 @@ internal sealed class ClassLeader : IDisposable
     private async void Propose(KvRequest call)
     {
         _proposed = call;
-        var reply = await _server.ProposeAsync(new KvCommand(call, default, new RequestId(1), new RequestId(1)));
-        if (reply.Status == KvStatus.Ok && (call.Key == LeaderCalls.Survey.Key || call.Key == LeaderCalls.Upgrade.Key))
+        var isUpgrade = call.Key == LeaderCalls.Upgrade.Key;
+        var mayPropose = !isUpgrade || await KeepsAllTimersAsync(HostedVersion.Decode(call.Value.Span));
+        var isApplied = mayPropose && await TryApplyAsync(call);
+        if (isApplied && (isUpgrade || call.Key == LeaderCalls.Survey.Key))
+        {
             await _surveys.TimeAsync();
+            if (_obstacle is var (version, reason, _))
+                _obstacle = (version, reason, IsRecent: false);
+        }
+
         _proposed = null;
-        if (reply.Status == KvStatus.Ok)
+        if (isApplied || (!mayPropose && _obstacle is (_, _, IsRecent: true)))
             LookNow();
     }
+
+    private async ValueTask<bool> TryApplyAsync(KvRequest call)
+    {
+        var reply = await _server.ProposeAsync(new KvCommand(call, default, new RequestId(1), new RequestId(1)));
+        return reply.Status == KvStatus.Ok;
+    }
+
+    /// <summary>
+    /// Checks that a version can convert every pending timer. No call is admitted meanwhile, so the version begins with
+    /// the state that was checked.
+    /// </summary>
+    private async ValueTask<bool> KeepsAllTimersAsync(HostedVersion version)
+    {
+        if (!State.HasVersion)
+            return true;
+        var term = Raft.Term;
+        // The calls that are under way may set timers.
+        if (!await TryApplyAsync(LeaderCalls.Confirm))
+            return false;
+        var reason = await State.Object.FindLostTimerAsync(version);
+        if (!Leads || Raft.Term != term)
+            return false;
+        var wasBlocked = _obstacle?.Version == version.Number;
+        _obstacle = reason is null ? null : (version.Number, reason, IsRecent: true);
+        if (reason is not null && !wasBlocked)
+            LogObstacle(_log, Obstacle!);
+        return reason is null;
+    }
+
+    [LoggerMessage(LogLevel.Warning, "{Obstacle}")]
+    private static partial void LogObstacle(ILogger logger, string obstacle);
 }

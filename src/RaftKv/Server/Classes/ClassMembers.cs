@@ -11,7 +11,7 @@ namespace RaftKv.Server;
 internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
 {
     /// <summary>The time between two questions to a member that answers, in election time-outs.</summary>
-    private const int TimeoutsBetweenQuestions = 3;
+    public const int TimeoutsBetweenQuestions = 3;
 
     /// <summary>For how many election time-outs the clock of a silent member still counts.</summary>
     private const int TimeoutsOfClock = 30;
@@ -71,10 +71,40 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
     /// <inheritdoc cref="MajorityClock.TimeMs"/>
     public long? TimeMs()
     {
-        var members = Raft.Configuration.Members;
-        Span<long> clocks = stackalloc long[members.Count];
+        Span<long> clocks = stackalloc long[Raft.Configuration.Members.Count];
+        var (voters, known, expectsMore) = ReadClocks(clocks);
+        return MajorityClock.TimeMs(clocks[..known], voters, expectsMore);
+    }
+
+    /// <inheritdoc cref="MajorityClock.LagMs"/>
+    public long LagMs(long loggedMs)
+    {
+        Span<long> clocks = stackalloc long[Raft.Configuration.Members.Count];
+        var (voters, known, _) = ReadClocks(clocks);
+        return MajorityClock.LagMs(clocks[..known], voters, loggedMs);
+    }
+
+    /// <summary>Says what the clock of each voter shows, for a message.</summary>
+    public string DescribeClocks()
+    {
+        var ownMs = server.Node.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var voters = Raft.Configuration.Members.Where(member => member.Role == MemberRole.Voter);
+        return string.Join(", ", voters.Select(Describe));
+
+        string Describe(Member voter) =>
+            (voter.Id == Raft.Id ? ownMs : ClockOf(_peers.Find(peer => peer.Id == voter.Id))) is { } clockMs
+                ? $"{voter.Id.Name} has {ClassStamp.TimeOf(clockMs):u}"
+                : $"{voter.Id.Name} does not answer";
+    }
+
+    /// <summary>Closes the connections, because this server does not lead.</summary>
+    public void ForgetAll() => Forget(_ => true);
+
+    /// <summary>Fills the beginning of a span with the known clocks of the voters.</summary>
+    private (int Voters, int Known, bool ExpectsMore) ReadClocks(Span<long> clocks)
+    {
         var (voters, known, expectsMore) = (0, 0, false);
-        foreach (var member in members.Where(member => member.Role == MemberRole.Voter))
+        foreach (var member in Raft.Configuration.Members.Where(member => member.Role == MemberRole.Voter))
         {
             voters++;
             var peer = _peers.Find(one => one.Id == member.Id);
@@ -86,11 +116,8 @@ internal sealed class ClassMembers(KvServer server, Func<ClassReport> own)
                 expectsMore |= peer is not { WasAsked: true };
         }
 
-        return MajorityClock.TimeMs(clocks[..known], voters, expectsMore);
+        return (voters, known, expectsMore);
     }
-
-    /// <summary>Closes the connections, because this server does not lead.</summary>
-    public void ForgetAll() => Forget(_ => true);
 
     /// <summary>What a member's clock has reached at least: its last reading, and the time since that came.</summary>
     private long? ClockOf(Peer? peer)

@@ -17,8 +17,10 @@ internal sealed class ClassServer : IWorksAside, IDisposable
         _class = options.Class!;
         _queries = new ClassQueries(server, referral, options.ClassServing.Pause);
         var members = new ClassMembers(server, Report);
-        Leader = new ClassLeader(server, options, members);
-        Health = new ClassHealth(server, options, members);
+        var log = server.Node.Platform.Logging.CreateLogger("RaftKv.Class");
+        Clocks = new ClockWatch(members, server.Node.Time, server.Replica.Raft.Options.ElectionTimeout, log);
+        Leader = new ClassLeader(server, options, members, Clocks, log);
+        Health = new ClassHealth(server, options, members, log);
         State.ReplayEnd = server.Replica.Raft.LastIndex;
         var worker = State.Object.Worker;
         worker.RunAside = options.ClassServing.RunAside;
@@ -31,6 +33,8 @@ internal sealed class ClassServer : IWorksAside, IDisposable
     public ClassLeader Leader { get; }
 
     public ClassHealth Health { get; }
+
+    public ClockWatch Clocks { get; }
 
     public ClassWaiters Waiters => _queries.Waiters;
 
@@ -64,6 +68,16 @@ internal sealed class ClassServer : IWorksAside, IDisposable
             : null;
     }
 
+    /// <summary>Adds the warnings of the class to a status.</summary>
+    public ServerStatus WithWarnings(ServerStatus status)
+    {
+        var waiting = _class.Newest.Number > State.Version.Number
+            ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
+            : null;
+        string?[] warnings = [Health.MemoryWarning(), Leader.Obstacle ?? waiting, Clocks.Warning];
+        return status with { Warnings = [.. status.Warnings, .. warnings.OfType<string>()] };
+    }
+
     public void Dispose()
     {
         Leader.Dispose();
@@ -93,6 +107,7 @@ internal sealed class ClassServer : IWorksAside, IDisposable
         if (_server.Replica.IsStopped)
             return;
         _server.StateMachine.State.Memory.Measure();
+        Health.WarnIfNoWayBack();
         ((IReplicaLoop)_server.Replica).ScheduleTurn();
     }
 }

@@ -19,4 +19,20 @@ internal static class MajorityClock
         var reached = known[^majority];
         return expectsMore && known[^1] - reached > AgreementMs ? null : reached;
     }
+
+    /// <summary>
+    /// By how much the clocks hold the time back. Either the time of a majority is behind that of the log, or it could
+    /// be later if all voters answered.
+    /// </summary>
+    /// <param name="known">The clocks of the voters that have answered, in Unix milliseconds. This sorts them.</param>
+    /// <param name="voters">The number of all voters.</param>
+    /// <param name="loggedMs">The latest time in the log.</param>
+    public static long LagMs(Span<long> known, int voters, long loggedMs)
+    {
+        if (TimeMs(known, voters, expectsMore: false) is not { } reached)
+            return 0;
+        var majority = (voters / 2) + 1;
+        var silent = voters - known.Length;
+        return Math.Max(loggedMs, known[^(majority - silent)]) - reached;
+    }
 }

@@ -338,7 +338,7 @@ public sealed class KvServer : IDisposable
     }
 
     private ServerStatus WithWarnings(ServerStatus status) =>
-        Class?.Health.WithWarnings(status) ?? Memory.WithWarning(status);
+        Class?.WithWarnings(status) ?? Memory.WithWarning(status);
 
     private ServerStatus Describe(ServerStatus status) => WithWarnings(status) with
     {

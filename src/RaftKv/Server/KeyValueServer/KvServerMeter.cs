@@ -164,6 +164,9 @@ public sealed class KvServerMeter : IDisposable
         Gauge("raftkv_class_version", "The version of the class in force.", () => store.State.Class.Version.Number);
         Gauge("raftkv_class_bytes", "The memory of the class's state.", () => store.State.Class.MemoryBytes);
         Counter("raftkv_class_exceptions_total", "Exceptions of the class's methods.", () => hosted.Health.Exceptions);
+        Gauge(
+            "raftkv_class_clock_lag_seconds", "On the leader, how far a clock may hold back the timers of the class.",
+            () => hosted.Clocks.LagMs / 1000.0, "s");
     }
 
     private void AddMemory()

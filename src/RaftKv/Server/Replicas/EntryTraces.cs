@@ -32,8 +32,7 @@ internal sealed class EntryTraces
         {
             if (!_writing.TryGetValue(member.Id, out var entries))
                 _writing.Add(member.Id, entries = []);
-            if (entries.Count < MostSpans
-                && Tracing.Start("write to log", ActivityKind.Internal, request.Context) is { } span)
+            if (entries.Count < MostSpans && Tracing.StartStep("write to log", request) is { } span)
                 entries.Enqueue((decision.Index, span.SetTag("raftkv.node", $"{member.Id}")));
         }
     }
@@ -59,7 +58,7 @@ internal sealed class EntryTraces
         while (_uncommitted.TryPeek(out var next) && next.Index <= raft.CommitIndex)
         {
             _uncommitted.Dequeue();
-            if (Tracing.Start("apply", ActivityKind.Internal, next.Request.Context) is { } span)
+            if (Tracing.StartStep("apply", next.Request) is { } span)
                 _applying.Enqueue((next.Index, span));
         }
     }

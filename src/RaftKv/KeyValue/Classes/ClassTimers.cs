@@ -1,6 +1,4 @@
-using RaftKv.KeyValue;
-
-namespace RaftKv.Classes;
+namespace RaftKv.KeyValue;
 
 /// <summary>The pending timers of an instance, in the order of their times and then of their numbers.</summary>
 /// <remarks>
@@ -19,6 +17,8 @@ internal sealed class ClassTimers
     public int Count => _byNumber.Count;
 
     public PendingTimer? Next => Count == 0 ? null : _byNumber[_order.Min.Number];
+
+    public IEnumerable<PendingTimer> All => _order.Select(one => _byNumber[one.Number]);
 
     private static ReadOnlySpan<byte> Mark => "$timers\n"u8;
 
@@ -52,6 +52,10 @@ internal sealed class ClassTimers
     }
 
     public bool Remove(long number) => _byNumber.Remove(number, out var timer) && _order.Remove((timer.DueMs, number));
+
+    /// <summary>Gives a pending timer other arguments. Its number and its time stay.</summary>
+    public void Replace(long number, KvRequest call) =>
+        _byNumber[number] = _byNumber[number] with { Call = call with { Value = call.Value.ToArray() } };
 
     /// <summary>Makes a snapshot of the timers and of the serializer's bytes.</summary>
     public byte[] PutBefore(byte[] state) =>

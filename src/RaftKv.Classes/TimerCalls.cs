@@ -1,0 +1,108 @@
+using RaftKv.Classes.Json;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Classes;
+
+/// <summary>Runs, checks and converts the stored calls of timers, under the rules of one version.</summary>
+/// <remarks>
+/// A timer is dropped only for what the version's stored schema lacks: its method, an enum member or a derived type.
+/// All servers agree on that. If only this code cannot read a timer, the server stops.
+/// </remarks>
+internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
+{
+    private const int LongestRefusal = 1000;
+
+    /// <summary>Runs a timer that is due, or drops it.</summary>
+    /// <returns>The outcome is <see langword="null"/> if the timer is dropped.</returns>
+    /// <exception cref="InvalidOperationException">The server must stop.</exception>
+    public (EndedTimer Ended, CallOutcome? Outcome) Run(object instance, PendingTimer timer)
+    {
+        if (MethodOf(timer) is not { } method)
+            return Dropped($"version {rules.Number} has no such method");
+        object?[] arguments;
+        try
+        {
+            arguments = method.StoredArgumentsOf(timer.Call, rules);
+        }
+        catch (InvalidDataException unfit) when (StoredFormat.IsNotInSchema(unfit))
+        {
+            return Dropped(unfit.Message);
+        }
+        catch (Exception failure)
+        {
+            throw new InvalidOperationException(
+                $"{Describe(timer, method)} cannot be read: {failure.Message}", failure);
+        }
+
+        var remark = method.UnexpectedNullIn(arguments) is { } name
+            ? $"has run, although its argument {name} is null"
+            : null;
+        var outcome = method.Run(instance, timer.Call, rules, arguments);
+        if (outcome is { Failure: null, Result: { Succeeded: false, Value: var message } })
+            remark = $"has refused its call: {new KvKey(message.GetValueOrDefault().Span).Quoted(LongestRefusal)}";
+        return (new EndedTimer(timer, HasRun: true, remark), outcome);
+
+        (EndedTimer, CallOutcome?) Dropped(string reason) =>
+            (new EndedTimer(timer, HasRun: false, $"is dropped, because {reason}"), null);
+    }
+
+    /// <summary>Checks that this code can read each timer that the version can hold.</summary>
+    /// <exception cref="InvalidDataException">It cannot; the message names the timer.</exception>
+    public void RequireReadable(ClassTimers timers)
+    {
+        foreach (var timer in timers.All)
+        {
+            if (FailureToRead(timer) is { } failure && !StoredFormat.IsNotInSchema(failure))
+            {
+                throw new InvalidDataException(
+                    $"{Describe(timer, MethodOf(timer)!)} cannot be read: {failure.Message}. Run the former program "
+                    + "until the timer has run or is canceled");
+            }
+        }
+    }
+
+    /// <summary>Writes the calls of timers as a newer version would.</summary>
+    /// <returns>The converted calls. A timer that either version drops when it is due has none.</returns>
+    /// <exception cref="InvalidDataException">The newer version would lose an argument.</exception>
+    public List<(long Number, KvRequest Call)> Convert(ClassTimers timers, ClassRules newer)
+    {
+        using var context = new CallContext(newer.Number);
+        List<(long Number, KvRequest Call)> converted = [];
+        foreach (var timer in timers.All)
+        {
+            if (replicated.Find(timer.Call.Key) is not { } method || !newer.Has(method))
+                continue;
+            try
+            {
+                converted.Add((timer.Number, method.Convert(timer.Call, newer)));
+            }
+            catch (Exception unfit) when (!LocalFailures.Include(unfit))
+            {
+                if (FailureToRead(timer) is not { } earlier || !StoredFormat.IsNotInSchema(earlier))
+                    throw new InvalidDataException($"{Describe(timer, method)} would be lost: {unfit.Message}", unfit);
+            }
+        }
+
+        return converted;
+    }
+
+    private static string Describe(PendingTimer timer, ClassMethod method) =>
+        $"an argument of timer {timer.Number} for {method}";
+
+    private ClassMethod? MethodOf(PendingTimer timer) =>
+        replicated.Find(timer.Call.Key) is { } method && rules.Has(method) ? method : null;
+
+    private InvalidDataException? FailureToRead(PendingTimer timer)
+    {
+        using var context = new CallContext(rules.Number);
+        try
+        {
+            MethodOf(timer)?.StoredArgumentsOf(timer.Call, rules);
+            return null;
+        }
+        catch (InvalidDataException failure)
+        {
+            return failure;
+        }
+    }
+}

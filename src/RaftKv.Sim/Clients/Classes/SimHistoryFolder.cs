@@ -1,0 +1,80 @@
+using RaftKv.Platform;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>
+/// The folder of a node's kept history. It lies beside the simulated disk, because a node must survive the failures of
+/// this folder, but no failure of that disk.
+/// </summary>
+internal sealed class SimHistoryFolder(DataFiles data, IDecisions choose) : IHistoryFolder
+{
+    private const int OperationsPerFailure = 20;
+
+    private readonly SortedDictionary<string, byte[]> _files = new(StringComparer.Ordinal);
+
+    /// <summary>Opens the node's directory and this folder, as a tool does while the node runs.</summary>
+    public (IDisk Data, IDisk History) OpenForReading() =>
+        (new ReadOnlyFiles(data.DataNames, data.Read), new ReadOnlyFiles([.. _files.Keys], name => _files[name]));
+
+    public Task<IReadOnlyList<(string Name, long Bytes)>> ListAsync() =>
+        Task.FromResult<IReadOnlyList<(string, long)>>([.. _files.Select(file => (file.Key, (long)file.Value.Length))]);
+
+    /// <remarks>This copies the file. The node deletes its own afterwards in any case.</remarks>
+    public Task MoveInAsync(string name, string keptName)
+    {
+        if (Fails() || !data.Names.Contains(name))
+            return Task.FromException(new IOException("no space left on device"));
+        _files.Add(keptName, data.Read(name));
+        return Task.CompletedTask;
+    }
+
+    public Task DeleteAsync(string keptName)
+    {
+        if (Fails())
+            return Task.FromException(new IOException("input/output error"));
+        _files.Remove(keptName);
+        return Task.CompletedTask;
+    }
+
+    private bool Fails() => choose.Choose("history fails", OperationsPerFailure) == 1;
+
+    /// <summary>Each attempt to write ends the run.</summary>
+    private sealed class ReadOnlyFiles(string[] names, Func<string, byte[]> read) : IDisk
+    {
+        public ValueTask<IReadOnlyList<string>> ListAsync() => new([.. names.Order(StringComparer.Ordinal)]);
+
+        public ValueTask<IDiskFile> OpenAsync(string name) => new(new ReadOnlyFile(read(name)));
+
+        public ValueTask RenameAsync(string from, string to) => throw new NotSupportedException();
+
+        public ValueTask DeleteAsync(string name) => throw new NotSupportedException();
+
+        public ValueTask FlushDirectoryAsync() => throw new NotSupportedException();
+    }
+
+    private sealed class ReadOnlyFile(byte[] bytes) : IDiskFile
+    {
+        public long Length => bytes.Length;
+
+        public ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
+        {
+            var rest = bytes.AsSpan((int)Math.Min(offset, bytes.Length));
+            var count = Math.Min(rest.Length, destination.Length);
+            rest[..count].CopyTo(destination.Span);
+            return new(count);
+        }
+
+        public void Write(long offset, ReadOnlyMemory<byte> data) => throw new NotSupportedException();
+
+        public void SetLength(long length) => throw new NotSupportedException();
+
+        public ValueTask FlushAsync() => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
+}

@@ -1,0 +1,20 @@
+namespace RaftKv.Maintenance;
+
+/// <summary>The settings and commands that the messages of a <see cref="BlankMember"/> name.</summary>
+/// <param name="Directory">The setting for the data directory.</param>
+/// <param name="Founders">The settings that all founders must share.</param>
+/// <param name="Replace">How to replace a member, as whole sentences.</param>
+/// <param name="Recover">How to recover from one member, as a verb phrase.</param>
+internal sealed record MemberAdvice(string Directory, string Founders, string Replace, string Recover)
+{
+    public static MemberAdvice ForEtcd { get; } = new(
+        "--data-dir", "--initial-cluster or --initial-cluster-token",
+        "To replace it, run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that "
+        + "this prints.",
+        "run `raftkv recover`");
+
+    public static MemberAdvice ForClass { get; } = new(
+        "DataDirectory", "value of Members or Start",
+        "To replace it, run `raftkv client member remove`, start it again, and run the command that it logs.",
+        "use Start=RecoverWithDataLoss");
+}

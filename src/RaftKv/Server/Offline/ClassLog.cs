@@ -1,0 +1,227 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Replays the commands of a class from a node's files. A real store applies the entries, so a retry that is in the log
+/// twice runs once, and each command gets the number, time, chance and version that it had on the server.
+/// </summary>
+/// <param name="files">The files.</param>
+/// <param name="hosted">The code of the class, or an <see cref="OpaqueClass"/>.</param>
+/// <param name="warn">Is told of gaps and damage.</param>
+internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<string> warn)
+{
+    // The hashes of the results that leaders have logged, by the numbers of their commands.
+    private readonly Dictionary<long, ulong> _loggedResults = [];
+
+    // The last command that a leader has applied according to its stamp. So it is committed.
+    private long _confirmed;
+
+    // Null until the entries that are read have a snapshot before them.
+    private KvStateMachine? _store;
+    private LogIndex _applied;
+    private ClassStep? _last;
+    private CallOutcome? _outcome;
+    private IOException? _failure;
+
+    /// <summary>The class after the last step.</summary>
+    public ClassState State { get; private set; } = new(new KvOptions { Class = hosted });
+
+    /// <summary>Gives a step for the first state, and then one after each command, new version or gap.</summary>
+    /// <param name="firstCommand">The replay begins with the newest snapshot before it, or with the oldest.</param>
+    /// <exception cref="IOException">The end of the log cannot be reached from any snapshot.</exception>
+    public async IAsyncEnumerable<ClassStep> ReadAsync(long firstCommand)
+    {
+        var earliest = await FindSnapshotBeforeAsync(firstCommand);
+        await foreach (var run in ReadRunsAsync())
+        {
+            foreach (var entry in run.Entries.Where(entry => entry.Index > earliest))
+            {
+                if (_store is null && await TryBeginAsync(entry.Index.Previous) is { } first)
+                    yield return _last = first;
+                if (_store is not null && TryApply(entry, run.AreCommitted) is { } step)
+                    yield return _last = step;
+            }
+        }
+
+        // The newest snapshot may have no entry after it.
+        if ((_store is null || _applied < files.Newest) && files.Newest >= _applied
+            && await TryBeginAsync(files.Newest) is { } newest)
+            yield return _last = newest;
+        if (_store is null)
+            throw _failure ?? new IOException("No snapshot leads to the last entries of the log.");
+    }
+
+    /// <summary>Reads one run ahead, because the hash of a result is in a later entry than its command.</summary>
+    private async IAsyncEnumerable<EntryRun> ReadRunsAsync()
+    {
+        EntryRun? waiting = null;
+        await foreach (var next in new StoredEntries(files, warn).ReadAsync())
+        {
+            if (!next.FollowsGap)
+                NoteStamps(next);
+            if (waiting is not null)
+                yield return waiting;
+            waiting = next;
+            if (!next.FollowsGap)
+                continue;
+            _store = null;
+            _confirmed = 0;
+            _loggedResults.Clear();
+            NoteStamps(next);
+        }
+
+        if (waiting is not null)
+            yield return waiting;
+    }
+
+    private void NoteStamps(EntryRun run)
+    {
+        foreach (var stamp in run.Entries.Select(StampOf).OfType<ClassStamp>())
+        {
+            _confirmed = Math.Max(_confirmed, stamp.FirstCall + stamp.Results.Count - 1);
+            foreach (var (position, hash) in stamp.Results.Index())
+                _loggedResults.TryAdd(stamp.FirstCall + position, hash);
+        }
+    }
+
+    private static ClassStamp? StampOf(LogEntry entry)
+    {
+        try
+        {
+            return entry.Kind == EntryKind.Command ? KvCommandCodec.Check(entry.Data).Parts.Class : null;
+        }
+        catch (InvalidDataException)
+        {
+            // The replay reports the entry when it comes to it.
+            return null;
+        }
+    }
+
+    /// <returns>The index of the snapshot; zero if none is before the command.</returns>
+    private async Task<LogIndex> FindSnapshotBeforeAsync(long command)
+    {
+        var found = LogIndex.Zero;
+        var low = 0;
+        var high = command > 1 ? files.Snapshots.Count : 0;
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            if (await CommandsInAsync(files.Snapshots[middle]) < command)
+            {
+                found = files.Snapshots[middle];
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return found;
+    }
+
+    private async Task<long?> CommandsInAsync(LogIndex snapshot)
+    {
+        try
+        {
+            return (await files.RestoreAsync(snapshot, hosted: null)).State.Class.Commands;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <returns>The step for the state after an entry; <see langword="null"/> if no snapshot gives that.</returns>
+    private async Task<ClassStep?> TryBeginAsync(LogIndex index)
+    {
+        var isEmpty = index == LogIndex.Zero;
+        if (isEmpty ? _failure is not null : !files.HasSnapshot(index))
+            return null;
+        try
+        {
+            _store = isEmpty
+                ? new KvStateMachine(new KvOptions { Class = hosted })
+                : await files.RestoreAsync(index, hosted);
+        }
+        catch (IOException failure)
+        {
+            Skip($"the snapshot after entry {index}", failure);
+            return null;
+        }
+
+        _applied = index;
+        State = _store.State.Class;
+        State.Ran = (_, outcome) => _outcome = outcome;
+        if (_last?.Number < State.Commands)
+            warn($"The history has a gap: it lacks the commands {_last.Number + 1} to {State.Commands}.");
+        else if (_last?.Number > State.Commands)
+            warn($"The history goes back from command {_last.Number} to the state after command {State.Commands}.");
+        return new ClassStep(index, State.Commands, State.TimeMs, State.Version, Call: null) { IsCommitted = true };
+    }
+
+    /// <returns>The step, if the entry has run a command or begun a version.</returns>
+    private ClassStep? TryApply(LogEntry entry, bool isCommitted)
+    {
+        _applied = entry.Index;
+        if (entry.Kind != EntryKind.Command)
+            return null;
+        var version = State.Version;
+        _outcome = null;
+        KvCommand command;
+        try
+        {
+            command = KvCommandCodec.Decode(entry.Data);
+            _store!.Apply(entry.Index, command);
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException)
+        {
+            Skip($"entry {entry.Index}", failure);
+            return null;
+        }
+
+        var step = new ClassStep(entry.Index, State.Commands, State.TimeMs, State.Version, command.Request);
+        if (State.Version != version)
+            return step with { IsCommitted = isCommitted || step.Number < _confirmed };
+        if (_outcome is not { } outcome)
+            return null;
+        var isLogged = _loggedResults.Remove(step.Number, out var logged);
+        return step with
+        {
+            Outcome = outcome,
+            IsCommitted = isCommitted || step.Number <= _confirmed,
+            Differs = isLogged && logged != KvResultCodec.Digest(outcome.Result),
+        };
+    }
+
+    /// <summary>Goes on with a later snapshot. Today's code may no longer know the oldest versions.</summary>
+    private void Skip(string place, Exception failure)
+    {
+        _store = null;
+        _failure = new IOException($"The replay cannot use {place}: {failure.Message}", failure);
+        warn(_failure.Message);
+    }
+}
+
+/// <summary>A change of a class in a <see cref="ClassLog"/>.</summary>
+/// <param name="Index">The entry.</param>
+/// <param name="Number">The number of commands so far, with this one.</param>
+/// <param name="TimeMs">The time of the class, in Unix milliseconds; 0 without a version.</param>
+/// <param name="Version">The version in force after the step.</param>
+/// <param name="Call">The command or the upgrade; <see langword="null"/> if the state comes from a snapshot.</param>
+internal sealed record ClassStep(LogIndex Index, long Number, long TimeMs, HostedVersion Version, KvRequest? Call)
+{
+    public CallOutcome Outcome { get; init; }
+
+    /// <summary>Whether the files prove that the entry is committed.</summary>
+    public bool IsCommitted { get; init; }
+
+    /// <summary>Whether the log has the hash of another result.</summary>
+    public bool Differs { get; init; }
+
+    public bool IsUpgrade => Call?.Key == LeaderCalls.Upgrade.Key;
+
+    public DateTimeOffset? Time => TimeMs > 0 ? ClassStamp.TimeOf(TimeMs) : null;
+}
