@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
+using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;
@@ -18,6 +19,9 @@ internal sealed class ClassLab(Rig rig)
     public ClassServing Serving { get; set; } = new() { RunAside = job => AfterAsync(rig, Rig.Ms(1), job) };
 
     public long MemoryBytes { get; set; }
+
+    /// <summary>The newest protocol version of each server that starts.</summary>
+    public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
 
     public IEnumerable<int> Versions =>
         Cluster.Servers.Select(server => server.StateMachine.State.Class.Version.Number);
@@ -47,6 +51,9 @@ internal sealed class ClassLab(Rig rig)
 
     public KvServer Server(int id) => Cluster.Servers.Single(server => server.Replica.Raft.Id.Value == id);
 
+    /// <summary>Counts the lines in the servers' logs that contain a text.</summary>
+    public int Logged(string text) => rig.Lines.Count(line => $"{line}".Contains(text, StringComparison.Ordinal));
+
     /// <summary>Restarts some servers with other code, one after the other.</summary>
     public async Task DeployAsync<T>(params int[] ids)
     {
@@ -71,6 +78,7 @@ internal sealed class ClassLab(Rig rig)
 
     private void Install<T>() => Cluster.Configure = options => options with
     {
+        Versions = ProtocolVersions.Supported with { Newest = Protocol },
         KeyValue = new KvOptions
         {
             Class = ReplicatedClass.ForServer(typeof(T)),

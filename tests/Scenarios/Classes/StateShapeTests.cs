@@ -150,7 +150,7 @@ public sealed class StateShapeTests
         var loaded = code.Load(old.Save(), old.Rules.Version);
         if (loaded.Rules.HasAllFields)
             Assert.Equal(old.Save(), loaded.Save());
-        return ((Next<TNew>)loaded.Upgrade(code.Newest).Value).Value!;
+        return ((Next<TNew>)loaded.Upgrade(code.Newest, convertsTimers: true).Value).Value!;
     }
 
     [ClassVersion(1)]

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftKv.Classes;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Extensions;
 using RaftKv.Scenarios.Node;
 using Xunit;
@@ -14,7 +15,7 @@ namespace RaftKv.Scenarios.Classes;
 public sealed class ClassHostTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
-    private readonly int _firstPort = LoopbackPorts.First(2);
+    private readonly int _firstPort = LoopbackPorts.First(3);
 
     public void Dispose() => _directory.Dispose();
 
@@ -80,6 +81,82 @@ public sealed class ClassHostTests : IDisposable
     }
 
     [Fact]
+    public async Task The_same_settings_found_restart_and_replace_a_server()
+    {
+        using var first = await StartAsync<Counter>(1, members: 3, "Start=Auto");
+        var counter = first.Services.GetRequiredService<ReplicatedClient<Counter>>();
+        Assert.False(await IsHealthyAsync(first));
+        using var second = await StartAsync<Counter>(2, members: 3, "Start=Auto");
+        await Eventually.HoldsAsync("a majority founds the cluster", () => IsHealthyAsync(first));
+        Assert.Equal(1, await counter.CallAsync(c => c.Add(1)));
+        foreach (var start in (string[])["a late member joins", "it restarts"])
+        {
+            using var third = await StartAsync<Counter>(3, members: 3, "Start=Auto");
+            await Eventually.HoldsAsync(start, () => IsHealthyAsync(third));
+            await third.StopAsync();
+        }
+
+        var swapped = await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            await second.StopAsync();
+            (await StartAsync<Counter>(2, members: 3, "Start=Auto", $"DataDirectory={_directory.File("3")}")).Dispose();
+        });
+        Assert.Contains("belongs to node 3", swapped.Message, StringComparison.Ordinal);
+        second.Dispose();
+        using var again = await StartAsync<Counter>(2, members: 3, "Start=Auto");
+        await Eventually.HoldsAsync("the second server is back", () => IsHealthyAsync(again));
+
+        Directory.Delete(_directory.File("3"), recursive: true);
+        using (var blank = await StartAsync<Counter>(3, members: 3, "Start=Auto"))
+        {
+            var stopping = blank.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+            await Eventually.HoldsAsync(
+                "it refuses to vote again", () => Task.FromResult(stopping.IsCancellationRequested));
+            Environment.ExitCode = 0;
+        }
+
+        await using var clerk = RaftKvClient.Connect($"127.0.0.1:{_firstPort}");
+        await clerk.ChangeMembersAsync([new MemberChange(MemberChangeKind.Remove, new NodeId(3))]);
+        using var replacement = await StartAsync<Counter>(3, members: 3, "Start=Auto");
+        await clerk.ChangeMembersAsync(
+            [new MemberChange(MemberChangeKind.AddLearner, new NodeId(4), $"127.0.0.1:{_firstPort + 2}")]);
+        await Eventually.HoldsAsync("it has joined with a new id", () => IsHealthyAsync(replacement));
+        Assert.Equal(3, await counter.CallAsync(c => c.Add(2)));
+    }
+
+    [Fact]
+    public async Task Other_services_can_call_while_they_stop_and_open_waits_end()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddHostedService<Flusher>();
+        builder.Services.AddReplicated<VersionedCounter>(Options(1, members: 1, "Start=Init"));
+        using var host = builder.Build();
+        await host.StartAsync();
+        var counter = host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>();
+        await using var watch = counter.WatchAsync(c => c.IsNegative()).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+        var next = watch.MoveNextAsync();
+        var wait = counter.WaitUntilAsync(c => c.IsNegative());
+        await host.StopAsync();
+        Assert.False(await next);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => wait);
+        Assert.Equal(5, host.Services.GetServices<IHostedService>().OfType<Flusher>().Single().Sum);
+    }
+
+    [Fact]
+    public async Task The_history_of_a_running_server_can_be_replayed()
+    {
+        using var host = await StartAsync<VersionedCounter>(
+            1, members: 1, "Start=Init", "KeepHistoryMegabytes=32", "SnapshotEveryEntries=20");
+        var counter = host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>();
+        foreach (var number in Enumerable.Range(1, 100))
+            await counter.CallAsync(c => c.Add(number == 30 ? -1000 : 1));
+        Assert.NotEmpty(Directory.GetFiles(_directory.File("1/history"), "*-snapshot-*"));
+        using var replay = new ClassReplay<VersionedCounter>(_directory.File("1"));
+        Assert.Equal(30, replay.RunUntilFalse(c => !c.IsNegative())?.Number);
+    }
+
+    [Fact]
     public async Task The_server_and_its_client_use_TLS()
     {
         var folder = _directory.File("certs");
@@ -100,12 +177,17 @@ public sealed class ClassHostTests : IDisposable
     [InlineData("DataDir=x", "DataDir")]
     [InlineData("Members:one=127.0.0.1:1", "'one' in Members")]
     [InlineData("ListenAddress=0.0.0.0:7001", "without TLS")]
+    [InlineData("KeepHistoryMegabytes=1", "at least 32")]
     [InlineData("CertFile=x", "CaFile")]
     public void A_wrong_option_is_named(string option, string reason) => Assert.Contains(
         reason,
         Assert.ThrowsAny<Exception>(
             () => new ServiceCollection().AddReplicated<Counter>(Options(1, members: 1, option))).Message,
         StringComparison.Ordinal);
+
+    private static async Task<bool> IsHealthyAsync(IHost host) =>
+        await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()
+            is { Status: HealthStatus.Healthy };
 
     private IConfiguration Options(int id, int members, params string[] more) => new ConfigurationBuilder()
         .AddCommandLine(
@@ -138,6 +220,29 @@ public sealed class ClassHostTests : IDisposable
         protected long Sum { get; set; }
 
         public long Add(long number) => Sum += number;
+    }
+
+    [ClassVersion(1)]
+    private sealed class VersionedCounter : Counter
+    {
+        [Query]
+        public bool IsNegative() => Sum < 0;
+
+        [Query]
+        public bool IsPositive() => Sum > 0;
+    }
+
+    private sealed class Flusher(ReplicatedClient<VersionedCounter> counter) : IHostedService
+    {
+        public long Sum { get; private set; }
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async Task StopAsync(CancellationToken cancellationToken)
+        {
+            Sum = await counter.CallAsync(c => c.Add(5), cancellationToken);
+            await counter.WaitUntilAsync(c => c.IsPositive(), cancellationToken);
+        }
     }
 
     private sealed class NewerCounter : Counter

@@ -22,6 +22,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
 {
     private const string Property = "a replay of a server's files repeats its commands";
     private const int Replays = 4;
+    private const int OperationsPerFailure = 20;
 
     private readonly Dictionary<(KnownCluster, Machine, string Directory), SimHistoryFolder> _folders = [];
     private readonly IDecisions _failures = world.Decisions.Stream(Concern.Workload, lane: 6);
@@ -50,11 +51,13 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
             World.Fail(Property, $"on {machine.Address}, {problem}");
     }
 
+    private bool Fails() => _failures.Choose("history fails", OperationsPerFailure) == 1;
+
     private SimHistoryFolder FolderOf(Machine machine)
     {
         var key = (cluster.Current, machine, machine.Directory);
         if (!_folders.TryGetValue(key, out var folder))
-            _folders.Add(key, folder = new SimHistoryFolder(machine.Files, _failures));
+            _folders.Add(key, folder = new SimHistoryFolder(machine.Files, Fails));
         return folder;
     }
 

@@ -1,6 +1,5 @@
 using RaftKv.Platform;
 using RaftKv.Sim.Cluster;
-using RaftKv.Sim.World;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Clients;
@@ -9,11 +8,13 @@ namespace RaftKv.Sim.Clients;
 /// The folder of a node's kept history. It lies beside the simulated disk, because a node must survive the failures of
 /// this folder, but no failure of that disk.
 /// </summary>
-internal sealed class SimHistoryFolder(DataFiles data, IDecisions choose) : IHistoryFolder
+/// <param name="data">The node's directory.</param>
+/// <param name="fails">Decides whether an operation fails.</param>
+internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHistoryFolder
 {
-    private const int OperationsPerFailure = 20;
-
     private readonly SortedDictionary<string, byte[]> _files = new(StringComparer.Ordinal);
+
+    public IReadOnlyDictionary<string, byte[]> Files => _files;
 
     /// <summary>Opens the node's directory and this folder, as a tool does while the node runs.</summary>
     public (IDisk Data, IDisk History) OpenForReading() =>
@@ -25,7 +26,7 @@ internal sealed class SimHistoryFolder(DataFiles data, IDecisions choose) : IHis
     /// <remarks>This copies the file. The node deletes its own afterwards in any case.</remarks>
     public Task MoveInAsync(string name, string keptName)
     {
-        if (Fails() || !data.Names.Contains(name))
+        if (fails() || !data.Names.Contains(name))
             return Task.FromException(new IOException("no space left on device"));
         _files.Add(keptName, data.Read(name));
         return Task.CompletedTask;
@@ -33,13 +34,11 @@ internal sealed class SimHistoryFolder(DataFiles data, IDecisions choose) : IHis
 
     public Task DeleteAsync(string keptName)
     {
-        if (Fails())
+        if (fails())
             return Task.FromException(new IOException("input/output error"));
         _files.Remove(keptName);
         return Task.CompletedTask;
     }
-
-    private bool Fails() => choose.Choose("history fails", OperationsPerFailure) == 1;
 
     /// <summary>Each attempt to write ends the run.</summary>
     private sealed class ReadOnlyFiles(string[] names, Func<string, byte[]> read) : IDisk

@@ -1,0 +1,36 @@
+using RaftKv.KeyValue;
+using RaftKv.Wire;
+using Xunit;
+
+namespace RaftKv.Scenarios.KeyValue;
+
+/// <summary>No release replays a log whose rules it does not know.</summary>
+public sealed class RecordedFormatTests
+{
+    /// <summary>The flags of a command's parts that release 0.4.0 accepts.</summary>
+    private const int PartsOfRelease4 = 0b1111;
+
+    [Fact]
+    public void The_store_knows_the_protocol_versions_of_the_network() => Assert.Equal(
+        (ProtocolVersions.Supported.Newest, ProtocolVersions.WithCheckedTimers),
+        (RecordedFormat.Newest, RecordedFormat.OfCheckedRecords));
+
+    [Theory]
+    [InlineData(ProtocolVersions.WithParts, true)]
+    [InlineData(ProtocolVersions.WithCheckedTimers, false)]
+    public void Release_0_4_0_can_read_only_its_own_record(int protocol, bool isReadable)
+    {
+        var bytes = RecordOf(protocol);
+        Assert.Equal(isReadable, (bytes[1] & ~PartsOfRelease4) == 0);
+        Assert.Equal(protocol, KvCommandCodec.Decode(bytes).Parts.Protocol);
+    }
+
+    [Fact]
+    public void The_record_of_a_later_release_is_refused() => Assert.Contains(
+        "Start a newer release",
+        new KvStateMachine(new KvOptions()).WhyUnreadable(RecordOf(RecordedFormat.Newest + 1)),
+        StringComparison.Ordinal);
+
+    private static byte[] RecordOf(int protocol) => KvCommandCodec.Encode(
+        new KvCommand(KvRequest.BeginHistory, default, new(1), new(1)) { Parts = new() { Protocol = protocol } });
+}
