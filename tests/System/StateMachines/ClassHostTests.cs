@@ -96,13 +96,11 @@ public sealed class ClassHostTests : IDisposable
             await third.StopAsync();
         }
 
-        var swapped = await Assert.ThrowsAnyAsync<IOException>(async () =>
-        {
-            await second.StopAsync();
-            (await StartAsync<Counter>(2, members: 3, "Start=Auto", $"DataDirectory={_directory.File("3")}")).Dispose();
-        });
-        Assert.Contains("belongs to node 3", swapped.Message, StringComparison.Ordinal);
+        await second.StopAsync();
         second.Dispose();
+        var swapped = await Assert.ThrowsAnyAsync<IOException>(
+            () => StartAsync<Counter>(2, members: 3, "Start=Auto", $"DataDirectory={_directory.File("3")}"));
+        Assert.Contains("belongs to node 3", swapped.Message, StringComparison.Ordinal);
         using var again = await StartAsync<Counter>(2, members: 3, "Start=Auto");
         await Eventually.HoldsAsync("the second server is back", () => IsHealthyAsync(again));
 
@@ -110,14 +108,14 @@ public sealed class ClassHostTests : IDisposable
         using (var blank = await StartAsync<Counter>(3, members: 3, "Start=Auto"))
         {
             var stopping = blank.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-            await Eventually.HoldsAsync(
-                "it refuses to vote again", () => Task.FromResult(stopping.IsCancellationRequested));
+            await Eventually.HoldsAsync("it refuses to vote again", () => stopping.IsCancellationRequested);
             Environment.ExitCode = 0;
         }
 
         await using var clerk = RaftKvClient.Connect($"127.0.0.1:{_firstPort}");
         await clerk.ChangeMembersAsync([new MemberChange(MemberChangeKind.Remove, new NodeId(3))]);
         using var replacement = await StartAsync<Counter>(3, members: 3, "Start=Auto");
+        await Eventually.HoldsAsync("it has an id", () => Directory.GetFiles(_directory.File("3"), "wal-*").Length > 0);
         await clerk.ChangeMembersAsync(
             [new MemberChange(MemberChangeKind.AddLearner, new NodeId(4), $"127.0.0.1:{_firstPort + 2}")]);
         await Eventually.HoldsAsync("it has joined with a new id", () => IsHealthyAsync(replacement));
