@@ -11,6 +11,7 @@ return await Menu.RunAsync(args, new()
     [nameof(CacheTest)] = CacheTest.RunAsync,
     [nameof(Recipes)] = Recipes.RunAsync,
     [nameof(Locks)] = Locks.RunAsync,
+    [nameof(Fencing)] = Fencing.RunAsync,
     [nameof(LockProvider)] = LockProvider.RunAsync,
     [nameof(Cache)] = Cache.RunAsync,
     [nameof(SingleInstance)] = SingleInstance.RunAsync,

@@ -3,16 +3,26 @@ using RaftKv.KeyValue;
 
 namespace Samples;
 
-/// <summary>Swaps, scans, runs a transaction and reads from a follower.</summary>
+/// <summary>Swaps, runs a transaction, scans, and reads from a follower.</summary>
 internal static class Transactions
 {
     public static async Task RunAsync(string[] args)
     {
         await using var clerk = RaftKvClient.Connect("127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003");
-        var swap = await clerk.CompareAndSwapAsync("owner", expected: null, "alice");
-        Console.WriteLine(swap.Swapped ? $"taken at {swap.Revision}" : $"held by {swap.GetString()}");
+        foreach (var guest in new[] { "alice", "bob" })
+        {
+            var swap = await clerk.CompareAndSwapAsync("seat/12", expected: null, guest);
+            Console.WriteLine(swap.Swapped ? $"{guest} gets the seat" : $"the seat belongs to {swap.GetString()}");
+        }
 
-        for (var range = new KvScan { Prefix = "user/", Limit = 100 }; ;)
+        var move = await clerk.TransactAsync(new KvTransaction(
+            Compares: [new KvCompare("seat/12", "alice"), new KvCompare("seat/14", expected: null)],
+            Then: [KvRequest.Delete("seat/12"), KvRequest.Put("seat/14", "alice")],
+            Else: []));
+        Console.WriteLine(move.Succeeded ? "alice has moved" : "nothing has changed");
+
+        var range = new KvScan { Prefix = "seat/", Limit = 100 };
+        while (true)
         {
             var page = await clerk.ScanAsync(range);
             foreach (var item in page.Items)
@@ -22,17 +32,9 @@ internal static class Transactions
             range = range with { From = next };
         }
 
-        // One transaction: if alice is the owner, delete the key and append a note; otherwise read the owner.
-        var handed = await clerk.TransactAsync(new KvTransaction(
-            Compares: [new KvCompare("owner", "alice")],
-            Then: [KvRequest.Delete("owner"), KvRequest.Append("notes", "alice left\n")],
-            Else: [KvRequest.Get("owner")]));
-        Console.WriteLine(handed.Succeeded);
-
-        // Reads are linearizable by default. This one returns what node 3 has, which may be old.
         var result = await clerk.ReadAsync(
-            KvRequest.Get("notes"),
+            KvRequest.Get("seat/14"),
             new ReadOptions { Consistency = ReadConsistency.Stale, Servers = ["127.0.0.1:7003"] });
-        Console.WriteLine(result.GetString() ?? "no notes");
+        Console.WriteLine(result.GetString() ?? "node 3 has not heard of it yet");
     }
 }

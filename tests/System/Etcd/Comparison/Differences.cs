@@ -6,8 +6,7 @@ namespace RaftKv.Scenarios.Etcd.Comparison;
 
 /// <summary>
 /// Every difference from etcd that RaftKv keeps on purpose. docs/use/etcd.md shows this table.
-/// A row that generated calls
-/// can reach has a rule, which says exactly what RaftKv answers instead.
+/// A row that generated calls can reach has a rule, which says exactly what RaftKv answers instead.
 /// </summary>
 internal static class Differences
 {
