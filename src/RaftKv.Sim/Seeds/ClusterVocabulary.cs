@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Seeds;
 /// <summary>Interprets the messages and log lines of RaftKv's servers and clients.</summary>
 internal sealed partial class ClusterVocabulary : Vocabulary
 {
-    /// <summary><c>docs/test/simulator.md</c> has the same text, and a test compares them.</summary>
+    /// <summary><c>docs/reference/simulator.md</c> has the same text, and a test compares them.</summary>
     public override string TraceLegend => """
             1.2345678  n2        deliver     from n1, 63 bytes n1->n2 term 1 #4 votes
             |          |         |           details; of a message: sender, receiver, term, request number and content

@@ -10,7 +10,7 @@ public sealed class TraceLegendTests
     {
         var printed = ClusterScenario.Instance.Vocabulary.TraceLegend;
         Assert.Contains(
-            $"```\n{printed}\n```\n", File.ReadAllText(Path.Combine(Repository.Root, "docs/test/simulator.md")),
+            $"```\n{printed}\n```\n", File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/simulator.md")),
             StringComparison.Ordinal);
     }
 }

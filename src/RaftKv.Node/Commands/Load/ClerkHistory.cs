@@ -26,7 +26,7 @@ internal sealed class ClerkHistory
     /// <summary>Creates the observer that records one Clerk.</summary>
     public IClerkObserver Observer(int client) => new Recording(this, client);
 
-    /// <summary>Writes the operations as kv-history-1 (docs/test/checker.md).</summary>
+    /// <summary>Writes the operations as kv-history-1 (docs/reference/histories.md).</summary>
     public void WriteTo(Stream output) => KvHistoryWriter.Write(Operations, output);
 
     private sealed class Recording(ClerkHistory history, int client) : IClerkObserver
