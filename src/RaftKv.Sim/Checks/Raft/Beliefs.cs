@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Checks;
 
 /// <summary>
 /// Checks a core's beliefs about other servers after each turn, because a wrong one mostly heals before a client
-/// sees it. <c>docs/internals/testing.md</c> has a table of all beliefs.
+/// sees it. <c>Checks/README.md</c> has a table of all beliefs.
 /// </summary>
 internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, CommittedLog committed)
 {
