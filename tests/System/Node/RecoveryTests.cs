@@ -16,7 +16,7 @@ public sealed class RecoveryTests : IDisposable
     public void Dispose() => _nodes.Dispose();
 
     /// <summary>
-    /// The steps of docs/operate/troubleshooting.md, and an old node that comes back against its advice.
+    /// The steps of docs/operate/recover.md, and an old node that comes back against its advice.
     /// </summary>
     [Fact]
     public async Task One_surviving_node_can_found_a_new_cluster()
