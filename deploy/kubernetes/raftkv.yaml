@@ -1,4 +1,4 @@
-# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operate/operations.md explains the first start, and how to replace a node.
+# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operate/kubernetes.md explains the first start, and how to replace a node.
 # Their certificates are in the secret raftkv-tls.
 apiVersion: v1
 kind: ConfigMap
