@@ -1,4 +1,4 @@
-# Alerts for RaftKv. docs/operate/troubleshooting.md has a runbook entry for each one.
+# Alerts for RaftKv. docs/operate/monitoring.md has a runbook entry for each one.
 groups:
   - name: raftkv
     rules:

@@ -11,7 +11,7 @@ public sealed partial class RunbookTests
     {
         var alerts = Alert().Matches(Repository.Read("deploy/prometheus/raftkv-alerts.yml"))
             .Select(alert => alert.Groups[1].Value).Order(StringComparer.Ordinal).ToArray();
-        var entries = Entry().Matches(Repository.Read("docs/operate/troubleshooting.md"))
+        var entries = Entry().Matches(Repository.Read("docs/operate/monitoring.md"))
             .Select(entry => entry.Groups[1].Value).Order(StringComparer.Ordinal);
         Assert.NotEmpty(alerts);
         Assert.Equal(alerts, entries);

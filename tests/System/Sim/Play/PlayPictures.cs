@@ -95,12 +95,4 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
         await play.Page.ScreenshotAsync(file);
         return file;
     }
-
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class RewritingFactAttribute : FactAttribute
-    {
-        public RewritingFactAttribute() => Skip = Environment.GetEnvironmentVariable("RAFTKV_REWRITE_PICTURES") == "1"
-            ? null
-            : "Set RAFTKV_REWRITE_PICTURES=1 to take the pictures again.";
-    }
 }

@@ -1,0 +1,12 @@
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim;
+
+/// <summary>A test that takes a picture of the manual again. It runs only on request.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class RewritingFactAttribute : FactAttribute
+{
+    public RewritingFactAttribute() => Skip = Environment.GetEnvironmentVariable("RAFTKV_REWRITE_PICTURES") == "1"
+        ? null
+        : "Set RAFTKV_REWRITE_PICTURES=1 to take the pictures again.";
+}
