@@ -75,7 +75,7 @@ public sealed class ComparisonTests(ITestOutputHelper output)
     [Fact]
     public void The_page_shows_the_table_of_differences()
     {
-        var rows = Repository.Read("docs/use/etcd.md").Split('\n')
+        var rows = Repository.Read("docs/reference/etcd-differences.md").Split('\n')
             .SkipWhile(line => line != "| matter | etcd | RaftKv |")
             .Skip(2).TakeWhile(line => line.StartsWith('|'));
         Assert.Equal(string.Join('\n', Differences.Table.Select(row => $"{row}")), string.Join('\n', rows));

@@ -5,7 +5,7 @@ using RaftKv.Sim.Oracle;
 namespace RaftKv.Scenarios.Etcd.Comparison;
 
 /// <summary>
-/// Every difference from etcd that RaftKv keeps on purpose. docs/use/etcd.md shows this table.
+/// Every difference from etcd that RaftKv keeps on purpose. docs/reference/etcd-differences.md shows this table.
 /// A row that generated calls
 /// can reach has a rule, which says exactly what RaftKv answers instead.
 /// </summary>
@@ -46,7 +46,8 @@ internal static class Differences
         },
         new(
             "events of the compacted revision", "have no `prev_kv`",
-            "have it, so the watcher need not list again. Deletions lose it on [`defrag`](#get-disk-space-back)")
+            "have it, so the watcher need not list again. Deletions lose it on "
+            + "[`defrag`](memory.md#compaction-and-defrag)")
         {
             Watched = keys => keys.Compact(-1),
         },
@@ -71,12 +72,12 @@ internal static class Differences
             "expires after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
             "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
-            + "memory](../operate/sizing.md#memory-and-disk). A call that has written says \"the request was"
+            + "memory](memory.md#where-the-memory-goes). A call that has written says \"the request was"
             + " applied\""),
         new("a watch of many old events", "one response, which may exceed the client's limit",
             "responses of about 1 MiB, each with whole revisions"),
         new("a watch whose permission ends", "goes on",
-            "[is cancelled](../operate/security.md#when-a-permission-ends)"),
+            "[is cancelled](access.md#when-a-permission-ends)"),
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
