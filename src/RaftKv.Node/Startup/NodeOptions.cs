@@ -84,8 +84,8 @@ internal sealed class NodeOptions : IValidatableObject
     [Range(1, KvLimits.HighestTransactionOperations)]
     public int EtcdMaxTransactionOperations { get; set; } = 128;
 
-    [Description("Memory in MiB for large ranges that etcd's clients read at the same time. 0: 20 % of the memory that "
-        + "the process may use.")]
+    [Description("Memory in MiB for large ranges that etcd's clients read at the same time. 0: 20 % of the heap's "
+        + "limit.")]
     [Range(0, 1024 * 1024 * 1024)]
     public int EtcdRangeMegabytes { get; set; }
 
@@ -148,7 +148,7 @@ internal sealed class NodeOptions : IValidatableObject
     public int MaxValueBytes { get; set; } = 1024 * 1024;
 
     [Description("Quota in MiB for keys, values and sessions; further writes are refused. The leader's setting "
-        + "applies. 0: 75 % of the memory that the process may use.")]
+        + "applies. 0: 75 % of the heap's limit.")]
     [Range(0, 1024 * 1024 * 1024)]
     public int MaxStoreMegabytes { get; set; }
 

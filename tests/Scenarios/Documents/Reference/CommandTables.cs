@@ -56,7 +56,7 @@ internal static class CommandTables
     {
         { Required: true } => "required",
         { HasDefaultValue: false } => "",
-        { Name: "--jobs" } => "one for each core",
+        _ when option.Description?.Contains("Default: ", StringComparison.Ordinal) == true => "",
         { Name: "--cluster-id" } => RaftKvClient.DefaultClusterId,
         { Name: "--endpoints" } => $"127.0.0.1:{ClientOptions.FirstPort} and the next two ports",
         _ when option.Description?.Contains("Overrides RAFTKV_", StringComparison.Ordinal) == true => "",

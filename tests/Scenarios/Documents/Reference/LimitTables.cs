@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using RaftKv.Client;
 using RaftKv.Consensus;
@@ -12,7 +13,7 @@ using static RaftKv.Scenarios.Reference.Markdown;
 namespace RaftKv.Scenarios.Reference;
 
 /// <summary>Lists the libraries' limits with the summaries of their properties.</summary>
-internal static class LimitTables
+internal static partial class LimitTables
 {
     public static string Adjustable()
     {
@@ -29,7 +30,7 @@ internal static class LimitTables
             let value = Amount(property.Name, property.GetValue(settings))
             where value is not null
             let summary = members[$"P:{type.FullName}.{property.Name}"].Single().Element("summary")!
-            select new[] { Code($"{type.Name}.{property.Name}"), value, Text(Words(summary)) });
+            select new[] { Code($"{type.Name}.{property.Name}"), value, Meaning(summary) });
     }
 
     public static string Fixed() => Table(
@@ -44,6 +45,9 @@ internal static class LimitTables
             ["highest `EtcdMaxRequestBytes`", Bytes(KvLimits.HighestEtcdBytes)],
             ["fewest file handles with which a node starts", Number(FileHandles.Fewest)],
         ]);
+
+    /// <summary>The summary without a sentence that only states the default, which has a column of its own.</summary>
+    private static string Meaning(XElement summary) => DefaultSentence().Replace(Text(Words(summary)), "");
 
     private static string Words(XElement text) => string.Concat(text.Nodes().Select(node => node switch
     {
@@ -72,4 +76,7 @@ internal static class LimitTables
     };
 
     private static string Number(double number) => number.ToString("#,0.###", CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@" Default [\d,]+( \w+)?\.(?= |$)")]
+    private static partial Regex DefaultSentence();
 }

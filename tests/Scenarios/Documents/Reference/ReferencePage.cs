@@ -18,7 +18,7 @@ internal static partial class ReferencePage
     /// <summary>The meanings of the names that have no description in the code. The names come from the code.</summary>
     private static readonly Dictionary<string, string> _meanings = new()
     {
-        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](../operate/monitoring.md#traces).",
+        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "The collector for [traces](../operate/traces.md).",
         ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "`grpc` or `http/protobuf`.",
         ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "The whole URL for traces. It overrides the general endpoint.",
         ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "Overrides the general protocol.",
@@ -30,7 +30,7 @@ internal static partial class ReferencePage
         ["/"] = "A status page for browsers: all nodes, and the load and last events of this one.",
         ["/status"] = "The data of that page, as JSON.",
         ["/livez"] = "200 while the node's loop answers. Use it to restart a process that hangs.",
-        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](../operate/monitoring.md).",
+        ["/readyz"] = "200 while the node can serve; otherwise 503. A line for each [check](health.md#health-checks).",
         ["/health"] = "The checks of `/readyz`, in etcd's format. Every alarm fails it, too.",
         ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
         ["Good"] = "Success.",
@@ -63,11 +63,13 @@ internal static partial class ReferencePage
             {string.Concat(programs)}## Options of a node
 
             Each option is a name in the file of `--config`, an environment variable (`RAFTKV_MaxSessions`) and a flag.
-            A flag overrides the environment, and the environment overrides the file.
+            A flag overrides the environment, and the environment overrides the file. `RAFTKV_MaxSessions` may also be
+            spelled `RAFTKV_MAX_SESSIONS`. Clients take `RAFTKV_CLUSTER_ID`, `RAFTKV_CACERT`, `RAFTKV_CERT` and
+            `RAFTKV_KEY` from the environment. A node also reads these variables, but its own options win.
 
             {NodeOptionTable()}## Flags of etcd
 
-            [`raftkv etcd`](../use/etcd.md#etcds-command-line) takes these. Each has a variable, too,
+            [`raftkv etcd`](../operate/etcd-flags.md) takes these. Each has a variable, too,
             such as `ETCD_DATA_DIR`.
 
             {EtcdFlagTable(FlagUse.Used, "meaning")}These have no effect, and are logged:
@@ -78,8 +80,11 @@ internal static partial class ReferencePage
 
             {Variables()}## Limits
 
-            A program that hosts a node or a Clerk can change these. `raftkv serve` uses the defaults, except where it
-            has an [option](#options-of-a-node).
+            A program that hosts a node or a Clerk can change these settings. `raftkv serve` and `raftkv etcd` have
+            [options](#options-of-a-node) for some of them, and compute three themselves: `MaxConnections` from the
+            [heap and the file handles](connections.md#limits-of-connections), `MaxBufferedBytes` from the
+            [heap](memory.md#where-the-memory-goes), and `StallTimeout` from the
+            [election time-out](connections.md#time-outs). For the other settings, they use the defaults.
 
             {LimitTables.Adjustable()}These are fixed:
 
