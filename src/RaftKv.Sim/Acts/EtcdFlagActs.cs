@@ -44,6 +44,16 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         Nodes.ForEach(AwaitKnown);
     }
 
+    /// <summary>
+    /// Gives certificates to the nodes of <c>serve</c> that will get etcd's flags. A real cluster cannot turn TLS on
+    /// node by node, and its clients would get other names, so that their sessions would end.
+    /// </summary>
+    public void Certify()
+    {
+        foreach (var node in site.Machines)
+            node.Network = (network, _) => new NamedPeers(network, IsServer);
+    }
+
     /// <summary>Upgrades the nodes of <c>serve</c> one after the other, and gives them etcd's flags.</summary>
     public void Adopt()
     {
@@ -220,12 +230,14 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         node.Start(0, joins: false, []);
     }
 
+    private bool IsServer(string address) => site.Machines.Any(each => each.Address == address);
+
     private void Configure(Machine node, Flags flags)
     {
         var initial = MemberPlan.Founders(flags.Initial.Select(each => (each.Address, ProfileOf(each))), flags.Token);
         var id = initial.Members.First(member => member.Address == node.Address).Id;
         node.Network = (network, options) => options.Plan is { } plan
-            ? new NamedPeers(network, plan.Addresses, address => site.Machines.Any(each => each.Address == address))
+            ? new NamedPeers(network, plan.Addresses, IsServer)
             : network;
         node.Configure = options => site.Cluster.Observe(options) with
         {

@@ -72,6 +72,8 @@ internal sealed class OperatorActs
     public void Run()
     {
         var foundsWithFlags = _settings.UsesEtcdFlags && !_settings.ChangesToEtcdFlags();
+        if (_settings.ChangesToEtcdFlags())
+            _flags.Certify();
         if (!foundsWithFlags)
             Found();
         _site.Health.Monitor.Start();
