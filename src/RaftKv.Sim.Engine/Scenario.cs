@@ -10,11 +10,17 @@ public abstract class Scenario
     {
     }
 
+    /// <summary>
+    /// The words that a user types before <c>replay</c> or <c>report</c> to reach this scenario, for the commands that
+    /// sweeps and reports suggest. Set it if the program has several scenarios. Null: the program alone.
+    /// </summary>
+    public string? CommandPrefix { get; init; }
+
     /// <summary>The name in schedule files.</summary>
     internal virtual string Name => GetType().Name;
 
     /// <summary>The command that replays this scenario's schedules, without its arguments.</summary>
-    internal virtual string Command => ThisProgram.Command;
+    internal virtual string Command => CommandPrefix ?? ThisProgram.Command;
 
     /// <summary>Interprets this scenario's trace for pictures and reports.</summary>
     internal virtual Vocabulary Vocabulary => Vocabulary.General;

@@ -33,7 +33,8 @@ public sealed class ScenarioRun
     /// <summary>The world. At first it has no hosts.</summary>
     public SimWorld World { get; }
 
-    internal ulong Seed => _schedule.Seed;
+    /// <summary>The seed of the run.</summary>
+    public ulong Seed => _schedule.Seed;
 
     /// <summary>Whether somebody reads the trace, so that the result should explain the failure.</summary>
     internal bool IsTraced => World.Trace.States is not null;

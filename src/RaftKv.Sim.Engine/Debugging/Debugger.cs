@@ -138,6 +138,8 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
             output.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{timeTicks / 1e7:F7} s  {packet.Route}  {world.Network.Describe(packet.Bytes)}"));
+        foreach (var (timeTicks, datagram) in world.Scheduler.PendingDatagrams.OrderBy(pending => pending.TimeTicks))
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{timeTicks / 1e7:F7} s  {datagram}"));
     }
 
     private void ShowLinks()

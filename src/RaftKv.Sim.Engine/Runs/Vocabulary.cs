@@ -39,6 +39,7 @@ internal partial class Vocabulary
     /// <summary>Whether a line occurs all the time or repeats others, so that it explains nothing.</summary>
     public virtual bool IsRoutine(in TraceLine line) =>
         line.Kind is TraceKind.Connection or TraceKind.Clock or TraceKind.Probe or TraceKind.Lose
+        || line.IsHeartbeat
         || RoutineText().IsMatch(line.Text);
 
     /// <summary>Whether a routine line says why a server has ended itself.</summary>

@@ -159,8 +159,8 @@ internal sealed partial record Timeline
         {
             var (sender, text) = Content(line, vocabulary);
             var isBetweenServers = result.Servers.Contains(sender) && result.Servers.Contains(line.Node);
-            var isBeat = vocabulary.IsHeartbeatIfRepeated(text)
-                && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text)));
+            var isBeat = line.IsHeartbeat || (vocabulary.IsHeartbeatIfRepeated(text)
+                && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text))));
             yield return new Message(
                 Array.IndexOf(hosts, sender), Lane(hosts, line), Micros(line.SentTicks), Micros(line.TimeTicks),
                 !isBetweenServers ? "client" : isBeat ? "beat" : vocabulary.KindOf(text), text);

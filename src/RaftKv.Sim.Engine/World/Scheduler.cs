@@ -140,6 +140,11 @@ internal sealed class Scheduler(Trace trace)
         _events.Pending.Where(pending => pending.Target is Packet)
             .Select(pending => (pending.TimeTicks, (Packet)pending.Target));
 
+    /// <summary>The messages without a connection that are on their way, with their times of arrival.</summary>
+    public IEnumerable<(long TimeTicks, Datagram Datagram)> PendingDatagrams =>
+        _events.Pending.Where(pending => pending.Target is Datagram)
+            .Select(pending => (pending.TimeTicks, (Datagram)pending.Target));
+
     /// <summary>
     /// Runs until <paramref name="isDone"/> returns true, the given time has come, or a failure occurs.
     /// </summary>

@@ -55,6 +55,12 @@ public sealed class SimNode
     /// <summary>The platform of the latest incarnation; null before the first start.</summary>
     internal NodePlatform? Platform { get; private set; }
 
+    /// <summary>The loop of the process; null while it is down.</summary>
+    internal SimLoop? Loop => _loop;
+
+    /// <summary>The network of the host's world.</summary>
+    internal NetworkFabric Fabric => _fabric;
+
     /// <summary>The open connections of the process.</summary>
     internal IReadOnlyList<SimConnection> Connections => _network?.Connections ?? [];
 
@@ -75,6 +81,12 @@ public sealed class SimNode
     /// of the node; otherwise the seed fails. A violated invariant always fails the seed.
     /// </summary>
     public Func<Exception, bool>? FaultHandler { get; set; }
+
+    /// <summary>
+    /// Called on the node's loop with the sender and the message, for each <see cref="Send"/> that arrives. It stays
+    /// set after a crash.
+    /// </summary>
+    public Action<SimNode, object>? MessageHandler { get; set; }
 
     /// <summary>Starts the process, the first time or after a crash.</summary>
     public void Start()
@@ -157,6 +169,28 @@ public sealed class SimNode
         if (_loop is null)
             throw new InvalidOperationException($"{Name} is not running.");
         _loop.Post(static run => ((Action)run!)(), action);
+    }
+
+    /// <summary>
+    /// Sends an object to another node's <see cref="MessageHandler"/>, without a connection. Messages may overtake each
+    /// other. One is lost if the link or the receiver is down. With <see cref="DeliveryMode.Adversarial"/>, it may also
+    /// be dropped, arrive twice, or arrive seconds late.
+    /// </summary>
+    /// <param name="receiver">A host of the same world.</param>
+    /// <param name="message">
+    /// The message. It is not copied, so it must not change. Traces and pictures show its <c>ToString()</c>.
+    /// </param>
+    /// <param name="isHeartbeat">True if the message is routine: pictures and reports hide it at first.</param>
+    /// <exception cref="InvalidOperationException">The caller does not run on this node's loop.</exception>
+    public void Send(SimNode receiver, object message, bool isHeartbeat = false)
+    {
+        ArgumentNullException.ThrowIfNull(receiver);
+        ArgumentNullException.ThrowIfNull(message);
+        if (receiver._fabric != _fabric)
+            throw new ArgumentException($"{receiver} is a host of another world.", nameof(receiver));
+        if (_loop is not { IsCurrent: true })
+            throw new InvalidOperationException($"{Name} can send only from its own loop. Use {nameof(Post)}.");
+        new Datagram(_scheduler, _fabric.Link(Index, receiver.Index), this, receiver, message, isHeartbeat).Send();
     }
 
     /// <inheritdoc/>

@@ -9,6 +9,12 @@ namespace RaftKv.Sim.World;
 /// <param name="Text">The details.</param>
 internal readonly record struct TraceLine(long TimeTicks, string? Node, TraceKind Kind, string Text)
 {
+    /// <summary>The <see cref="Second"/> of a delivered message that its sender has marked as a heartbeat.</summary>
+    public const long HeartbeatSize = -1;
+
+    /// <summary>Whether the line is the delivery of such a message.</summary>
+    public bool IsHeartbeat => Kind == TraceKind.Deliver && Second == HeartbeatSize;
+
     /// <summary>The first number in the trace hash. <see cref="TraceKind"/> describes it.</summary>
     public long First { get; init; }
 
