@@ -1,0 +1,69 @@
+using System.Diagnostics;
+using Labs.Simulation;
+
+namespace Labs.Commands;
+
+/// <summary><c>break</c>: repeats a run, and stops in a .NET debugger before one call of the student's code.</summary>
+internal static class Breakpoint
+{
+    /// <param name="stage">The stage.</param>
+    /// <param name="solution">The student's code.</param>
+    /// <param name="run">A seed, or the file of a schedule.</param>
+    /// <param name="at">Stop before the first call from this second on; null: before the last call of the run.</param>
+    /// <param name="output">Receives the instructions.</param>
+    /// <param name="stop">Stops; null: in the debugger.</param>
+    /// <returns>The exit code.</returns>
+    public static int Run(
+        Stage stage, Solution solution, string run, double? at, TextWriter output, Action<Call>? stop = null)
+    {
+        // A run repeats exactly, so a first pass can find the number of the call.
+        using var watchdog = new Watchdog();
+        var times = new List<double>();
+        var recorder = new Observer(call => times.Add(call.At.TotalSeconds), watchdog);
+        var printed = new StringWriter();
+        var exitCode = ExitCode.Failed;
+        watchdog.Run(() => exitCode = Replay(recorder, printed));
+        var number = at is null ? times.Count - 1 : times.FindIndex(time => time >= at);
+        if (number < 0 || (at is null && exitCode == ExitCode.Passed))
+        {
+            output.Write(printed);
+            output.WriteLine("There is no event to stop at.");
+            return exitCode;
+        }
+
+        stop ??= call => StopInDebugger(call, output);
+        return Replay(new Observer(StopIfDue, null), output);
+
+        int Replay(ICallObserver observer, TextWriter writer) =>
+            new LabScenario(stage, solution, observer).RunCommandLine(["replay", run], writer, writer);
+
+        void StopIfDue(Call call)
+        {
+            if (number-- == 0)
+                stop(call);
+        }
+    }
+
+    private static void StopInDebugger(Call call, TextWriter output)
+    {
+        output.WriteLine($"The next event, at {call.At.TotalSeconds:F6} s: {call}");
+        if (!Debugger.IsAttached)
+            output.WriteLine($"Attach a .NET debugger to process {Environment.ProcessId}, or press Ctrl+C.");
+        while (!Debugger.IsAttached)
+            Thread.Sleep(100);
+
+        // The run stands just before the event. Set a breakpoint in your method for it now, and continue.
+        Debugger.Break();
+    }
+
+    private sealed class Observer(Action<Call> begins, ICallObserver? next) : ICallObserver
+    {
+        public void Begins(Call call)
+        {
+            begins(call);
+            next?.Begins(call);
+        }
+
+        public void Ends() => next?.Ends();
+    }
+}

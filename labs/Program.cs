@@ -1,0 +1,6 @@
+using Labs;
+
+var exitCode = LabCommand.Run(args, host => new MyRaft(host), host => new MyService(host), Console.Out);
+
+// This also ends a thread that is caught in an endless loop.
+Environment.Exit(exitCode);
