@@ -6,7 +6,7 @@ namespace Labs.Commands;
 /// <summary>Reduces the first failed run of a stage, draws it, and tells the student about it.</summary>
 internal sealed class Explanation(Stage stage, LabScenario scenario, Watchdog watchdog, TextWriter output)
 {
-    private const string SecondsForReport = "8";
+    private const string SecondsToReduce = "8";
     private const int MostShownIncidents = 12;
 
     public void Print(StageResult result)
@@ -39,8 +39,11 @@ internal sealed class Explanation(Stage stage, LabScenario scenario, Watchdog wa
         var schedule = Path.ChangeExtension(page, ".json");
         var printed = new StringWriter();
         var exitCode = ExitCode.Undecided;
-        output.WriteLine($"\nLooking for the smallest run that breaks this rule, for up to {SecondsForReport} s ...");
-        string[] report = ["report", $"{seed}", "--output", page, "--time-limit", SecondsForReport];
+        var hasFaults = stage.Script is null;
+        output.WriteLine();
+        if (hasFaults)
+            output.WriteLine($"Looking for the smallest run that breaks this rule, for up to {SecondsToReduce} s ...");
+        string[] report = ["report", $"{seed}", "--output", page, "--time-limit", hasFaults ? SecondsToReduce : "1"];
         if (watchdog.Run(() => exitCode = scenario.RunCommandLine(report, printed, printed)) is { } stuck)
         {
             output.WriteLine(Watchdog.Describe(stuck));
@@ -52,6 +55,10 @@ internal sealed class Explanation(Stage stage, LabScenario scenario, Watchdog wa
         else if (!printed.ToString().StartsWith("wrote ", StringComparison.Ordinal))
         {
             output.Write(printed);
+        }
+        else if (!hasFaults)
+        {
+            output.WriteLine($"Its picture: {page}");
         }
         else
         {

@@ -55,8 +55,8 @@ internal sealed class Grader(Solution solution, string seeds, Watchdog watchdog)
         string[] stop = stopsAtFailure ? ["--stop-after", "1"] : [];
         string[] sweep = stage.Script is null ? ["--seeds", seeds] : ["--seeds", CalmSeeds, "--jobs", "1"];
         var printed = new StringWriter();
-        var stuck = watchdog.Run(() =>
-            ScenarioOf(stage).RunCommandLine(["sweep", "--reports", "0", "--json", .. sweep, .. stop], printed, printed));
+        string[] arguments = ["sweep", "--reports", "0", "--json", .. sweep, .. stop];
+        var stuck = watchdog.Run(() => ScenarioOf(stage).RunCommandLine(arguments, printed, printed));
         if (stuck is not null)
             return StageResult.Unfinished(stage, new Finding(stuck.Seed, Watchdog.Describe(stuck)));
         var lastLine = printed.ToString().TrimEnd().Split('\n')[^1];

@@ -52,7 +52,7 @@ internal sealed class CommitRules(Facts facts)
             throw Rule.ApplyInOrder.Broken($"{subject}, but no server's commitIndex has reached that index.");
         for (var skipped = applied + 1; skipped < index; skipped++)
         {
-            if (facts.Committed[skipped - 1].Entry.Command is { } lost && facts.Commands.Contains(lost))
+            if (facts.IsCommand(facts.Committed[skipped - 1].Entry))
             {
                 throw Rule.ApplyInOrder.Broken($"{subject}, but its service is at index {applied}. It has got neither "
                     + $"entry {skipped} nor a snapshot with it, in this life.");

@@ -77,7 +77,7 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
 
     private int? VoteOf(int voter, int term) => _votes.TryGetValue((voter, term), out var candidate) ? candidate : null;
 
-    /// <summary>Whether a votedFor keeps a server from a second vote. It may also name the winner of the term.</summary>
+    /// <summary>Whether a votedFor keeps a server from a second vote. It may also name the term's winner.</summary>
     private bool Binds(int? votedFor, int vote, int term) =>
         votedFor is not null && (votedFor == vote || votedFor == facts.LeaderOf(term));
 
@@ -133,10 +133,6 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
     private void CheckNewLeader(Step step)
     {
         var term = step.After.Term;
-        if (facts.LeaderOf(term) is { } other && other != step.Id)
-            throw Rule.ElectionSafety.Broken($"n{other} and {step.Name} both lead term {term}.");
-        if (VoteOf(step.Id, term) is { } vote && vote != step.Id)
-            throw Rule.OneVote.Broken($"{step.Name} leads term {term}, in which it has voted for n{vote}.");
         var voters = facts.Ids.Where(id => id == step.Id || _receivedVotes.Contains((id, step.Id, term))).ToArray();
         if (!facts.IsMajority(voters.Length))
         {
@@ -144,6 +140,10 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
                 + $"only the votes of {Words.Servers(voters)} for that term.");
         }
 
+        if (facts.LeaderOf(term) is { } other && other != step.Id)
+            throw Rule.ElectionSafety.Broken($"n{other} and {step.Name} both lead term {term}.");
+        if (VoteOf(step.Id, term) is { } vote && vote != step.Id)
+            throw Rule.OneVote.Broken($"{step.Name} leads term {term}, in which it has voted for n{vote}.");
         Record(step, term, step.Id);
         foreach (var (position, (entry, inTerm)) in facts.Committed.Index())
         {

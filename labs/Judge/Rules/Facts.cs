@@ -30,6 +30,8 @@ internal sealed class Facts(int servers, bool needsDisks)
 
     public bool IsMajority(int count) => count * 2 > servers;
 
+    public bool IsCommand(Entry entry) => entry.Command is not null && Commands.Contains(entry.Command);
+
     public int? LeaderOf(int term) => Leaders.TryGetValue(term, out var leader) ? leader.Id : null;
 
     public void Note(Step step) => _memories[step.Id] = step.After;

@@ -86,7 +86,9 @@ internal sealed class LogRules(Facts facts)
             return;
         if (previous >= log.FirstIndex && facts.TermAt(log, previous) != request.PrevLogTerm)
         {
-            var found = previous > log.LastIndex ? $"ends at index {log.LastIndex}" : $"has term {log.TermAt(previous)}";
+            var found = previous > log.LastIndex
+                ? $"ends at index {log.LastIndex}"
+                : $"has term {log.TermAt(previous)}";
             throw Rule.ConsistencyCheck.Broken($"{step.Name} replies with success to prevLogIndex {previous} and "
                 + $"prevLogTerm {request.PrevLogTerm}, but its log {found}.");
         }
@@ -142,7 +144,7 @@ internal sealed class LogRules(Facts facts)
             throw Rule.OnlyConflicts.Broken($"{removal}, although that entry is committed.");
     }
 
-    /// <summary>Compares each entry and the term before it with all earlier logs, which covers whole prefixes.</summary>
+    /// <summary>Compares each entry and the term before it with all earlier logs. That covers all prefixes.</summary>
     private void CheckMatching(Step step)
     {
         var log = step.After.Log;

@@ -2,7 +2,7 @@ using RaftKv.Diagnostics;
 
 namespace Labs.Rules;
 
-/// <summary>A rule that the judge checks. Its text says what must hold and where the paper says so, never how.</summary>
+/// <summary>A rule of the judge. Its text says what must hold and where the paper says so, never how.</summary>
 internal sealed record Rule(string Text)
 {
     public static readonly Rule ElectionSafety =

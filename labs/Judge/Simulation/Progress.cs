@@ -42,10 +42,11 @@ internal sealed class Progress(Cluster cluster)
     public void AwaitCatchUp()
     {
         var facts = cluster.Facts;
-        var index = facts.Committed.FindLastIndex(each => each.Entry.Command is { } c && facts.Commands.Contains(c)) + 1;
+        var index = facts.Committed.FindLastIndex(each => facts.IsCommand(each.Entry)) + 1;
         var term = facts.Committed.Select(each => each.InTerm).LastOrDefault();
         var offers = new List<Offer>();
-        cluster.Await(HasCaughtUp, Rule.Commits, () => WhyNotApplied(offers.LastOrDefault() ?? new(0, term, "", index)));
+        var awaited = new Offer(Id: 0, term, Command: "", index);
+        cluster.Await(HasCaughtUp, Rule.Commits, () => WhyNotApplied(awaited));
 
         bool HasCaughtUp()
         {

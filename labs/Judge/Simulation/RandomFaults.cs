@@ -11,7 +11,7 @@ internal sealed class RandomFaults(
 
     public static LabSettings Draw(Stage stage, IDecisions choose)
     {
-        // If each reply causes a request, duplicates multiply while a follower catches up. Elections have no such chain.
+        // If each reply causes a request, duplicates multiply while a follower catches up. So they are rare with logs.
         var duplicatePercent = stage.Lab == 1 ? 20 : 3;
         return new LabSettings
         {

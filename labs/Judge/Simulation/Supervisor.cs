@@ -5,7 +5,7 @@ using RaftKv.Sim;
 
 namespace Labs.Simulation;
 
-/// <summary>Runs the student's code, and turns exceptions, floods and broken rules into the verdict of the run.</summary>
+/// <summary>Runs the student's code, and turns exceptions, floods and broken rules into a verdict.</summary>
 /// <param name="run">The run.</param>
 /// <param name="observer">Watches the calls.</param>
 /// <param name="describeServers">Returns a line for each server.</param>

@@ -257,7 +257,7 @@ public sealed class MyRaft(IRaftHost host) : RaftServer(host)
         return true;
     }
 
-    /// <summary>Whether our log has a leader's entry. A snapshot is committed, so it agrees with every leader.</summary>
+    /// <summary>Whether we have a leader's entry. A snapshot is committed, so every leader agrees with it.</summary>
     private bool Has(int index, int term) =>
         index <= SnapshotIndex || (index <= Log.LastIndex && Log.TermAt(index) == term);
 

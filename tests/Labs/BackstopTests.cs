@@ -1,0 +1,41 @@
+using Labs.Rules;
+using RaftKv.Diagnostics;
+using Xunit;
+
+namespace Labs.Tests;
+
+/// <summary>Rules that no planted mistake reaches, because an earlier rule notices its cause.</summary>
+public sealed class BackstopTests
+{
+    private static readonly Variables _candidate = Variables.Initial with { Role = Role.Candidate, Term = 2 };
+
+    // In a cluster of one, a server needs no other vote.
+    private readonly Facts _facts = new(servers: 1, needsDisks: false);
+
+    [Fact]
+    public void A_second_leader_of_a_term_breaks_Election_Safety()
+    {
+        _facts.Leaders[2] = (2, new RaftLog());
+
+        Assert.Equal(Rule.ElectionSafety.Text, BrokenBy(_candidate with { Role = Role.Leader, VotedFor = 1 }));
+    }
+
+    [Fact]
+    public void A_leader_without_a_committed_entry_breaks_Leader_Completeness()
+    {
+        _facts.Committed.Add((new Entry(1, "x"), 1));
+
+        Assert.Equal(Rule.LeaderCompleteness.Text, BrokenBy(_candidate with { Role = Role.Leader, VotedFor = 1 }));
+    }
+
+    [Fact]
+    public void A_term_must_not_decrease() => Assert.Equal(Rule.TermsGrow.Text, BrokenBy(_candidate with { Term = 1 }));
+
+    private string BrokenBy(Variables after)
+    {
+        var step = new Step(1, _candidate, after);
+        _facts.Note(step);
+        var judge = new Judge(_facts, () => TimeSpan.Zero);
+        return Assert.Throws<InvariantViolationException>(() => judge.AfterStep(step, [])).Invariant;
+    }
+}
