@@ -21,14 +21,6 @@ public sealed class BackstopTests
     }
 
     [Fact]
-    public void A_leader_without_a_committed_entry_breaks_Leader_Completeness()
-    {
-        _facts.Committed.Add((new Entry(1, "x"), 1));
-
-        Assert.Equal(Rule.LeaderCompleteness.Text, BrokenBy(_candidate with { Role = Role.Leader, VotedFor = 1 }));
-    }
-
-    [Fact]
     public void A_term_must_not_decrease() => Assert.Equal(Rule.TermsGrow.Text, BrokenBy(_candidate with { Term = 1 }));
 
     private string BrokenBy(Variables after)

@@ -26,7 +26,7 @@ public sealed class CommandTests
     [Fact]
     public void Json_has_the_labs_that_passed_and_every_failed_seed_of_the_chosen_range()
     {
-        var solution = Student.Edit(("IsMajority(copies)", "copies > 1"));
+        var solution = Student.Edit(("IsMajority(copies)", "copies > 1"), ("AppendToOwnLog(command: null);", ""));
 
         var (exitCode, output) = solution.Run("3", "--seeds", "101..130", "--json");
 

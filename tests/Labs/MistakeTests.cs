@@ -43,7 +43,7 @@ public sealed class MistakeTests(ITestOutputHelper output)
             "if (Role != Role.Leader) { AppendToOwnLog(command); return Log.LastIndex; }")),
         ["Submit returns the index before"] = new("2.1", Rule.Submit,
             ("Replicate(peer); return Log.LastIndex;", "Replicate(peer); return Log.LastIndex - 1;")),
-        ["a new leader drops what is not committed"] = new("2", Rule.OnlyConflicts, (NoOp, ""),
+        ["a new leader drops what is not committed"] = new("2", Rule.LeaderCompleteness, (NoOp, ""),
             ("private void BecomeLeader() {", "private void BecomeLeader() { Log.RemoveFrom(CommitIndex + 1);")),
         ["a leader removes an entry"] = new("2", Rule.LeaderAppendOnly,
             ("AppendToOwnLog(command);", "Log.RemoveFrom(CommitIndex + 1); AppendToOwnLog(command);")),

@@ -130,7 +130,7 @@ internal sealed class LogRules(Facts facts)
     {
         var (before, after) = (step.Before.Log, step.After.Log);
         var index = Math.Min(before.FirstIndex, after.LastIndex + 1);
-        while (index <= before.LastIndex && facts.TermAt(after, index) == facts.TermAt(before, index))
+        while (index <= before.LastIndex && IsKept(before, after, index))
             index++;
         if (index > before.LastIndex)
             return;
@@ -142,6 +142,12 @@ internal sealed class LogRules(Facts facts)
             throw Rule.OnlyConflicts.Broken($"{removal}, although its leader n{leader.Id} has that same entry.");
         if (index <= facts.Committed.Count && facts.Committed[index - 1].Entry.Term == term)
             throw Rule.OnlyConflicts.Broken($"{removal}, although that entry is committed.");
+    }
+
+    private bool IsKept(RaftLog before, RaftLog after, int index)
+    {
+        var isInBoth = index >= Math.Max(before.FirstIndex, after.FirstIndex) && index <= after.LastIndex;
+        return isInBoth ? before[index] == after[index] : facts.TermAt(before, index) == facts.TermAt(after, index);
     }
 
     /// <summary>Compares each entry and the term before it with all earlier logs. That covers all prefixes.</summary>
