@@ -51,7 +51,7 @@ internal static class Student
     public static StageResult Judge(this Solution solution, string stage, int seeds)
     {
         using var watchdog = new Watchdog();
-        return new Grader(solution, $"1..{seeds}", watchdog).Judge(Stages.Named(stage), stopsAtFailure: true);
+        return new Grader(solution, _ => $"1..{seeds}", watchdog).Judge(Stages.Named(stage), stopsAtFailure: true);
     }
 
     public static (int ExitCode, string Output) Run(this Solution solution, params string[] arguments)

@@ -6,9 +6,9 @@ namespace Labs.Commands;
 
 /// <summary>Runs the stages in order, up to the first that fails.</summary>
 /// <param name="solution">The student's code.</param>
-/// <param name="seeds">The seeds for the stages with random faults.</param>
+/// <param name="seedsOf">Returns the seeds of a stage with random faults.</param>
 /// <param name="watchdog">Notices an endless loop.</param>
-internal sealed class Grader(Solution solution, string seeds, Watchdog watchdog)
+internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf, Watchdog watchdog)
 {
     private const string CalmSeeds = "1..3";
 
@@ -53,7 +53,7 @@ internal sealed class Grader(Solution solution, string seeds, Watchdog watchdog)
         if (stage == Stages.All[0] && RealWorld.FindUse(solution.CreateRaft.Method.Module.Assembly) is { } use)
             return StageResult.Unfinished(stage, new Finding(Seed: null, use));
         string[] stop = stopsAtFailure ? ["--stop-after", "1"] : [];
-        string[] sweep = stage.Script is null ? ["--seeds", seeds] : ["--seeds", CalmSeeds, "--jobs", "1"];
+        string[] sweep = stage.Script is null ? ["--seeds", seedsOf(stage)] : ["--seeds", CalmSeeds, "--jobs", "1"];
         var printed = new StringWriter();
         string[] arguments = ["sweep", "--reports", "0", "--json", .. sweep, .. stop];
         var stuck = watchdog.Run(() => ScenarioOf(stage).RunCommandLine(arguments, printed, printed));

@@ -9,7 +9,7 @@ public static class LabCommand
 {
     private const string Usage = """
         dotnet run -- LAB                 Judge lab 1, 2, 3, 4 or 5, after the earlier ones.
-            --seeds A..B                  The seeds for the random faults of each lab. Default: 1..1000.
+            --seeds A..B                  The seeds of each lab. Default: 1..1000, and 1..100 for the earlier labs.
             --json                        Print only the result, as JSON, and draw no picture.
         dotnet run -- STAGE break RUN     Stop in a .NET debugger, before the event that fails.
             --at SECONDS                  Stop before the first event from this time on instead.
@@ -61,10 +61,11 @@ public static class LabCommand
     private static int Grade(Stage last, Solution solution, string[] options, TextWriter output)
     {
         var isJson = options.Contains("--json");
-        var seeds = options.Where(option => option != "--json").ToArray() switch
+        Func<Stage, string>? seeds = options.Where(option => option != "--json").ToArray() switch
         {
-            [] => "1..1000",
-            ["--seeds", var range] when IsRange(range) => range,
+            // The last lab has the rules and the faults of all earlier ones.
+            [] => stage => stage.Lab == last.Lab ? "1..1000" : "1..100",
+            ["--seeds", var range] when IsRange(range) => _ => range,
             _ => null,
         };
         if (seeds is null)
