@@ -8,9 +8,8 @@ namespace RaftKv.Classes;
 /// <summary>Gives <see cref="Replicated"/> its answers on this thread, until it is disposed.</summary>
 internal sealed class CallContext : IDisposable
 {
-    public const string OnlyCommands =
-        "Only a command on a server has the time, chance and timers, and only while a [ClassVersion] is in force. "
-        + "A query must use what commands have stored. In a unit test, use ReplicatedTestStore.";
+    /// <summary>Marks an exception. A type of its own would change what callers and logged results see.</summary>
+    private const string NoCommandKey = "RaftKv.NoCommand";
 
     /// <summary>The least delay of a timer that a timer sets. Otherwise it could write entries without end.</summary>
     private const int RepetitionMs = 100;
@@ -29,7 +28,7 @@ internal sealed class CallContext : IDisposable
     /// <summary>The context of a command.</summary>
     public static CallContext Command => Current is { Version: > 0, Request.IsReadOnly: false } context
         ? context
-        : throw new InvalidOperationException(OnlyCommands);
+        : throw NoCommand();
 
     /// <summary>The context that has the time and chance: that of a command, or of a constructor's run.</summary>
     public static CallContext WithChance => Current is { IsMadeUp: true } context ? context : Command;
@@ -49,6 +48,9 @@ internal sealed class CallContext : IDisposable
 
     /// <summary>Whether the time and chance are made up, for constructors that only the serializer runs.</summary>
     private bool IsMadeUp { get; init; }
+
+    /// <summary>Whether a failure says that code outside a command has asked for the time, chance or timers.</summary>
+    public static bool IsNoCommand(Exception? failure) => failure?.Data.Contains(NoCommandKey) == true;
 
     /// <summary>
     /// Lets initializers use the time and chance while a value is read. The stored fields then replace what they got.
@@ -91,6 +93,13 @@ internal sealed class CallContext : IDisposable
     }
 
     public void Dispose() => Current = _outer;
+
+    private static InvalidOperationException NoCommand() => new(
+        "Only a command on a server has the time, chance and timers, and only while a [ClassVersion] is in force. "
+        + "A query must use what commands have stored. In a unit test, use ReplicatedTestStore.")
+    {
+        Data = { [NoCommandKey] = true },
+    };
 
     private string? WhyUnfit(ClassMethod method, KvRequest request)
     {

@@ -96,7 +96,7 @@ internal sealed class ReplicatedClass : IHostedClass
                 $"{problem.Message}. Change it, mark a field that is no state with [NonSerialized], or give the class "
                 + "a [Serializer].");
         }
-        catch (TargetInvocationException thrown) when (thrown.InnerException is { Message: CallContext.OnlyCommands })
+        catch (TargetInvocationException thrown) when (CallContext.IsNoCommand(thrown.InnerException))
         {
             throw new NotSupportedException(
                 $"The constructor or an initializer of {type.Name} uses the time, chance or timers. No command creates "

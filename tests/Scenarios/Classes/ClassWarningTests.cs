@@ -74,6 +74,12 @@ public sealed partial class ClassWarningTests
     });
 
     [Fact]
+    public void An_initializer_of_the_class_itself_has_no_chance() => Assert.Contains(
+        "let its first command set that field",
+        Assert.Throws<NotSupportedException>(() => ReplicatedClass.ForServer(typeof(Labeled))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
     public void A_new_field_must_not_get_its_value_by_chance()
     {
         var old = ReplicatedClass.ForServer(typeof(Desk)).Newest;
@@ -186,6 +192,12 @@ public sealed partial class ClassWarningTests
 
             public required string Text { get; init; }
         }
+    }
+
+    [ClassVersion(1)]
+    private sealed class Labeled
+    {
+        public Guid Id { get; } = Replicated.NewGuid();
     }
 
     [ClassVersion(2)]

@@ -10,8 +10,7 @@ internal sealed class StoredCalls(HostedVersion version)
     /// <summary>More than the default serializer nests.</summary>
     public const int MaxDepth = 512;
 
-    // Such a schema describes no type, not even the result of a command.
-    private readonly bool _hasOwnSerializer = version.Schema.Contains("()\":\"\"", StringComparison.Ordinal);
+    private readonly bool _hasOwnSerializer = version.Number > 0 && !DescribesTypes(version.Schema);
 
     public HostedVersion Version => version;
 
@@ -56,6 +55,14 @@ internal sealed class StoredCalls(HostedVersion version)
         if (call.Key == LeaderCalls.Timers.Key)
             return "the due timers";
         return $"{call.Key}({string.Join(", ", ArgumentsOf(call).Select(argument => Describe(argument.Span)))})";
+    }
+
+    /// <summary>With a user's own serializer, the schema has only commands, each with an empty description.</summary>
+    private static bool DescribesTypes(string schema)
+    {
+        using var types = JsonDocument.Parse(schema);
+        return types.RootElement.EnumerateObject().SelectMany(type => type.Value.EnumerateObject())
+            .Any(member => !member.Value.ValueEquals(""));
     }
 
     private string Describe(ReadOnlySpan<byte> value) => IsJson(value)
