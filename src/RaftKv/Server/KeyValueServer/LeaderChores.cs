@@ -17,6 +17,12 @@ internal sealed class LeaderChores : IDisposable
     /// <summary>The time in the log lags by at most this part of a lease's remaining time.</summary>
     private const long CheckpointsInLease = 10;
 
+    /// <summary>
+    /// The most time without a command. One command moves the time in the log by at most a day. While it caught up
+    /// after a longer silence, each new session and lease would end at once.
+    /// </summary>
+    private const long LongestCheckpointMs = 12 * TimeSpan.MillisecondsPerHour;
+
     /// <summary>A lease may last longer than a timer can wait.</summary>
     private static readonly TimeSpan _longestSleep = TimeSpan.FromHours(1);
 
@@ -114,10 +120,8 @@ internal sealed class LeaderChores : IDisposable
     private long NextLeaseCommandMs()
     {
         var dueMs = _server.StateMachine.NextLeaseDueMs;
-        if (dueMs == long.MaxValue)
-            return dueMs;
         var recordedMs = _server.StateMachine.TimeMs;
-        var intervalMs = Math.Max(LeastCheckpointMs, (dueMs - recordedMs) / CheckpointsInLease);
+        var intervalMs = Math.Clamp((dueMs - recordedMs) / CheckpointsInLease, LeastCheckpointMs, LongestCheckpointMs);
         return Math.Min(dueMs, recordedMs + intervalMs);
     }
 
