@@ -5,6 +5,7 @@ using RaftKv.Bench.Comparison;
 const string Usage = """
     Usage: core [SECONDS]     three consensus cores in memory, 64-byte entries
            turns [KEYS]       for how long each operation holds a server's loop, with 3,000,000 keys
+           waiters ENDPOINTS  the gets of a Clerk of a running store, while 10,000 of its callers wait for 50 locks
            disk [MEGABYTES]   bytes written to disk for a new byte, in a store of 300 MB
            snapshot [MEGABYTES]  bytes written and sent after 1 % of a store of 1,024 MB has changed
            groups [NUMBER]    three nodes with 100 groups on sockets and files: a start, idle, busy, a restart
@@ -59,6 +60,12 @@ if (args is ["etcd", "pauses", var count, _, ..] && int.TryParse(count, CultureI
 if (args is ["etcd", var name, _, ..] && EtcdBench.Cases.ContainsKey(name))
 {
     await EtcdBench.RunAsync(name, args[2..]);
+    return 0;
+}
+
+if (args is ["waiters", var endpoints])
+{
+    await WaiterBench.RunAsync(endpoints, count: 10_000);
     return 0;
 }
 

@@ -17,11 +17,9 @@ internal static class LostLock
 
         store.Reconnect(store.Clerk);
         store.LoseNextAnswer(rival);
-        var write = rival.PutAsync("order/7", "paid");
-        await store.AdvanceAsync(TimeSpan.FromMinutes(1));
         try
         {
-            await write;
+            await store.AdvanceUntilAsync(rival.UpdateStringAsync("order/7", state => state ?? "paid"));
         }
         catch (ClerkOutcomeUnknownException)
         {

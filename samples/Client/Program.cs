@@ -10,6 +10,7 @@ return await Menu.RunAsync(args, new()
     [nameof(LostLock)] = LostLock.RunAsync,
     [nameof(CacheTest)] = CacheTest.RunAsync,
     [nameof(Recipes)] = Recipes.RunAsync,
+    [nameof(Payment)] = Payment.RunAsync,
     [nameof(Locks)] = Locks.RunAsync,
     [nameof(Fencing)] = Fencing.RunAsync,
     [nameof(LockProvider)] = LockProvider.RunAsync,

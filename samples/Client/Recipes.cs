@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 
 namespace Samples;
 
-/// <summary>Changes a key by its revision, deletes a prefix, and follows one across a compaction.</summary>
+/// <summary>Adds to a counter, deletes a prefix, and follows one across a compaction.</summary>
 internal static class Recipes
 {
     public static async Task RunAsync(string[] args)
@@ -24,19 +24,8 @@ internal static class Recipes
         Console.WriteLine($"{deleted.Page?.Count} keys deleted");
     }
 
-    private static async Task AddAsync(Clerk clerk, KvKey key, long amount)
-    {
-        while (true)
-        {
-            // An absent key has the revision 0.
-            var item = (await clerk.ScanAsync(KvScan.Of(key))).Items.SingleOrDefault();
-            var count = item.ModRevision == 0 ? 0 : long.Parse(item.GetString(), CultureInfo.InvariantCulture);
-            var unchanged = KvCompare.Of(key, KvTarget.ModRevision, KvRelation.Equal, item.ModRevision);
-            var write = KvRequest.Put(key, (count + amount).ToString(CultureInfo.InvariantCulture));
-            if ((await clerk.TransactAsync(new KvTransaction([unchanged], Then: [write], Else: []))).Succeeded)
-                return;
-        }
-    }
+    private static async Task AddAsync(Clerk clerk, KvKey key, long amount) =>
+        await clerk.UpdateStringAsync(key, text => $"{long.Parse(text ?? "0", CultureInfo.InvariantCulture) + amount}");
 
     private static async IAsyncEnumerable<IReadOnlyDictionary<KvKey, string>> FollowAsync(Clerk clerk, string prefix)
     {

@@ -15,7 +15,8 @@ public static class ReplicatedTestStore
         {
             Class = ReplicatedClass.ForServer(typeof(T)),
             // The time of a test stands still, so a pause would never end.
-            ClassServing = new ClassServing { Pause = TimeSpan.Zero },
+            // There are no other members to ask, and each look makes it slower to skip days.
+            ClassServing = new ClassServing { Pause = TimeSpan.Zero, LookEvery = TimeSpan.FromMinutes(10) },
         }));
 }
 

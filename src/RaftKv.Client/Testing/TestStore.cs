@@ -6,6 +6,7 @@ using RaftKv.Hosting;
 using RaftKv.Hosting.Threading;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -13,15 +14,25 @@ namespace RaftKv.Client;
 
 /// <summary>
 /// A private store for a unit test: the real server, in this process and in memory, without a directory or a port. Its
-/// time stands still, except in <see cref="AdvanceAsync"/>. Its Clerks have no methods of an administrator.
+/// time stands still, except while the test advances it. Its Clerks have no methods of an administrator.
 /// </summary>
 public sealed class TestStore : IAsyncDisposable
 {
     private static readonly Member _self = new(new NodeId(1), "test:1", MemberRole.Voter);
 
+    private static readonly TimeSpan _defaultLimit = TimeSpan.FromMinutes(10);
+
+    // The server has no connections. Its regular check of them would make it slow to skip days.
+    private static readonly RpcOptions _noConnections = new()
+    {
+        StallTimeout = TimeSpan.FromDays(1),
+        IdleTimeout = TimeSpan.FromDays(1),
+    };
+
+    private readonly TestActivity _activity = new();
     private readonly ManualClock _clock = new();
     private readonly LoopThread _loop;
-    private readonly Queue<(long Ticks, TaskCompletionSource Reached)> _goals = [];
+    private readonly Queue<Goal> _goals = [];
     private readonly ConcurrentDictionary<Clerk, TestChannel> _channels = [];
     private KvServer? _server;
 
@@ -33,6 +44,7 @@ public sealed class TestStore : IAsyncDisposable
         };
         Platform = new NodePlatform(
             _loop, _loop.Timers, new NoNetwork(), new MemoryDisk(), new OsEntropy(), NullLoggerFactory.Instance);
+        Time = new TestTime(_loop.Timers, _activity);
         Clerk = CreateClerk();
     }
 
@@ -40,7 +52,7 @@ public sealed class TestStore : IAsyncDisposable
     public Clerk Clerk { get; }
 
     /// <summary>The time that <see cref="AdvanceAsync"/> moves, for the cache and for your own code.</summary>
-    public TimeProvider Time => _loop.Timers;
+    public TimeProvider Time { get; }
 
     private NodePlatform Platform { get; }
 
@@ -52,14 +64,16 @@ public sealed class TestStore : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
         var channel = new TestChannel(Platform, command => _server!.ExecuteAsync(command));
-        var clerk = new Clerk(Platform, RaftKvClient.Options(_self.Address), (_, _, _) => channel);
+        // Keeping an unused session alive would take 432 writes for each day that a test skips.
+        var options = RaftKvClient.Options(_self.Address) with { Observer = _activity, ClosesIdleSessions = true };
+        var clerk = new Clerk(Platform, options, (_, _, _) => channel);
         _channels[clerk] = channel;
         return clerk;
     }
 
     /// <summary>
-    /// Makes the store unreachable for one of its Clerks. Its calls retry until their time-out, so advance the time
-    /// before you await one. Only the revocation of a lease fails at once, so that disposing a lock needs no time.
+    /// Makes the store unreachable for one of its Clerks. Its calls retry until their time-out, so await them with
+    /// <c>AdvanceUntilAsync</c>. Only the revocation of a lease fails at once, so that disposing a lock needs no time.
     /// </summary>
     /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
     public void Disconnect(Clerk clerk) => Change(clerk, channel => channel.Disconnect());
@@ -82,11 +96,36 @@ public sealed class TestStore : IAsyncDisposable
     public Task AdvanceAsync(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
-        ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
-        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _loop.Post(_ => _goals.Enqueue((_clock.Ticks + time.Ticks, reached)), null);
-        return reached.Task;
+        return Advance(time, endsEarly: static () => false);
     }
+
+    /// <summary>
+    /// Lets time pass until a task ends, and throws the task's exception if it has one. Use it for code that waits for
+    /// a time-out, a retry or a timer. Time stops between the calls of that code, so it may make several.
+    /// </summary>
+    /// <param name="task">The task. It has begun.</param>
+    /// <param name="limit">The most time that passes. Default 10 minutes.</param>
+    /// <exception cref="TimeoutException">The task does not end; the message says what it waits for.</exception>
+    public async Task AdvanceUntilAsync(Task task, TimeSpan? limit = null)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? _defaultLimit, TimeSpan.Zero, nameof(limit));
+        await new TaskDriver(_activity, Time, Advance).RunAsync(task, limit ?? _defaultLimit);
+        await task;
+    }
+
+    /// <summary>Lets time pass until a task ends, like the other overload, and returns the task's result.</summary>
+    /// <inheritdoc cref="AdvanceUntilAsync(Task, TimeSpan?)"/>
+    public async Task<T> AdvanceUntilAsync<T>(Task<T> task, TimeSpan? limit = null)
+    {
+        await AdvanceUntilAsync((Task)task, limit);
+        return await task;
+    }
+
+    /// <summary>Lets time pass until a call of a Clerk ends, like the other overloads.</summary>
+    /// <inheritdoc cref="AdvanceUntilAsync(Task, TimeSpan?)"/>
+    public Task<T> AdvanceUntilAsync<T>(ValueTask<T> task, TimeSpan? limit = null) =>
+        AdvanceUntilAsync(task.AsTask(), limit);
 
     /// <summary>Disposes the Clerks, and stops the store.</summary>
     public async ValueTask DisposeAsync()
@@ -107,6 +146,7 @@ public sealed class TestStore : IAsyncDisposable
             Address = _self.Address,
             Replica = new() { Raft = new() { Id = _self.Id }, FirstStart = FirstStart.Founds(new([_self])) },
             KeyValue = options,
+            Rpc = _noConnections,
         };
         store._server = await store.Clerk.OnLoopAsync(() => KvServer.StartAsync(server, store.Platform));
         // The server elects itself and begins its history.
@@ -122,19 +162,31 @@ public sealed class TestStore : IAsyncDisposable
         _loop.Post(_ => change(channel), null);
     }
 
+    private Task Advance(TimeSpan time, Func<bool> endsEarly)
+    {
+        ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _loop.Post(
+            _ => _goals.Enqueue(new Goal(long.CreateSaturating((Int128)_clock.Ticks + time.Ticks), endsEarly, reached)),
+            null);
+        return reached.Task;
+    }
+
     /// <summary>Moves the clock to the next timer when the loop is idle, so that timers fire in their order.</summary>
     private void MoveClock()
     {
         if (!_goals.TryPeek(out var goal) || _loop.HasPosted)
             return;
         var dueMs = _loop.Timers.MillisecondsUntilDue();
-        var left = goal.Ticks - _clock.Ticks;
+        var left = goal.EndsEarly() ? 0 : goal.Ticks - _clock.Ticks;
         if (left > 0)
             _clock.Ticks += dueMs == Timeout.Infinite ? left : Math.Min(left, dueMs * TimeSpan.TicksPerMillisecond);
         else if (dueMs != 0)
             _goals.Dequeue().Reached.SetResult();
         _loop.Post(static _ => { }, null);
     }
+
+    private sealed record Goal(long Ticks, Func<bool> EndsEarly, TaskCompletionSource Reached);
 
     private sealed class ManualClock : TimeProvider
     {

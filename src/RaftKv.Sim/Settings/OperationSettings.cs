@@ -42,6 +42,18 @@ internal sealed record OperationSettings
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
+    /// <summary>Whether a Clerk may have only four requests in flight, which is fewer than it has waiters.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasCrowdedClerks { get; init; }
+
+    /// <summary>Whether the first client reaches the servers only through a load balancer, if they are fixed.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasLoadBalancer { get; init; }
+
+    /// <summary>The weight of updates that read, change and write a key.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Updates { get; init; }
+
     /// <summary>The memory of a server. Without shards, even ids have half as much again. 0: no limit.</summary>
     public int MemoryBytes { get; init; }
 
@@ -93,6 +105,10 @@ internal sealed record OperationSettings
                 ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
                 HasTally = others == 5,
                 HasTightServers = !isFaultFree && choose.Choose("tight servers", 4) == 3,
+                // Only a seed without faults demands that no lock is lost.
+                HasCrowdedClerks = isFaultFree && choose.Choose("crowded Clerks", 2) == 1,
+                HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,
+                Updates = 6,
                 // Memory is full before the quota is.
                 MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
             },

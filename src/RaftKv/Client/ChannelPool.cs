@@ -11,6 +11,7 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
 
     private readonly List<(string Address, IKvChannel Channel)> _channels = [];
     private readonly Queue<string> _chosen = [];
+    private IKvChannel? _retired;
 
     /// <summary>
     /// The channel to an address. Opens it if necessary, and then closes channels to servers that are no longer known.
@@ -36,8 +37,23 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
         return null;
     }
 
+    /// <summary>
+    /// Lets the next call to an address dial again, unless another call has seen to that. The old channel stays open
+    /// until the next one is retired, because closing it now would leave the outcome of its writes unknown.
+    /// </summary>
+    public void Retire(string address, IKvChannel channel)
+    {
+        if (!_channels.Remove((address, channel)))
+            return;
+        var former = _retired;
+        _retired = channel;
+        former?.Dispose();
+    }
+
     public void Dispose()
     {
+        _retired?.Dispose();
+        _retired = null;
         while (_channels.Count > 0)
             Close(_channels.Count - 1);
     }

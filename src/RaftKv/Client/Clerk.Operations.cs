@@ -97,7 +97,8 @@ public sealed partial class Clerk
 
     /// <inheritdoc/>
     public async ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default) =>
-        new(await OnLoopAsync(() => KeptLease.GrantAsync(this, time, timeout: null, cancellationToken)));
+        new(await OnLoopAsync(() => KeptLease.GrantAsync(
+            this, time, timeout: null, waiterPermits: null, cancellationToken)));
 
     /// <inheritdoc/>
     public ValueTask<TimeSpan?> KeepLeaseAsync(long id, CancellationToken cancellationToken = default) =>
@@ -162,7 +163,7 @@ public sealed partial class Clerk
     /// <inheritdoc/>
     public ValueTask<ClerkLock?> TryLockAsync(
         KvKey name, TimeSpan wait = default, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
-        new LockQueue(this).TryLockAsync(name, wait, time, cancellationToken);
+        new LockQueue(this, _lockWaiters).TryLockAsync(name, wait, time, cancellationToken);
 
     /// <summary>The request for a lease, whose time to live has whole milliseconds.</summary>
     internal static KvRequest GrantRequest(TimeSpan time, long id) =>
@@ -170,11 +171,20 @@ public sealed partial class Clerk
 
     /// <summary>Executes a request with a time-out, unless that of the options is shorter.</summary>
     internal ValueTask<KvResult> ExecuteWithinAsync(
-        KvRequest request, TimeSpan? timeout, CancellationToken cancellationToken, ReadOptions? reads = null)
+        KvRequest request, TimeSpan? timeout, CancellationToken cancellationToken, ReadOptions? reads = null) =>
+        new(_operations.RunAsync(request, cancellationToken, reads, TimeoutWithin(timeout)));
+
+    /// <summary>The shorter of a time-out and that of the options.</summary>
+    internal TimeSpan TimeoutWithin(TimeSpan? timeout)
     {
-        var isLonger = _options.OperationTimeout != Timeout.InfiniteTimeSpan && timeout > _options.OperationTimeout;
-        return new(_operations.RunAsync(request, cancellationToken, reads, isLonger ? null : timeout));
+        var longest = _options.OperationTimeout;
+        return timeout is { } given && (longest == Timeout.InfiniteTimeSpan || given < longest) ? given : longest;
     }
+
+    /// <summary>Whether the time-out of the options has passed since a time stamp.</summary>
+    internal bool HasTimedOut(long began) =>
+        _options.OperationTimeout != Timeout.InfiniteTimeSpan
+        && Time.GetElapsedTime(began) >= _options.OperationTimeout;
 
     /// <summary>Invalid arguments throw at once. All other errors come from the task.</summary>
     private ValueTask<T> AskAsync<T>(KvRequest request, Func<KvResult, T> answer, CancellationToken cancellationToken)

@@ -25,6 +25,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     private readonly ShardRouter _shards;
     private readonly OperationRunner _operations;
     private readonly AdministrationCalls _administration;
+    private readonly LockWaiters _lockWaiters;
     private readonly IAsyncDisposable? _owned;
 
     /// <summary>Creates a Clerk. It connects on its first operation.</summary>
@@ -51,6 +52,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));
         _operations = new OperationRunner(_platform, options, _loop, _store, _shards);
         _administration = new AdministrationCalls(options, _loop, _store);
+        _lockWaiters = new LockWaiters(options.Rpc.MaxRequestsInFlight);
     }
 
     /// <summary>

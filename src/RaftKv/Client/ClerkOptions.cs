@@ -32,6 +32,9 @@ public sealed record ClerkOptions
     /// <summary>Whether this is the Clerk of a member's etcd API.</summary>
     internal bool IsEtcdApi { get; init; }
 
+    /// <summary>Whether the Clerk closes an unused session instead of keeping it alive.</summary>
+    internal bool ClosesIdleSessions { get; init; }
+
     /// <summary>The cluster of a Clerk's endpoints. The Clerks that it creates share it.</summary>
     internal EndpointTrust? Trust { get; init; }
 

@@ -41,6 +41,12 @@ internal sealed class ClerkSessions
     public void Retire(ClerkSession session)
     {
         session.IsGone = true;
+        Forget(session);
+    }
+
+    /// <summary>Gives a session no further writes.</summary>
+    public void Forget(ClerkSession session)
+    {
         if (_current == session)
             _current = null;
     }

@@ -17,10 +17,16 @@ internal sealed class KeptLease
     private bool _hasEnded;
     private long _until;
 
-    private KeptLease(Clerk clerk, KvLease lease, long asked)
+    // While the lease belongs to a waiter for a lock: the permits for its requests, and the one for its renewal.
+    private Permits? _waiterPermits;
+    private Permits.Permit? _renewalPermit;
+
+    private KeptLease(Clerk clerk, KvLease lease, long asked, Permits? waiterPermits)
     {
+        _waiterPermits = waiterPermits;
         (_clerk, _time, _ttl, Id) = (clerk, clerk.Time, Deadline.Bounded(lease.Ttl), lease.Id);
         _stop = CancellationTokenSource.CreateLinkedTokenSource(clerk.Closing);
+        Ended = _stop.Token;
         _timer = _time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Extend(asked);
         _ = RenewAsync(asked);
@@ -37,13 +43,28 @@ internal sealed class KeptLease
     /// <summary>Canceled when the lease ends without its owner's consent.</summary>
     public CancellationToken Lost => _lost.Token;
 
+    /// <summary>Canceled when the lease is no longer renewed, for whatever reason.</summary>
+    public CancellationToken Ended { get; }
+
     /// <summary>Creates a lease. Call this on the Clerk's loop.</summary>
+    /// <param name="clerk">The Clerk.</param>
+    /// <param name="ttl">The time to live.</param>
+    /// <param name="timeout">The time-out of the request; <see langword="null"/>: that of the options.</param>
+    /// <param name="waiterPermits">Limits the later requests until <see cref="EndWaiting"/>.</param>
+    /// <param name="cancellationToken">Ends the call, but not the lease.</param>
     public static async Task<KeptLease> GrantAsync(
-        Clerk clerk, TimeSpan ttl, TimeSpan? timeout, CancellationToken cancellationToken)
+        Clerk clerk, TimeSpan ttl, TimeSpan? timeout, Permits? waiterPermits, CancellationToken cancellationToken)
     {
         var asked = clerk.Time.GetTimestamp();
         var granted = await clerk.ExecuteWithinAsync(Clerk.GrantRequest(ttl, id: 0), timeout, cancellationToken);
-        return new KeptLease(clerk, granted.Leases![0], asked);
+        return new KeptLease(clerk, granted.Leases![0], asked, waiterPermits);
+    }
+
+    /// <summary>Lets renewals pass those of waiters, because the lease now has a lock. Call this on the loop.</summary>
+    public void EndWaiting()
+    {
+        _waiterPermits = null;
+        _renewalPermit?.Signal.Set();
     }
 
     /// <summary>Ends the lease and deletes its keys. If no server answers, the lease ends by itself.</summary>
@@ -55,6 +76,9 @@ internal sealed class KeptLease
             {
                 Close(isLost: false);
                 using var patience = new CancellationTokenSource(_ttl / 3, _time);
+                using var permit = _waiterPermits?.Request();
+                if (permit is not null)
+                    await permit.Signal.WaitAsync(_time, Timeout.InfiniteTimeSpan, patience.Token);
                 return await _clerk.RevokeLeaseAsync(Id, patience.Token);
             });
         }
@@ -72,10 +96,14 @@ internal sealed class KeptLease
         {
             try
             {
-                await Task.Delay(Deadline.Until(_time, asked + Part(1, 3)), _time, _stop.Token);
+                await Task.Delay(Deadline.Until(_time, asked + Part(1, 3)), _time, Ended);
+                using var permit = _renewalPermit = _waiterPermits?.Request();
+                if (permit is not null)
+                    await permit.Signal.WaitAsync(_time, Timeout.InfiniteTimeSpan, Ended);
+                Ended.ThrowIfCancellationRequested();
                 // The lease lives from the moment when the leader handles the first attempt, not from the answer.
                 asked = _time.GetTimestamp();
-                isKnown = await _clerk.KeepLeaseAsync(Id, _stop.Token) is not null;
+                isKnown = await _clerk.KeepLeaseAsync(Id, Ended) is not null;
                 if (isKnown)
                     Extend(asked);
             }
@@ -116,7 +144,8 @@ internal sealed class KeptLease
         _timer.Dispose();
         _stop.Cancel();
         _stop.Dispose();
-        if (isLost)
+        // Nobody has the token of a waiter, and each signal costs a thread.
+        if (isLost && _waiterPermits is null)
             _ = SignalLossAsync();
     }
 

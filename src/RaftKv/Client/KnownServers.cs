@@ -39,6 +39,10 @@ internal sealed class KnownServers
         Replace(_endpoints);
     }
 
+    /// <summary>Whether an endpoint is no member's own address. Then it may lead to several servers in turn.</summary>
+    public bool MayBeBalanced(string address) =>
+        _members.Count > 0 && !_members.Contains(address) && _endpoints.Contains(address);
+
     /// <summary>Replaces the endpoints.</summary>
     public void Replace(IReadOnlyList<string> endpoints)
     {

@@ -4,7 +4,9 @@ using RaftKv.Rpc;
 namespace RaftKv.Client;
 
 /// <summary>Takes a lock for a Clerk. It keeps a lease alive while it waits in a <see cref="LockLine"/>.</summary>
-internal sealed class LockQueue(Clerk clerk)
+/// <param name="clerk">The Clerk.</param>
+/// <param name="waiters">The callers of this Clerk that wait for locks.</param>
+internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
 {
     /// <summary>How many leases a caller may lose when its wait is over. One may fall victim to an election.</summary>
     private const int LateLeases = 3;
@@ -40,36 +42,28 @@ internal sealed class LockQueue(Clerk clerk)
         KvKey name, TimeSpan wait, TimeSpan time, CancellationToken cancellationToken)
     {
         var end = wait == Timeout.InfiniteTimeSpan ? long.MaxValue : Deadline.After(clerk.Time, wait);
-        // A stale read could miss our own key, or the revision of the first page.
-        var line = new LockLine(name, request => clerk.ExecuteWithinAsync(
-            request, TimeoutUntil(end, request.Time), cancellationToken,
-            request.Operation == KvOperation.Scan ? ReadOptions.Default : null));
+        var claim = new Claim(name, end, cancellationToken);
         var lateLeases = 0;
         while (lateLeases < LateLeases)
         {
             if (Deadline.Until(clerk.Time, end) == TimeSpan.Zero)
                 lateLeases++;
-            var lease = await KeptLease.GrantAsync(clerk, time, TimeoutUntil(end), cancellationToken);
+            if (await EnterAsync(claim, time) is not var (lease, token))
+                continue;
             var isTaken = false;
             try
             {
-                var put = KvRequest.Put(LockLine.KeyOf(name, lease.Id), default) with { Lease = lease.Id };
-                var token = (await clerk.ExecuteWithinAsync(put, TimeoutUntil(end), cancellationToken)).Revision;
-                var place = await line.WaitAsync(
-                    put.Key, token, () => lease.IsAlive ? Deadline.Until(clerk.Time, end) : TimeSpan.Zero);
-                if (!lease.IsAlive || !place.IsInLine)
+                if (await WaitAsync(claim, lease, token) is not { IsInLine: true } place || !lease.IsAlive)
                     continue;
                 isTaken = place.Before is null;
                 return isTaken ? (lease, token) : null;
             }
-            catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.LeaseNotFound)
-            {
-                // We were too slow. Begin anew, as after the loss of the lease.
-            }
             finally
             {
                 // The others must not wait for somebody who has given up.
-                if (!isTaken)
+                if (isTaken)
+                    lease.EndWaiting();
+                else
                     _ = lease.RevokeAsync();
             }
         }
@@ -79,6 +73,76 @@ internal sealed class LockQueue(Clerk clerk)
             + "longer time.");
     }
 
+    /// <summary>Creates the caller's lease and its key.</summary>
+    /// <returns><see langword="null"/> if the lease has ended before the key arrived.</returns>
+    private async Task<(KeptLease Lease, long Token)?> EnterAsync(Claim claim, TimeSpan time)
+    {
+        using var permit = waiters.Arrivals.Request();
+        await RequireAsync(permit, claim);
+        var lease = await KeptLease.GrantAsync(clerk, time, TimeoutUntil(claim.End), waiters.Requests, claim.Stop);
+        try
+        {
+            var put = KvRequest.Put(LockLine.KeyOf(claim.Name, lease.Id), default) with { Lease = lease.Id };
+            var result = await clerk.ExecuteWithinAsync(put, TimeoutUntil(claim.End), claim.Stop);
+            return (lease, result.Revision);
+        }
+        catch (Exception failure)
+        {
+            _ = lease.RevokeAsync();
+            if (failure is KvRejectedException { Refusal.Reason: KvReason.LeaseNotFound })
+                return null;
+            throw;
+        }
+    }
+
+    /// <summary>Waits until the caller's key is the first one, or is gone, or the caller has no more time.</summary>
+    /// <returns><see langword="null"/> if the lease was lost behind another waiter of this Clerk.</returns>
+    private async Task<LockLine.Place?> WaitAsync(Claim claim, KeptLease lease, long token)
+    {
+        using var waiter = waiters.Add(claim.Name, token);
+        using (var stop = CancellationTokenSource.CreateLinkedTokenSource(claim.Stop, lease.Ended))
+        {
+            var timeout = claim.End == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeLeft(claim.End);
+            await waiter.IsFirst.WaitAsync(clerk.Time, timeout, stop.Token);
+        }
+
+        if (!lease.IsAlive)
+            return null;
+        var line = new LockLine(claim.Name, request => ReadAsync(request, claim));
+        return await line.WaitAsync(
+            LockLine.KeyOf(claim.Name, lease.Id), token,
+            () => lease.IsAlive ? Deadline.Until(clerk.Time, claim.End) : TimeSpan.Zero);
+    }
+
+    private async ValueTask<KvResult> ReadAsync(KvRequest request, Claim claim)
+    {
+        // The connection has a separate limit for watches.
+        if (request.Operation == KvOperation.Watch)
+            return await clerk.ExecuteWithinAsync(request, TimeoutUntil(claim.End, request.Time), claim.Stop);
+        using var permit = waiters.Requests.Request();
+        await RequireAsync(permit, claim);
+        // A stale read could miss our own key, or the revision of the first page.
+        return await clerk.ExecuteWithinAsync(request, TimeoutUntil(claim.End), claim.Stop, ReadOptions.Default);
+    }
+
+    /// <summary>Waits for a permit as long as a request may take.</summary>
+    private async Task RequireAsync(Permits.Permit permit, Claim claim)
+    {
+        if (permit.IsGranted)
+            return;
+        var timeout = clerk.TimeoutWithin(TimeoutUntil(claim.End));
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(claim.Stop, clerk.Closing);
+        await permit.Signal.WaitAsync(clerk.Time, timeout, stop.Token);
+        claim.Stop.ThrowIfCancellationRequested();
+        ObjectDisposedException.ThrowIf(clerk.Closing.IsCancellationRequested, clerk);
+        if (!permit.IsGranted)
+        {
+            throw new ClerkUnavailableException(
+                $"A request for the lock {claim.Name} was not sent in time: the servers have not yet answered the "
+                + "earlier requests of this Clerk for locks.");
+        }
+    }
+
     /// <summary>The time-out of one request: the rest of the caller's wait, but enough for a failover.</summary>
     /// <param name="end">The end of the caller's wait.</param>
     /// <param name="watchTime">How long a server may hold the request. The Clerk adds this to the time-out.</param>
@@ -86,7 +150,15 @@ internal sealed class LockQueue(Clerk clerk)
     {
         if (end == long.MaxValue)
             return null;
-        var left = Deadline.Bounded(Deadline.Until(clerk.Time, end)) - watchTime;
+        var left = TimeLeft(end) - watchTime;
         return left > clerk.ShortTimeout ? left : clerk.ShortTimeout;
     }
+
+    private TimeSpan TimeLeft(long end) => Deadline.Bounded(Deadline.Until(clerk.Time, end));
+
+    /// <summary>One call for a lock.</summary>
+    /// <param name="Name">The name of the lock.</param>
+    /// <param name="End">The time stamp at which the caller gives up; the largest value: never.</param>
+    /// <param name="Stop">The caller's token.</param>
+    private sealed record Claim(KvKey Name, long End, CancellationToken Stop);
 }

@@ -114,6 +114,11 @@ internal sealed class RetryLoop : IDisposable
                 servers.MoveOn();
             else if (status != KvStatus.Busy && result.Outcome != RpcOutcome.Cancelled)
                 _leader.MoveOn(address, result.Reply?.LeaderAddress);
+            // If the leader's own address is out of reach, only a new connection through a load balancer gets there.
+            var isWrongServer = status == KvStatus.NotLeader
+                || (result.Outcome == RpcOutcome.TimedOut && timeout == patience);
+            if (isWrongServer && _servers.MayBeBalanced(address))
+                _channels.Retire(address, channel);
             // An attempt that was cut short by the end of the operation says nothing about the server.
             if (timeout == patience || budget.TimeLeft > TimeSpan.Zero || budget.Problems.IsEmpty)
                 budget.Problems.Add(address, result);

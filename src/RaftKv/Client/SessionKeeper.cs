@@ -91,6 +91,12 @@ internal sealed class SessionKeeper(
                 return;
             if (session.WasUsed())
                 continue;
+            if (options.ClosesIdleSessions && !session.IsPending)
+            {
+                _sessions.Forget(session);
+                return;
+            }
+
             var budget = retries.NewBudget(interval, closing);
             var (reply, _) = await retries.SettleAsync(session.KeepAlive(), budget);
             if (reply?.Status == KvStatus.Expired)

@@ -16,6 +16,8 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     private readonly RpcDialer _dialer;
     private readonly FrameWriter _frames;
     private readonly PendingCalls _calls;
+    private readonly LongPolls _longPolls;
+    private readonly PollChannels _pollChannels;
     private ulong _lastCorrelation;
     private bool _disposed;
 
@@ -39,7 +41,16 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         _calls = new PendingCalls(platform, () => IsOpen
             ? RpcResult.Failed(RpcOutcome.TimedOut, "no response in time")
             : RpcResult.Failed(RpcOutcome.NotSent, "no handshake in time"));
+        _longPolls = new LongPolls(platform.Time);
+        _pollChannels = new PollChannels(
+            options.MaxRequestsInFlight, () => new RpcChannel(platform, self, address, expected, options, group));
     }
+
+    /// <summary>The number of calls that wait for a response.</summary>
+    public int Calls => _calls.Count;
+
+    /// <summary>The number of watches and waiting queries that the server holds for this connection.</summary>
+    public int LongPolls => _longPolls.Count;
 
     /// <summary>Whether the server has welcomed this client and the connection is still open.</summary>
     public bool IsOpen => _dialer.IsReady;
@@ -64,6 +75,21 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
 
     /// <summary>Sends a command to a group. <see cref="IKvChannel.ReadAsync"/> explains the two times.</summary>
     public Task<RpcResult> CallAsync(
+        GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(_disposed, this);
+        var isBeyondShare = IsLongPoll(command) && LongPolls >= _pollChannels.ShareOfFirst;
+        if ((isBeyondShare ? _pollChannels.FindFree() : this) is { } channel)
+            return channel.CallHereAsync(group, command, timeout, longest, cancellationToken);
+        // The caller pauses and stays with this server. When its wait is over, it asks without waiting.
+        var problem = $"this Clerk already has {_pollChannels.Limit} watches and waiting queries at the server";
+        return Task.FromResult(RpcResult.Replied(new KvReply(KvStatus.Busy, problem)));
+    }
+
+    private static bool IsLongPoll(KvCommand command) =>
+        command.Operation is KvOperation.Watch or KvOperation.Query && command.Request.Time > TimeSpan.Zero;
+
+    private Task<RpcResult> CallHereAsync(
         GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
     {
         if (command.Request.IsOfEtcd && !IsOpen
@@ -115,16 +141,23 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
 
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
-        return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)
-            ? Call(correlation, frame, timeout, cancellationToken, commandOf: group, extension: extension)
-            : Failed(RpcOutcome.TooLarge, problem);
+        if (!CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group))
+            return Failed(RpcOutcome.TooLarge, problem);
+        if (IsLongPoll(command))
+            _longPolls.Add(correlation, timeout);
+        return Call(correlation, frame, timeout, cancellationToken, commandOf: group, extension: extension);
     }
 
     /// <inheritdoc/>
     public void AbandonCommands() => AbandonCommands(_group);
 
     /// <summary>Ends the commands of a group, like the other overload.</summary>
-    public void AbandonCommands(GroupId group) => _calls.ExpireCommands(group);
+    public void AbandonCommands(GroupId group)
+    {
+        _calls.ExpireCommands(group);
+        foreach (var channel in _pollChannels.All())
+            channel.AbandonCommands(group);
+    }
 
     /// <summary>Sends an administrator's request, like a command.</summary>
     public Task<RpcResult> CallAsync(
@@ -176,7 +209,11 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         // Add the call before sending. The dial may fail during Send, and that must end the call.
         var call = _calls.Add(correlation, isBytes, commandOf);
         if (!_dialer.Send(frame))
+        {
+            _longPolls.Remove(correlation);
             _calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
+        }
+
         _calls.Limit(correlation, timeout, extension, cancellationToken);
         return call;
     }
@@ -188,6 +225,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public void Received(in Frame frame)
     {
         string? error = null;
+        _longPolls.Remove(frame.Correlation);
         switch (frame.Kind)
         {
             // Only its call knew the format of a late response.
@@ -222,7 +260,11 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public bool Wants(ulong correlation) => _calls.Contains(correlation);
 
     /// <inheritdoc/>
-    public void Lost(in RpcResult failure) => _calls.CompleteAll(failure);
+    public void Lost(in RpcResult failure)
+    {
+        _longPolls.Clear();
+        _calls.CompleteAll(failure);
+    }
 
     /// <summary>Closes the connection. Calls without a response end as lost.</summary>
     public void Dispose()
@@ -233,6 +275,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         _dialer.Dispose();
         _calls.Dispose();
         Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
+        _pollChannels.Dispose();
     }
 
     private bool HasEnded(ulong correlation) =>

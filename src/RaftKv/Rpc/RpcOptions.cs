@@ -26,7 +26,10 @@ public sealed record RpcOptions
     /// <summary>Bytes that may wait while the connection opens. A larger single message may wait alone.</summary>
     public int MaxWaitingBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The most requests in flight on one connection.</summary>
+    /// <summary>
+    /// The most requests in flight on one connection. A Clerk gives an eighth of them to watches and waiting queries,
+    /// and opens up to 16 further connections to a server for more of those.
+    /// </summary>
     public int MaxRequestsInFlight { get; init; } = 1024;
 
     /// <summary>

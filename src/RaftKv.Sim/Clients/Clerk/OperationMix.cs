@@ -15,6 +15,9 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class OperationMix
 {
+    /// <summary>The weight of locks with which most operations of a client wait for one.</summary>
+    private const int CrowdedLocks = 3;
+
     private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
     private readonly PlainOperations _plain;
@@ -80,6 +83,17 @@ internal sealed class OperationMix
         return Swarm.Weighted(choose, "operation", mayBeRefused ? _weightsWithoutHistory : _weights);
     }
 
+    /// <summary>Draws an operation that names no server, for a client that cannot reach one by its address.</summary>
+    public Func<Job, Task> DrawForLeader(IDecisions choose)
+    {
+        Weights weights =
+        [
+            (3, KeyOperations.GetAsync), (5, KeyOperations.WriteAsync), (3, KeyOperations.TransactAsync),
+            (2, UpdateOperations.UpdateAsync), (1, Locks.LockAsync),
+        ];
+        return Swarm.Weighted(choose, "operation", weights);
+    }
+
     /// <summary>Reads all keys that the mix may have written.</summary>
     public Task ReadAllAsync(Job job) => _configuration.Operations is null
         ? _plain.ReadAllAsync(job)
@@ -116,7 +130,7 @@ internal sealed class OperationMix
     {
         var servers = new AdministrationOperations(_cluster, _configuration, deadlines);
         var leases = Store.IsSharded ? 0 : settings.Leases;
-        var locks = Store.IsSharded ? 0 : settings.Locks;
+        var locks = Store.IsSharded ? 0 : settings.HasCrowdedClerks ? CrowdedLocks : settings.Locks;
         var administration = settings.Administration;
         return
         [
@@ -135,6 +149,7 @@ internal sealed class OperationMix
             (3 * administration, servers.GetStatusAsync), (2 * administration, servers.ReadSnapshotAsync),
             (administration, servers.IntrudeAsync), (administration, _shards.ReadAsync),
             (deadlines is not null && settings.ChangesMembers ? 5 : 0, servers.ChangeMembersAsync),
+            (settings.Updates, UpdateOperations.UpdateAsync),
         ];
     }
 }

@@ -65,6 +65,10 @@ internal sealed class StoreClient : RepeatingFaults
     public IReadOnlyList<string> Servers =>
         Group == GroupId.First ? _cluster.Addresses : [.. _cluster.Addresses.Take(_configuration.Nodes)];
 
+    /// <summary>Whether the client reaches the servers only through a <see cref="BalancedNetwork"/>.</summary>
+    private bool IsBalanced =>
+        _number == 1 && _configuration.Operations is { HasLoadBalancer: true } && _configuration.HasFixedMembers();
+
     public override void Start()
     {
         _host.Start();
@@ -120,8 +124,11 @@ internal sealed class StoreClient : RepeatingFaults
         var choose = Choose;
         var mostJobs = _configuration.Operations is null ? _configuration.Workload.CallersPerClerk : MostJobs;
         if (_jobs.Count < mostJobs && !_cluster.DoClientsPause)
-            _host.Post(() => Run(Mix.Draw(choose, _host.Name), choose, incident));
+            _host.Post(() => Run(DrawOperation(choose), choose, incident));
     }
+
+    private Func<Job, Task> DrawOperation(IDecisions choose) =>
+        IsBalanced ? Mix.DrawForLeader(choose) : Mix.Draw(choose, _host.Name);
 
     private static TimeSpan IntervalOf(SeedConfiguration configuration) => configuration.Operations?.Interval
         ?? configuration.Workload.ThinkTime / configuration.Workload.CallersPerClerk;
@@ -151,7 +158,14 @@ internal sealed class StoreClient : RepeatingFaults
         };
         if (!IsAuditor)
             options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);
-        _connections.Add(new Connection(new Clerk(Platform, options), options, calls));
+        var platform = Platform;
+        if (IsBalanced)
+        {
+            platform = platform with { Network = new BalancedNetwork(platform.Network, Servers) };
+            options = options with { Endpoints = [BalancedNetwork.Address], Reads = ReadOptions.Default };
+        }
+
+        _connections.Add(new Connection(new Clerk(platform, options), options, calls));
     }
 
     private ClerkOptions WithTimeout(ClerkOptions options) => _configuration.Workload.OperationTimeout > TimeSpan.Zero
@@ -164,6 +178,7 @@ internal sealed class StoreClient : RepeatingFaults
         var hasFixedMembers = _configuration.HasFixedMembers();
         var isPatient = _configuration.Operations!.IsFaultFree;
         var consistency = draw.OneIn(2) ? ReadConsistency.ReadIndex : draw.Any(Enum.GetValues<ReadConsistency>());
+        var isCrowded = _configuration.Operations.HasCrowdedClerks;
         return options with
         {
             Endpoints = hasFixedMembers && !Mix.Store.IsSharded && draw.OneIn(4) ? [draw.Any([.. Servers])] : Servers,
@@ -178,7 +193,7 @@ internal sealed class StoreClient : RepeatingFaults
             MinBackoff = TimeSpan.FromMilliseconds(draw.Any(5, 20)),
             MaxBackoff = _configuration.ElectionTimeout / draw.Any(1, 2),
             MaxPendingPerSession = draw.OneIn(8) ? 1 : _configuration.Storage.Limits.MaxPendingPerSession,
-            Rpc = new() { MaxRequestsInFlight = !isPatient && draw.OneIn(8) ? 4 : 1024 },
+            Rpc = new() { MaxRequestsInFlight = isCrowded || (!isPatient && draw.OneIn(8)) ? 4 : 1024 },
             Time = draw.OneIn(2) ? Platform.Time : null,
             TraceEvery = draw.Any(1, 7),
         };

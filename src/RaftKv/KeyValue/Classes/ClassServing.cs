@@ -12,6 +12,9 @@ internal sealed record ClassServing
     /// <summary>The least time between two runs of a waiting query, and between two entries for timers.</summary>
     public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>How often an idle leader looks for work; <see langword="null"/>: thrice an election time-out.</summary>
+    public TimeSpan? LookEvery { get; init; }
+
     /// <summary>Whether the operator accepts that the stored entries give other results than they did.</summary>
     public bool AcceptsReplay { get; init; }
 }

@@ -30,7 +30,7 @@ internal sealed class ClassLeader : IDisposable
         _class = options.Class!;
         _members = members;
         _surveys = new SurveyPlan(server, options.ClassServing.CompareEvery);
-        _interval = Raft.Options.ElectionTimeout / 3;
+        _interval = options.ClassServing.LookEvery ?? Raft.Options.ElectionTimeout / 3;
         _pause = options.ClassServing.Pause;
         _timer = server.Node.Time.CreateIdleTimer(OnTimer);
         members.Answered += LookNow;

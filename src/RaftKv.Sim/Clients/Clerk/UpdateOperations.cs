@@ -1,0 +1,46 @@
+using System.Text;
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>Reads, changes and writes a key in one call, while other operations write the same few keys.</summary>
+internal static class UpdateOperations
+{
+    private const string Property = "a method does what it says";
+
+    /// <summary>The new value is unique, so the model shows which value it has replaced, and how often.</summary>
+    public static async Task UpdateAsync(Job job)
+    {
+        var key = job.Draw.Key();
+        var oracle = job.Store.OracleOf(key);
+        var began = oracle.Present.Revision;
+        ReadOnlyMemory<byte> value = Encoding.UTF8.GetBytes(job.Draw.UniqueText());
+        ReadOnlyMemory<byte>? seen = null;
+        job.Announce($"update {key}");
+        // The model judges the refusal of each request.
+        job.MayBeRejected = true;
+        await job.Clerk.UpdateAsync(key, Change, job.Token);
+        if (oracle.IsRetired)
+            return;
+        var writes = oracle.Changes(KvScan.Of(key), began + 1).Select(change => change.Event)
+            .Where(change => Same(change.Item.Value, value)).ToList();
+        job.Require(writes.Count > 0, Property, "has not written its value");
+        // Another operation may put the key again, and keep its value.
+        if (writes is not [var write, ..])
+            return;
+        job.Require(Same(write.Previous?.Value, seen), Property, "has replaced a value that it has not seen");
+        job.Require(write.Item.Lease == (write.Previous?.Lease ?? 0), Property, "has changed the key's lease");
+
+        ReadOnlyMemory<byte>? Change(ReadOnlyMemory<byte>? present)
+        {
+            job.Require(!Same(present, value), Property, "retries although it has written its value");
+            seen = present;
+            return value;
+        }
+    }
+
+    private static bool Same(ReadOnlyMemory<byte>? one, ReadOnlyMemory<byte>? other) =>
+        one is { } first && other is { } second ? first.Span.SequenceEqual(second.Span) : one is null && other is null;
+}
