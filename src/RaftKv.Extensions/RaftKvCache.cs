@@ -54,24 +54,26 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         var replaced = await FindAsync(key, token);
         var stored = new byte[HeaderBytes + value.Length];
         value.CopyTo(stored, HeaderBytes);
-        var lease = 0L;
-        if (new[] { absolute, sliding }.Min() is { } life)
-        {
-            BinaryPrimitives.WriteInt64LittleEndian(
-                stored, (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue);
-            var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
-            lease = (await ExecuteAsync(Clerk.GrantRequest(life, id), token)).Leases![0].Id;
-        }
-
+        var life = new[] { absolute, sliding }.Min();
+        var end = life is null ? 0 : (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue;
+        BinaryPrimitives.WriteInt64LittleEndian(stored, end);
         try
         {
-            await ExecuteAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
+            var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
+            var lease = life is { } time ? (await ExecuteAsync(Clerk.GrantRequest(time, id), token)).Leases![0].Id : 0;
+            await PutAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
         }
         catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.LeaseNotFound)
         {
             // The new value has expired before it arrived. The old one must not outlive it.
             await RemoveAsync(key, token);
             return;
+        }
+        catch (KvRejectedException)
+        {
+            // The value is too large, or the store is full. Readers must not get the old one instead.
+            await CleanUpAsync(RemoveAsync(key, token));
+            throw;
         }
 
         if (replaced is { Lease: not 0 })
@@ -96,6 +98,31 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     public void Remove(string key) => clerk.Block(() => RemoveAsync(key));
 
     private static TimeSpan? Finite(TimeSpan? life) => life > _longestLife ? null : life;
+
+    /// <summary>Waits for a step after a failure. The caller must get that first failure.</summary>
+    private static async Task CleanUpAsync(Task step) =>
+        await step.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>Writes an entry. If that certainly fails, its lease must not stay until the entry would end.</summary>
+    private async Task PutAsync(KvRequest put, CancellationToken token)
+    {
+        try
+        {
+            await ExecuteAsync(put, token);
+        }
+        catch (Exception failure) when (put.Lease != 0 && failure is not ClerkOutcomeUnknownException)
+        {
+            var revoking = CleanUpAsync(RevokeAsync(put.Lease));
+            // A caller that has cancelled, or whose store is down, must not wait any longer.
+            if (failure is KvRejectedException)
+                await revoking;
+            throw;
+        }
+    }
+
+    private async Task RevokeAsync(long lease) =>
+        await ExecuteAsync(KvRequest.RevokeLease(lease), CancellationToken.None);
 
     private KvKey KeyOf(string key)
     {

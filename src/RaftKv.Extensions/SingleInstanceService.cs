@@ -1,17 +1,26 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 
 namespace RaftKv.Extensions;
 
 /// <summary>
 /// A background service that runs on one instance of the program at a time. The other instances wait, and one of them
-/// takes over when that instance stops, crashes or loses its connection to the store.
+/// takes over when that instance stops, crashes or loses its connection to the store. While the store is down or
+/// refuses the lock, for example because it is full, the service logs a warning and tries again.
 /// </summary>
 /// <param name="clerk">The client of the store.</param>
 /// <param name="name">The name of the service's lock. All instances use the same one.</param>
 /// <param name="time">How long the others wait after a crash. Default 10 s, see <see cref="Clerk.LockAsync"/>.</param>
 public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? time = null) : BackgroundService
 {
+    private static readonly TimeSpan _firstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(10);
+
+    private static readonly Action<ILogger, string, double, string, Exception?> _logRetry =
+        LoggerMessage.Define<string, double, string>(
+            LogLevel.Warning, default, "cannot take the lock {Name}, and tries again in {Seconds} s: {Problem}");
+
     /// <summary>
     /// The work. When it returns, this instance is done, and another one begins. An exception is treated as in every
     /// <see cref="BackgroundService"/>: by default, it stops the program.
@@ -28,17 +37,7 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
     {
         while (true)
         {
-            ClerkLock held;
-            try
-            {
-                held = await clerk.LockAsync(name, time, stoppingToken);
-            }
-            catch (ClerkUnavailableException)
-            {
-                // The store has no leader. Nobody else can begin either.
-                continue;
-            }
-
+            var held = await LockAsync(stoppingToken);
             await using (held)
             {
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, held.Lost);
@@ -54,6 +53,26 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
                 if (held.IsHeld)
                     return;
             }
+        }
+    }
+
+    private async Task<ClerkLock> LockAsync(CancellationToken stoppingToken)
+    {
+        var pause = _firstPause;
+        while (true)
+        {
+            try
+            {
+                return await clerk.LockAsync(name, time, stoppingToken);
+            }
+            catch (ClerkException failure)
+            {
+                var log = clerk.Platform.Logging.CreateLogger<SingleInstanceService>();
+                _logRetry(log, name, pause.TotalSeconds, failure.Message, null);
+            }
+
+            await Task.Delay(pause, clerk.Time, stoppingToken);
+            pause = pause < _longestPause / 2 ? pause * 2 : _longestPause;
         }
     }
 }
