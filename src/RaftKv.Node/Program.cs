@@ -2,6 +2,8 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 
+if (args is [JobGuard.Argument])
+    return JobGuard.Run();
 CollectorSettings.FitHeapToContainer();
 CollectorSettings.ReportExhaustion();
 if (args is ["bench", ..])

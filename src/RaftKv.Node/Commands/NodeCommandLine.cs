@@ -41,7 +41,7 @@ internal static class NodeCommandLine
             Output = output,
             Error = error,
             EnableDefaultExceptionHandler = false,
-            ProcessTerminationTimeout = _terminationTimeout,
+            ProcessTerminationTimeout = LockCommand.IsChosen(parsed) ? null : _terminationTimeout,
         };
         try
         {

@@ -127,6 +127,44 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
         Assert.False(ProgramProcess.IsRunning(program));
     }
 
+    [UnixFact]
+    public async Task A_program_gets_SIGTERM_and_keeps_the_lock_until_it_has_ended()
+    {
+        const string Job = """
+            trap 'echo stopping; for i in $(seq 1200); do [ -e "$0" ] && exit 5; sleep 0.1; done' TERM
+            echo begun; for i in $(seq 1200); do sleep 0.1; done
+            """;
+        var mayEnd = _directory.File("may-end");
+        using var holder = Start("lock", "term", "--ttl", "600", "--", "sh", "-c", Job, mayEnd);
+        await holder.PrintsAsync("begun");
+
+        var ending = holder.EndAsync();
+        await holder.PrintsAsync("stopping");
+        Assert.Null(await node.Clerk.TryLockAsync("term"));
+        await File.WriteAllTextAsync(mayEnd, "");
+
+        Assert.Equal(5, await ending);
+        Assert.Empty((await node.Clerk.ScanAsync("term/")).Items);
+    }
+
+    [LinuxFact]
+    public Task The_children_of_a_program_end_when_its_holder_is_killed() => RequireEndOfChildAsync("KILL");
+
+    [LinuxFact]
+    public Task The_children_of_a_shell_get_the_signal_that_has_ended_it() => RequireEndOfChildAsync("TERM");
+
+    private async Task RequireEndOfChildAsync(string signal)
+    {
+        using var holder = Start("lock", signal, "--ttl", "600", "--", "sh", "-c", "sleep 300 & echo pid $!.; wait");
+        await holder.PrintsAsync(".");
+        var child = JobProcess.Find((int)JsonNode.Parse(holder.Output.Split(' ', '.')[1])!)!;
+
+        using var kill = System.Diagnostics.Process.Start("kill", ["-s", signal, $"{holder.Id}"]);
+
+        await Eventually.HoldsAsync("the child ends", () => !child.IsRunning);
+        await holder.ExitCodeAsync();
+    }
+
     private ProgramProcess Start(params string[] words) =>
         new(["client", "--endpoints", node.Address, "--timeout", "120", .. words]);
 

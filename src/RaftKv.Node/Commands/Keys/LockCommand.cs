@@ -1,8 +1,5 @@
 using System.CommandLine;
-using System.ComponentModel;
-using System.Diagnostics;
-using RaftKv.Client;
-using RaftKv.Hosting.Disk;
+using System.Threading.Channels;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -10,8 +7,10 @@ namespace RaftKv.Node.Commands;
 /// <summary><c>client lock</c>: holds a lock while a program runs, or until Ctrl+C.</summary>
 internal static class LockCommand
 {
-    /// <summary>The terminal sends Ctrl+C to the program, too. It gets this time to end by itself.</summary>
-    private static readonly TimeSpan _grace = TimeSpan.FromSeconds(5);
+    private const string Name = "lock";
+
+    /// <summary>Whether this command runs. It handles signals itself, because a job may take long to stop.</summary>
+    public static bool IsChosen(ParseResult parsed) => parsed.CommandResult.Command.Name == Name;
 
     public static Command Create(ClientOptions options)
     {
@@ -27,9 +26,9 @@ internal static class LockCommand
         var wait = NumberOption.CreateOptional(
             "--wait", "Give up after this many seconds. Default: wait until the lock is free.", 0, 86_400);
         var command = new Command(
-            "lock",
+            Name,
             "Run COMMAND with a lock and exit with its code, or print the fencing token and hold the lock until "
-            + "Ctrl+C. If the lock is lost, kill COMMAND and exit with 1.")
+            + "Ctrl+C. Signals are passed on to COMMAND. If the lock is lost, kill COMMAND and exit with 1.")
         {
             name, program, ttl, wait,
         };
@@ -38,9 +37,15 @@ internal static class LockCommand
             var key = parsed.GetValue(name)!;
             var error = parsed.InvocationConfiguration.Error;
             var limit = parsed.GetValue(wait) is { } seconds ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
+            var signals = Channel.CreateUnbounded<int>();
+            // It is not disposed, because a signal can come at any time.
+            var signalled = new CancellationTokenSource();
+            var stop = signalled.Token;
+            using var caught = new StopSignals(OnSignal);
+            using var cancellation = cancellationToken.Register(() => OnSignal(StopSignals.Terminate));
             await using var clerk = options.Connect(parsed);
             await using var held = await clerk.TryLockAsync(
-                key, limit, TimeSpan.FromSeconds(parsed.GetValue(ttl)), cancellationToken);
+                key, limit, TimeSpan.FromSeconds(parsed.GetValue(ttl)), stop);
             if (held is null)
             {
                 await error.WriteLineAsync($"Another client holds the lock '{EscapedText.Of(key)}'.");
@@ -51,12 +56,20 @@ internal static class LockCommand
             // The output belongs to the program, if there is one.
             JsonOutput.Print(
                 parsed, new() { ["lock"] = key, ["token"] = held.Token }, words is [] ? [$"{held.Token}"] : []);
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, cancellationToken);
-            var exitCode = words is [] ? await HoldAsync(end.Token) : await RunAsync(words, held, end.Token);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, stop);
+            var exitCode = words is []
+                ? await HoldAsync(end.Token)
+                : await LockedJob.RunAsync(words, held, signals.Reader, stop);
             if (held.IsHeld)
                 return exitCode;
             await error.WriteLineAsync($"The lock '{EscapedText.Of(key)}' is lost: its lease could not be renewed.");
             return ExitCode.Failed;
+
+            void OnSignal(int number)
+            {
+                signals.Writer.TryWrite(number);
+                signalled.Cancel();
+            }
         });
         return command;
     }
@@ -65,34 +78,5 @@ internal static class LockCommand
     {
         await Task.Delay(Timeout.Infinite, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ExitCode.Good;
-    }
-
-    /// <summary>Returns only when the program has ended, so that it never runs after the release.</summary>
-    private static async Task<int> RunAsync(string[] words, ClerkLock held, CancellationToken end)
-    {
-        using var process = Start(words, held.Token);
-        var exit = process.WaitForExitAsync(CancellationToken.None);
-        await exit.WaitAsync(end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await exit.WaitAsync(_grace, held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        process.Kill(entireProcessTree: true);
-        await exit;
-        return process.ExitCode;
-    }
-
-    private static Process Start(string[] words, long token)
-    {
-        var start = new ProcessStartInfo(words[0], words[1..]);
-        start.Environment["FENCING_TOKEN"] = $"{token}";
-        // The program must not inherit the settings that this process has made for itself.
-        start.Environment.Remove("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS");
-        PrivateFiles.EndForWholeProcess();
-        try
-        {
-            return Process.Start(start)!;
-        }
-        catch (Exception failure) when (failure is Win32Exception or InvalidOperationException)
-        {
-            throw new UsageException($"COMMAND cannot be started. {failure.Message}");
-        }
     }
 }

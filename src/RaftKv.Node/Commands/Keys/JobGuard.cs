@@ -1,0 +1,86 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Globalization;
+using RaftKv.Node.Startup;
+
+namespace RaftKv.Node.Commands;
+
+/// <summary>
+/// A second process that kills the job of <c>client lock</c> if the first one dies, for example by SIGKILL. It reads
+/// the ids of the job's processes from its input, which the system closes when the first process ends.
+/// </summary>
+/// <remarks>Linux's parent-death signal would not reach the job's own children, and other systems lack it.</remarks>
+internal sealed class JobGuard : IDisposable
+{
+    /// <summary>The only argument with which this program runs as a guard.</summary>
+    public const string Argument = "--guard-job-of-lock";
+
+    private readonly Process _process;
+
+    private JobGuard(Process process) => _process = process;
+
+    /// <summary>Starts a guard, and waits until signals to the whole process group no longer end it.</summary>
+    /// <exception cref="IOException">The guard does not start.</exception>
+    public static async Task<JobGuard> StartAsync(CancellationToken cancellationToken)
+    {
+        var start = new ProcessStartInfo(NodeProcess.Program[0], [.. NodeProcess.Program.Skip(1), Argument])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        JobGuard? guard = null;
+        try
+        {
+            guard = new JobGuard(Process.Start(start)!);
+            return await guard._process.StandardOutput.ReadLineAsync(cancellationToken) is null
+                ? throw new IOException("The process that guards COMMAND has ended at its start.")
+                : guard;
+        }
+        catch (Win32Exception failure)
+        {
+            throw new IOException($"The process that guards COMMAND cannot be started. {failure.Message}", failure);
+        }
+        catch
+        {
+            guard?.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The main method of the guard's process.</summary>
+    public static int Run()
+    {
+        using var ignored = new StopSignals(_ => { });
+        Console.WriteLine("ready");
+        var processes = new List<JobProcess>();
+        while (Console.ReadLine() is { } line)
+        {
+            if (int.TryParse(line, CultureInfo.InvariantCulture, out var id) && JobProcess.Find(id) is { } process)
+                processes.Add(process);
+        }
+
+        processes.ForEach(process => process.KillWithChildren());
+        return ExitCode.Good;
+    }
+
+    /// <summary>Tells the guard of a process of the job.</summary>
+    public void Add(int processId)
+    {
+        try
+        {
+            _process.StandardInput.WriteLine(processId.ToString(CultureInfo.InvariantCulture));
+        }
+        catch (IOException)
+        {
+            // Somebody has killed the guard. This process still looks after the job.
+        }
+    }
+
+    /// <summary>Ends the guard, without an effect on the job.</summary>
+    public void Dispose()
+    {
+        _process.Kill();
+        _process.WaitForExit();
+        _process.Dispose();
+    }
+}
