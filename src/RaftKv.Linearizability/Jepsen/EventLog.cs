@@ -147,7 +147,12 @@ internal sealed class EventLog(LineReader lines)
         }
 
         if (open < 0)
-            throw Malformed("has no open operation");
+        {
+            const string Missing = "has no open operation: each result needs an earlier event with :type :invoke, "
+                + "which tells when the call began";
+            throw process == _anonymous ? lines.Malformed($"this result {Missing}", line) : Malformed(Missing);
+        }
+
         ref var exchange = ref CollectionsMarshal.AsSpan(Exchanges)[open];
         if ((function != exchange.Function && function.Length > 0)
             || (key is not null && key != exchange.Key && key.Canonical() != exchange.Key?.Canonical()))

@@ -148,6 +148,7 @@ public sealed class EdnTests
     [InlineData("[{:process 1, :type :invoke, :f :cas, :value [1]}]", "[expected new]")]
     [InlineData("[{:process 1, :type :invoke, :f :drain, :value 1}]", "a queue")]
     [InlineData("[{:process 1, :type :ok, :f :read, :value 1}]", "no open operation")]
+    [InlineData("{:type :ok, :value [[:r :a nil] [:w :b 5]]}", "needs an earlier event with :type :invoke")]
     [InlineData("[5]", "expected a map")]
     [InlineData("[\"unended]", "inside the string that began on line 1")]
     [InlineData("[{:process 1, :type :invoke, :f :get, :value nil}]", "without :key")]
