@@ -40,6 +40,12 @@ public enum FaultKinds
     /// <summary>Sockets take and deliver bytes in pieces, as TCP may.</summary>
     Pieces = 512,
 
-    /// <summary>Everything but <see cref="Flushes"/>.</summary>
+    /// <summary>
+    /// Compiled programs get SIGTERM, are killed after a grace period, and start again. This is on by default, but it
+    /// is not part of <see cref="All"/>.
+    /// </summary>
+    Stops = 1024,
+
+    /// <summary>Everything but <see cref="Flushes"/> and <see cref="Stops"/>.</summary>
     All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads | Pieces,
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -63,11 +64,16 @@ public sealed record FaultSettings
     /// <summary>Mean time between hanging disks; zero: none.</summary>
     public TimeSpan DiskHangEvery { get; init; }
 
+    /// <summary>Mean time between two orderly stops of compiled programs; zero: none.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal TimeSpan StopEvery { get; init; }
+
     /// <summary>Whether nothing breaks. Threads may still change places, and sockets may take bytes in parts.</summary>
     internal bool IsCalm => this is
     {
         PartitionEvery.Ticks: 0, CrashEvery.Ticks: 0, PauseEvery.Ticks: 0, DiskErrorEvery.Ticks: 0,
-        DiskHangEvery.Ticks: 0, Break.Numerator: 0, ClockFaults: false,
+        DiskHangEvery.Ticks: 0, StopEvery.Ticks: 0, Break.Numerator: 0, ClockFaults: false,
     };
 
     /// <summary>
@@ -80,7 +86,7 @@ public sealed record FaultSettings
     {
         ArgumentNullException.ThrowIfNull(choose);
         var kinds = Enum.GetValues<FaultKinds>()
-            .Where(kind => int.IsPow2((int)kind) && kind != FaultKinds.Flushes)
+            .Where(kind => int.IsPow2((int)kind) && kind is not (FaultKinds.Flushes or FaultKinds.Stops))
             .Where(kind => allowed.HasFlag(kind) && choose.Choose("kind", 2) == 1)
             .Aggregate(FaultKinds.None, (all, kind) => all | kind);
         if (choose.Choose("calm", 8) == 0)

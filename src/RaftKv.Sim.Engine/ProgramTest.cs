@@ -60,7 +60,10 @@ public sealed class ProgramTest
     /// <summary>Sets the date and time at which each seed starts. Without this call, it is a fixed date.</summary>
     public ProgramTest StartingAt(DateTimeOffset date) => With(_options with { Date = date });
 
-    /// <summary>Sets the faults that may occur. Without this call, it is <see cref="FaultKinds.All"/>.</summary>
+    /// <summary>
+    /// Sets the faults that may occur. Without this call, they are <see cref="FaultKinds.All"/> and
+    /// <see cref="FaultKinds.Stops"/>.
+    /// </summary>
     public ProgramTest With(FaultKinds faults) => With(_options with { Faults = faults });
 
     /// <summary>Sets the time for which faults occur. Without this call, it is 20 seconds.</summary>

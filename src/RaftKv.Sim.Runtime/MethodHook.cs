@@ -10,6 +10,7 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
     private const string Threading = "System.Threading.";
     private const string Loader = "System.Runtime.Loader.AssemblyLoadContext";
     private const string Libraries = "System.Runtime.InteropServices.NativeLibrary";
+    private const string Signals = "System.Runtime.InteropServices.PosixSignalRegistration";
     private const string Stores = "System.Security.Cryptography.X509Certificates.OpenSsl";
 
     /// <summary>The replaced methods of System.Security.Cryptography. They would use real certificate stores.</summary>
@@ -45,6 +46,8 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new("System.Random/ThreadSafeRandom", "get_LocalRandom", "", "LocalRandom"),
         new("System.Environment", "Exit", "Int32", "Exit"),
         new("System.Environment", "FailFast", "StackCrawlMark& String Exception String", "FailFast"),
+        new(Signals, "Register", "PosixSignal Action`1", "RegisterSignal"),
+        new(Signals, "Unregister", "", "UnregisterSignal"),
         new("System.Environment", "get_ProcessId", "", "ProcessId"),
         new("System.Environment", "GetCommandLineArgs", "", "CommandLineArgs"),
         new("System.Diagnostics.StackFrameHelper", "InitializeSourceInfo", "Boolean Exception", "SourceInfo"),

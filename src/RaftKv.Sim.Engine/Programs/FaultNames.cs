@@ -3,9 +3,12 @@ namespace RaftKv.Sim.Programs;
 /// <summary>The names of <see cref="FaultKinds"/> on the command line.</summary>
 internal static class FaultNames
 {
+    /// <summary>The default, and the meaning of <c>all</c>. <see cref="FaultKinds.All"/> cannot change.</summary>
+    public const FaultKinds Usual = FaultKinds.All | FaultKinds.Stops;
+
     private static readonly (string Name, FaultKinds Kind)[] _names =
     [
-        ("all", FaultKinds.All),
+        ("all", Usual),
         ("partitions", FaultKinds.Partitions),
         ("connections", FaultKinds.Connections),
         ("pieces", FaultKinds.Pieces),
@@ -15,6 +18,7 @@ internal static class FaultNames
         ("disks", FaultKinds.Disks),
         ("clocks", FaultKinds.Clocks),
         ("threads", FaultKinds.Threads),
+        ("stops", FaultKinds.Stops),
         ("fsync", FaultKinds.Flushes),
     ];
 

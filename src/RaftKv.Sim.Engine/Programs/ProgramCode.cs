@@ -43,7 +43,7 @@ internal sealed class ProgramCode
     public nint LoadNative(string name) => Assemblies.LoadNative(name);
 
     /// <summary>Runs the program, inside itself.</summary>
-    /// <returns>The exit code.</returns>
+    /// <returns>The result of the main method, or else <see cref="Environment.ExitCode"/>.</returns>
     public async Task<int> RunAsync(string[] arguments)
     {
         var result = _main(arguments);
@@ -51,7 +51,7 @@ internal sealed class ProgramCode
             return await code;
         if (result is Task end)
             await end;
-        return result as int? ?? 0;
+        return result as int? ?? Environment.ExitCode;
     }
 
     /// <summary>Calls a method of the program, inside the program.</summary>

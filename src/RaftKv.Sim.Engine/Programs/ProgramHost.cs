@@ -11,7 +11,7 @@ internal sealed class ProgramHost
 
     private readonly IDecisions _disk;
     private readonly IDecisions _sending;
-    private int? _exitCode;
+    private bool _hasMainReturned;
 
     /// <summary>True if the disk has reported an error to the present process. It may end because of that.</summary>
     private bool _hasDiskFailed;
@@ -83,6 +83,9 @@ internal sealed class ProgramHost
     /// <summary>All processes that ran on this host.</summary>
     public List<ProgramProcess> Processes { get; } = [];
 
+    /// <summary>The process that runs now; null: none does.</summary>
+    public ProgramProcess? Running => Processes is [.., { HasEnded: false } last] ? last : null;
+
     /// <summary>The last line that the program has written; empty if there is none.</summary>
     public string LastOutput => Processes is [.., var last] ? last.Console.LastLines.LastOrDefault("") : "";
 
@@ -113,7 +116,8 @@ internal sealed class ProgramHost
         var isExcused = code == 0
             ? MissesDatabase(process) && process.Start.IsDatabaseAway
             : MissesDatabase(process) || _hasDiskFailed;
-        HasEnded = !Restarts && !isExcused;
+        var hasObeyed = process.Signals.IsTerminating && code is 0 or ProcessSignals.Terminated;
+        HasEnded = !Restarts && !isExcused && !hasObeyed;
         Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);
@@ -131,6 +135,8 @@ internal sealed class ProgramHost
         {
             World.Scheduler.Fail(process.Loop, new InvariantViolationException(
                 "no unhandled exception", $"{failure.GetType().Name}: {failure.Message}"));
+            if (process.Signals.IsTerminating)
+                Unsupported.Hint($"{Node} had got SIGTERM, as in a deployment. --faults all,-stops sends none.");
             if (isOutage && Checks is null)
                 Unsupported.Hint(
                     $"if {Node} may end after a network error, and is started again then, use WithRestarts, "
@@ -143,8 +149,18 @@ internal sealed class ProgramHost
 
     public void LastThreadEnded(ProgramProcess process)
     {
-        if (_exitCode is { } code)
-            process.Exit(code);
+        if (_hasMainReturned)
+            process.Exit(process.ExitCode);
+    }
+
+    /// <summary>Kills the process if it has got SIGTERM and still runs.</summary>
+    public void EndGracePeriod()
+    {
+        if (Running is not { Signals.IsTerminating: true })
+            return;
+        World.Scheduler.Record(null, TraceKind.Fault, Node.Index, 0, $"{Node} has not stopped, and gets SIGKILL");
+        Node.Crash(isPowerLoss: false);
+        StartAgain();
     }
 
     private bool MissesDatabase(ProgramProcess process) =>
@@ -165,7 +181,7 @@ internal sealed class ProgramHost
         // The system gives up the locks of a process that has ended.
         if (Processes is [.., var last])
             last.Files.CloseAll();
-        _exitCode = null;
+        _hasMainReturned = false;
         var process = new ProgramProcess(this, platform);
         Processes.Add(process);
         process.Run(_ => Start(process), null);
@@ -180,7 +196,8 @@ internal sealed class ProgramHost
         var code = await (Checks?.RunBesideAsync(() => Code.RunAsync(Arguments)) ?? Code.RunAsync(Arguments));
         using (HookTable.Leave())
         {
-            _exitCode = code;
+            _hasMainReturned = true;
+            System.Environment.ExitCode = code;
             if (process.ForegroundThreads == 0)
                 process.Exit(code);
         }

@@ -52,7 +52,7 @@ internal sealed record ProgramOptions
     /// <inheritdoc cref="Rules.AreThird"/>
     public bool HasThirdRules { get; init; } = true;
 
-    public FaultKinds Faults { get; init; } = FaultKinds.All;
+    public FaultKinds Faults { get; init; } = FaultNames.Usual;
 
     /// <summary>The time for which faults occur.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(20);

@@ -37,6 +37,7 @@ internal sealed class ProgramProcess
     private readonly Action<object?> _runItemInside;
     private long _nextItemTicks = long.MinValue;
     private int _deaths;
+    private int _exitCode;
     private readonly SortedSet<nint> _freeDescriptors = [];
     private nint _nextDescriptor = FirstDescriptor;
 
@@ -49,6 +50,7 @@ internal sealed class ProgramProcess
         Timers = new ProcessTimers(this, platform.Time);
         (Entropy, StartTicks) = (host.Entropy, Scheduler.NowTicks);
         Console = new ProcessConsole(this);
+        Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
         _runItem = RunItem;
         _runItemInside = static item =>
@@ -81,6 +83,7 @@ internal sealed class ProgramProcess
     public ProcessPolls Polls { get; }
     public ProcessTimers Timers { get; }
     public ProcessConsole Console { get; }
+    public ProcessSignals Signals { get; }
     public StartWatch Start { get; }
     public IDecisions Entropy { get; }
     public SimTime Clock => Host.Node.Time;
@@ -120,6 +123,9 @@ internal sealed class ProgramProcess
 
     /// <summary>The user's threads that keep the process alive after its main method has returned.</summary>
     public int ForegroundThreads { get; set; }
+
+    /// <summary>This process's <see cref="Environment.ExitCode"/>. The runtime holds that of the current one.</summary>
+    public int ExitCode => Current == this ? Environment.ExitCode : _exitCode;
 
     public bool HasEnded => Loop.IsStopped;
 
@@ -273,6 +279,8 @@ internal sealed class ProgramProcess
         ClockReadings = 0;
         if (Current == this)
             return;
+        Current?._exitCode = Environment.ExitCode;
+        Environment.ExitCode = _exitCode;
         Current = this;
         HookTable.SetStatics(_statics);
         Sqlite?.Activate();

@@ -37,7 +37,9 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     protected override ScenarioSettings Draw(IDecisions choose)
     {
         var faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration };
-        return new() { Faults = options.HasThirdRules ? MessageStalls.MakeRoom(faults, choose) : faults };
+        if (options.HasThirdRules)
+            faults = MessageStalls.MakeRoom(faults, choose);
+        return new() { Faults = StopFaults.AddTo(faults, options.Faults, choose) };
     }
 
     protected override void Run(ScenarioRun run, ScenarioSettings settings)

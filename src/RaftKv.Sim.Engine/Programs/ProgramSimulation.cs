@@ -168,6 +168,7 @@ internal sealed class ProgramSimulation
         _run.Inject(_run.GeneralFaults(_targets));
         if (!_options.HasFirstRules)
             _run.Inject(MessageFaults.Of(_world, _targets, _faults));
+        _run.Inject([new StopFaults(_world, _hosts.FindAll(CanBeStopped), _faults)]);
         if (_options.Apis.Count > 0)
             _run.Inject([MessageFaults.OfApis(_world, _hosts[^1].Node, _faults)]);
         var hasStalls = _world.Network.Options.IsLikeLinux;
@@ -211,8 +212,18 @@ internal sealed class ProgramSimulation
         _checks?.IsSlow = false;
     }
 
-    private void Repair(IEnumerable<SimNode> nodes) =>
-        _run.Repair([.. nodes], staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+    /// <summary>Only the user's servers get SIGTERM. The client must run to its end.</summary>
+    private bool CanBeStopped(ProgramHost host) =>
+        host is { IsRedis: false, Checks: null } && _targets.Contains(host.Node);
+
+    private void Repair(IEnumerable<SimNode> nodes)
+    {
+        SimNode[] repaired = [.. nodes];
+        // No server may go down after the repair.
+        foreach (var host in _hosts.Where(host => repaired.Contains(host.Node)))
+            host.EndGracePeriod();
+        _run.Repair(repaired, staysDown: node => _hosts.Exists(host => host.Node == node && host.HasEnded));
+    }
 
     /// <summary>Nobody starts the client again, so it has no excuse.</summary>
     private void ExcuseStartsUntil(long ticks)
@@ -282,6 +293,7 @@ internal sealed class ProgramSimulation
     /// <summary>Ends all processes, and the code that is still blocked in them.</summary>
     private void End()
     {
+        _world.Trace.HasEnded = true;
         foreach (var node in _world.Nodes)
             node.Crash(isPowerLoss: false);
         foreach (var process in _hosts.SelectMany(host => host.Processes))

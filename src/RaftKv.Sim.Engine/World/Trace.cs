@@ -26,6 +26,9 @@ internal sealed class Trace
 
     public bool IsRecording => _lines is not null;
 
+    /// <summary>Whether the run is over. The events of its cleanup get no lines.</summary>
+    public bool HasEnded { get; set; }
+
     /// <summary>The incident to which new lines belong; null: none.</summary>
     public Incident? Incident { get; set; }
 
@@ -57,7 +60,7 @@ internal sealed class Trace
 
     public void Add(in TraceLine line)
     {
-        if (_lines is null)
+        if (_lines is null || HasEnded)
             return;
         if (_lines.Count == _maxLines)
         {

@@ -57,7 +57,7 @@ internal static class RunCommand
         {
             Description = $"none, or some of {FaultNames.List}. fsync is not part of all. Default: all.",
             HelpName = "LIST",
-            DefaultValueFactory = _ => FaultKinds.All,
+            DefaultValueFactory = _ => FaultNames.Usual,
             CustomParser = result => FaultNames.Parse(result.Tokens.Single().Value, result.AddError),
         };
         var duration = NumberOption.Seconds("--duration", "The simulated time for which faults occur.", usual: 20);

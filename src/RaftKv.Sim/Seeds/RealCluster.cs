@@ -21,7 +21,7 @@ internal static class RealCluster
         Arguments = "node {i}",
         ClientArguments = $"client {History}",
         SeedVariable = "SEED",
-        Faults = FaultKinds.All | FaultKinds.Flushes,
+        Faults = FaultNames.Usual | FaultKinds.Flushes,
         MustEndAfterFailedFlush = true,
         History = History,
         MaxLatency = 100_000_000, // 0.1 s, which is less than any time-out

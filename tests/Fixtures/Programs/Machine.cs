@@ -113,14 +113,22 @@ internal static class Machine
         return 0;
     }
 
+    /// <summary>Asks the runtime's table of interned strings, which the simulator cannot reset between seeds.</summary>
+    public static bool HasRunBefore()
+    {
+        var mark = new string('~', 77);
+        var isKnown = string.IsInterned(mark) is not null;
+        _ = string.Intern(mark);
+        return isKnown;
+    }
+
     /// <summary>Sends a value that an earlier seed has left in the framework, and prints nothing.</summary>
     public static async Task<int> SendRememberedAsync()
     {
         using var listener = new TcpListener(IPAddress.Any, 5000);
         listener.Start();
         using var client = new TcpClient("localhost", 5000);
-        var secret = AppContext.TryGetSwitch("sent", out _) ? "again" : "first";
-        AppContext.SetSwitch("sent", true);
+        var secret = HasRunBefore() ? "again" : "first";
         client.GetStream().Write(System.Text.Encoding.ASCII.GetBytes($"header\n{new string('x', 900)} id={secret}"));
         await Task.Delay(1000);
         return 0;

@@ -79,10 +79,14 @@ internal static class Program
             case "keys":
                 return KeyRing.PrintFolders();
             case "remembers":
-                // The framework's static fields outlive a seed.
-                Console.WriteLine($"ran before: {AppContext.TryGetSwitch("ran", out _)}");
-                AppContext.SetSwitch("ran", true);
+                Console.WriteLine($"ran before: {Machine.HasRunBefore()}");
                 return 0;
+            case "settings":
+                return Settings.PrintAndChange();
+            case "exit-code":
+                return await Lifetime.PrintExitCodeAsync();
+            case "stops":
+                return await Lifetime.RunAsync(args[3]);
             case "starts-a-process":
                 System.Diagnostics.Process.Start("true").WaitForExit();
                 return 0;

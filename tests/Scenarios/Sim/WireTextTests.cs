@@ -34,7 +34,7 @@ public sealed class WireTextTests
     [Theory]
     [MemberData(nameof(Messages))]
     public void A_message_has_its_text(string message, string text) =>
-        Assert.Equal(text, WireTexts.OfPlain(Encoding.Latin1.GetBytes(message)));
+        Assert.Equal(text, new WireTexts().OfPlain(Encoding.Latin1.GetBytes(message)));
 
     [Theory]
     [MemberData(nameof(Messages))]

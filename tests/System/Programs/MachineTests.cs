@@ -105,11 +105,12 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [Theory]
-    [InlineData("all,-clocks", FaultKinds.All & ~FaultKinds.Clocks, null)]
-    [InlineData("-power,all,fsync,-disks", (FaultKinds.All | FaultKinds.Flushes) & ~FaultKinds.PowerLosses
+    [InlineData("all,-stops", FaultKinds.All, null)]
+    [InlineData("all,-clocks", FaultNames.Usual & ~FaultKinds.Clocks, null)]
+    [InlineData("-power,all,fsync,-disks", (FaultNames.Usual | FaultKinds.Flushes) & ~FaultKinds.PowerLosses
         & ~FaultKinds.Disks, null)]
     [InlineData("-clocks", FaultKinds.None, "as in all,-clocks")]
-    [InlineData("all,-clock", FaultKinds.All, "no kind 'clock'")]
+    [InlineData("all,-clock", FaultNames.Usual, "no kind 'clock'")]
     public void A_minus_takes_a_kind_of_fault_away(string text, FaultKinds expected, string? problem)
     {
         var problems = new List<string>();

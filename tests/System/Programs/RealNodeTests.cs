@@ -1,6 +1,7 @@
 using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
@@ -17,6 +18,15 @@ public sealed class RealNodeTests(SharedWorkers workers) : IClassFixture<SharedW
     {
         var result = workers.Run(RealCluster.Of(_server) with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
+    }
+
+    [Fact]
+    public void A_trace_shows_the_messages_of_RaftKv_and_takes_none_for_PostgreSQL()
+    {
+        var options = RealCluster.Of(_server) with { Faults = FaultKinds.None };
+        var messages = workers.Trace(options, seeds: 1).Single().Lines(TraceKind.Deliver).ToArray();
+        Assert.Contains(messages, message => message.Contains("AppendEntries", StringComparison.Ordinal));
+        Assert.DoesNotContain(messages, message => message.Contains("PostgreSQL", StringComparison.Ordinal));
     }
 
     [Fact]

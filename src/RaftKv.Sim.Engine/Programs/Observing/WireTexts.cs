@@ -15,10 +15,16 @@ internal sealed class WireTexts
     private readonly Dictionary<UInt128, string> _records = [];
     private string? _encrypting;
 
+    /// <summary>Whether the system has PostgreSQL. Any binary protocol can look like its short messages.</summary>
+    public bool HasPostgres { get; init; } = true;
+
+    /// <summary>Describes the messages of RaftKv; null if the system has none.</summary>
+    public RaftKvText? RaftKv { get; init; }
+
     /// <summary>Describes bytes that are not encrypted; empty if they belong to no known protocol.</summary>
-    public static string OfPlain(ReadOnlySpan<byte> bytes) => OneLine.Of(
-        HttpText.Of(bytes) ?? Http2Text.Of(bytes) ?? PostgresText.Of(bytes) ?? RedisText.Of(bytes)
-        ?? AmqpText.Of(bytes) ?? PayloadText.Of(bytes));
+    public string OfPlain(ReadOnlySpan<byte> bytes) => OneLine.Of(
+        RaftKv?.Of(bytes) ?? HttpText.Of(bytes) ?? Http2Text.Of(bytes) ?? (HasPostgres ? PostgresText.Of(bytes) : null)
+        ?? RedisText.Of(bytes) ?? AmqpText.Of(bytes) ?? PayloadText.Of(bytes));
 
     /// <summary>Notes the bytes that a program gives to TLS. <see cref="Encrypted"/> follows at once.</summary>
     public void Encrypting(ReadOnlySpan<byte> bytes) => _encrypting = OfPlain(bytes);

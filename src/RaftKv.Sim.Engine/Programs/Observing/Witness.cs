@@ -12,11 +12,17 @@ internal sealed class Witness : IDisposable
     private readonly Dictionary<ProgramHost, CertificateStores> _stores = [];
     private readonly List<IDisposable> _kept = [];
 
-    public Witness(SimWorld world)
+    public Witness(SimWorld world, ProgramOptions options)
     {
         Current = this;
-        if (world.Trace.IsRecording)
-            world.Network.Describe = (Texts = new WireTexts()).Describe;
+        if (!world.Trace.IsRecording)
+            return;
+        Texts = new WireTexts
+        {
+            HasPostgres = options.Services.Any(service => service.Kind == ServiceKind.Postgres),
+            RaftKv = RaftKvText.For(options.Assemblies),
+        };
+        world.Network.Describe = Texts.Describe;
     }
 
     /// <summary>The witness of the seed that runs now.</summary>

@@ -82,7 +82,7 @@ internal static unsafe class ProcessCalls
     /// <summary>Gives the standard output and error numbers of their own.</summary>
     public static nint Dup(nint descriptor) => descriptor;
 
-    // No signals arrive in the simulated world.
+    // Real signals do not reach a program. SignalHooks keeps its handlers for the simulated ones.
     public static int EnablePosixSignalHandling(int signal) => 1;
 
     public static void DisablePosixSignalHandling(int signal)

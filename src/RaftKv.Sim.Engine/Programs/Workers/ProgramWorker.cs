@@ -28,7 +28,7 @@ internal static class ProgramWorker
         typeof(FileCalls), typeof(FileStateCalls), typeof(SocketCalls), typeof(SocketOptionCalls), typeof(HostCalls),
         typeof(ProcessCalls), typeof(LibraryCalls), typeof(VariableCalls), typeof(LoaderHooks),
         typeof(StaticFieldHooks), typeof(TlsHooks), typeof(SqliteHooks), typeof(AssertionHooks),
-        typeof(MachineCalls), typeof(WatcherCalls), typeof(MutexHooks), typeof(IdentityHooks),
+        typeof(MachineCalls), typeof(WatcherCalls), typeof(MutexHooks), typeof(IdentityHooks), typeof(SignalHooks),
     ];
 
     /// <summary>
@@ -70,6 +70,7 @@ internal static class ProgramWorker
         });
         var own = ScenarioOf(settings);
         var framework = new FrameworkState();
+        var frameworkSettings = new FrameworkSettings();
         var finalizers = new FinalizerPause();
         while (requests.ReadLine() is { } line)
         {
@@ -82,6 +83,7 @@ internal static class ProgramWorker
                 WaitForDebugger();
             var scenario = request.Options is { } other ? ScenarioOf(settings with { Options = other }) : own;
             framework.Restore();
+            frameworkSettings.Restore();
             RunValues.AreRecorded = request.RecordsValues;
             var result = Run(scenario, request);
             ProgramProcess.Carriers.Retire();
@@ -103,7 +105,7 @@ internal static class ProgramWorker
         var run = new ScenarioRun(request.ScheduleOf(scenario), request.RecordsTrace, request.RecordsIncidents, null);
         if (request.BreakAt is { } moment)
             run.World.After(moment, Debugger.Break);
-        using var witness = new Witness(run.World);
+        using var witness = new Witness(run.World, scenario.Options);
         scenario.Play(run, request.Settings);
         return Unsupported.WithNotes(witness.Complete(run.Result()));
     }
