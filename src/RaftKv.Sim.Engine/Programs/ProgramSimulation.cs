@@ -218,6 +218,8 @@ internal sealed class ProgramSimulation
 
     private void Repair(IEnumerable<SimNode> nodes)
     {
+        // After a failure, the world runs no further. Lines of the repair would look like its cause.
+        _world.Trace.HasEnded = _world.Failure is not null;
         SimNode[] repaired = [.. nodes];
         // No server may go down after the repair.
         foreach (var host in _hosts.Where(host => repaired.Contains(host.Node)))

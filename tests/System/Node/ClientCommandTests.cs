@@ -140,7 +140,7 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
 
         var ending = holder.EndAsync();
         await holder.PrintsAsync("stopping");
-        Assert.Null(await node.Clerk.TryLockAsync("term"));
+        Assert.Single((await node.Clerk.ScanAsync("term/")).Items);
         await File.WriteAllTextAsync(mayEnd, "");
 
         Assert.Equal(5, await ending);
