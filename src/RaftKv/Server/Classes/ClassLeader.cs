@@ -38,7 +38,7 @@ internal sealed partial class ClassLeader : IDisposable
         _class = options.Class!;
         _members = members;
         _surveys = new SurveyPlan(server, options.ClassServing.CompareEvery);
-        _interval = Raft.Options.ElectionTimeout / 3;
+        _interval = options.ClassServing.LookEvery ?? Raft.Options.ElectionTimeout / 3;
         _pause = options.ClassServing.Pause;
         _timer = server.Node.Time.CreateIdleTimer(OnTimer);
         members.Answered += LookNow;
