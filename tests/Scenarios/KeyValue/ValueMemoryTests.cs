@@ -163,6 +163,63 @@ public sealed class ValueMemoryTests
         Assert.InRange(_memory.Bytes, MaxBytes - 5_000, MaxBytes);
     }
 
+    [Fact]
+    public void A_put_leaves_its_old_value_on_the_disk_and_the_history_finds_it_there()
+    {
+        for (var key = 0; key < 200; key++)
+            Put(key, 5_000);
+        var before = _state.History.End;
+
+        for (var key = 0; key < 100; key++)
+            Put(key, 10);
+
+        Assert.Equal(0, _files[0].Reads);
+        Assert.Equal(Value(7, 5_000), _state.Past.Find("007", before).Read().Value.ToArray());
+        _state.Memory.Measure();
+        Assert.InRange(_state.Memory.CompactableBytes, 300 * 60, _state.Memory.HistoryBytes);
+    }
+
+    [Fact]
+    public void A_snapshot_of_changes_reads_no_value_that_the_snapshot_before_it_has()
+    {
+        for (var key = 0; key < 200; key++)
+            Put(key, 5_000);
+        _state.BeginChanges();
+        for (var key = 0; key < 100; key++)
+            Put(key, 10);
+
+        KvRig.Write(new KvSnapshotCut(_state, isChanges: true));
+
+        Assert.Equal(0, _files[0].Reads);
+    }
+
+    [Fact]
+    public void The_history_takes_a_long_value_over_without_a_copy()
+    {
+        Put(0, 40_000);
+        var old = Entry(0).Value;
+        var before = _state.History.End;
+
+        Put(0, 10);
+
+        Assert.True(old.Span == _state.Past.Find("000", before).Read().Value.Span);
+    }
+
+    [Fact]
+    public void The_history_of_a_large_deletion_displaces_no_value()
+    {
+        for (var key = 0; key < 999; key++)
+            Put(key, 900);
+        _state.History.BeginBlock();
+        Put(999, MaxBytes - 1_000);
+
+        for (var key = 0; key < 999; key++)
+            _state.Delete(Entry(key));
+
+        Assert.Equal(Value(999, MaxBytes - 1_000), Entry(999).Value.ToArray());
+        Assert.Equal(0, _files[0].Reads);
+    }
+
     private static byte[] Value(int key, int length) => [.. Enumerable.Repeat((byte)key, length)];
 
     private KvEntry Entry(int key) => _state.Store.Find($"{key:d3}")!;

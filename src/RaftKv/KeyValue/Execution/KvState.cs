@@ -161,14 +161,14 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         Work.Copy(value.Length);
         var last = entry is not null ? entry.LastRecord : Deleted.Count > 0 ? Deleted.Remove(key)?.LastRecord ?? 0 : 0;
         var old = change == KvChange.Overwrite && entry is not null ? InternalHistory.WithoutValue(entry) : entry;
+        if (entry is not null)
+            Exclude(entry);
         var record = History.Add(Revision + 1, key, old, last, change);
         var (created, version) = entry is null ? (Revision + 1, 1)
             : entry.ModRevision == 0 ? (BeganAt, 2)
             : (entry.CreateRevision, entry.Version + 1);
         if (entry is null)
             Store.Add(entry = new KvEntry(key));
-        else
-            Exclude(entry);
         if (change == KvChange.Extend)
             entry.Append(value);
         else
@@ -191,8 +191,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         _cut?.BeforeWrite(key, entry, KvChange.Delete);
         Changes++;
         Exclude(entry);
-        var coldValue = entry.TakeColdValue();
-        var record = History.Add(Revision + 1, key, entry, entry.LastRecord, KvChange.Delete, coldValue);
+        var record = History.Add(Revision + 1, key, entry, entry.LastRecord, KvChange.Delete);
         entry.Drop();
         Store.Remove(key);
         if (!HasHistory)

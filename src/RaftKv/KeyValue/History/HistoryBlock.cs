@@ -23,7 +23,7 @@ internal sealed class HistoryBlock
 
     // Has the records instead if they may move to the disk.
     private MovableBytes? _movable;
-    private ColdValues? _coldValues;
+    private SeparateValues? _separateValues;
 
     // The last record that was read alone, and the number of the scratch file's reads until which that is recent.
     private (int Place, long RecentUntil) _lastMiss;
@@ -40,12 +40,15 @@ internal sealed class HistoryBlock
     /// <summary>The bytes of the records in earlier blocks.</summary>
     public long BytesBefore { get; private set; }
 
+    /// <summary>The number of separate values in earlier blocks.</summary>
+    public long SeparateBefore { get; private set; }
+
     /// <summary>The <see cref="ResidentBytes"/> of earlier blocks.</summary>
     public long ResidentBefore { get; private set; }
 
     /// <summary>The memory that cannot move to the disk.</summary>
     public long ResidentBytes =>
-        ObjectBytes + ((long)IndexBytes * _links.Length) + _bytes.Length + (_coldValues?.ResidentBytes ?? 0);
+        ObjectBytes + ((long)IndexBytes * _links.Length) + _bytes.Length + (_separateValues?.ResidentBytes ?? 0);
 
     /// <summary>The number of records.</summary>
     public int Count { get; private set; }
@@ -58,23 +61,25 @@ internal sealed class HistoryBlock
     public Span<byte> Free => _bytes.AsSpan(Used);
 
     /// <summary>Reads so many records of each block, from a place in the first one on.</summary>
-    public static IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)> Walk(
-        (HistoryBlock Block, int Count)[] blocks, int place)
+    public static IEnumerator<StoredRecord> Walk((HistoryBlock Block, int Count)[] blocks, int place)
     {
         foreach (var (block, count) in blocks)
         {
             var bytes = block.Peek();
             for (; place < count; place++)
-                yield return (block.WholeRecord(place, bytes), block.Links(place).Previous);
+                yield return new(block.Record(place, bytes), block.SeparateValue(place), block.Links(place).Previous);
             place = 0;
         }
     }
 
     /// <summary>The bytes of all records before one, in this block and earlier ones.</summary>
-    public long BytesUpTo(int place) => BytesBefore + _offsets[place] + (_coldValues?.BytesBefore(place) ?? 0);
+    public long BytesUpTo(int place) => BytesBefore + _offsets[place] + (_separateValues?.BytesBefore(place) ?? 0);
+
+    /// <summary>The number of separate values of all records before one, in this block and earlier ones.</summary>
+    public long SeparateUpTo(int place) => SeparateBefore + (_separateValues?.CountBefore(place) ?? 0);
 
     /// <summary>The old value that belongs behind a record; <see langword="null"/> if the record is whole.</summary>
-    public MovableBytes? ColdValue(int place) => _coldValues?.Find(place);
+    public MovableBytes? SeparateValue(int place) => _separateValues?.Find(place);
 
     /// <summary>Reads a record.</summary>
     /// <remarks>
@@ -116,6 +121,7 @@ internal sealed class HistoryBlock
         {
             RecordsBefore = RecordsBefore + Count,
             BytesBefore = BytesUpTo(Count),
+            SeparateBefore = SeparateUpTo(Count),
             ResidentBefore = ResidentBefore + ResidentBytes,
             _offsets = offsets,
             _links = links,
@@ -128,7 +134,7 @@ internal sealed class HistoryBlock
         var bytes = Peek();
         var kept = new ArrayBufferWriter<byte>();
         var offsets = new int[Count + 1];
-        ColdValues? keptValues = null;
+        SeparateValues? keptValues = null;
         for (var place = 0; place < Count; place++)
         {
             var record = Record(place, bytes).Span;
@@ -136,12 +142,12 @@ internal sealed class HistoryBlock
             {
                 HistoryRecord.WriteWithoutOldState(record, kept);
                 _links[place].Form = HistoryRecord.Absent;
-                ColdValue(place)?.Drop();
+                SeparateValue(place)?.Drop();
             }
             else
             {
                 kept.Write(record);
-                if (ColdValue(place) is { } value)
+                if (SeparateValue(place) is { } value)
                     (keptValues ??= new()).Add(place, value);
             }
 
@@ -152,7 +158,7 @@ internal sealed class HistoryBlock
         _movable = null;
         _bytes = kept.WrittenSpan.ToArray();
         _offsets = offsets;
-        _coldValues = keptValues;
+        _separateValues = keptValues;
         LetMove(space);
     }
 
@@ -160,6 +166,7 @@ internal sealed class HistoryBlock
     public void Adjoin(HistoryBlock next)
     {
         BytesBefore += next.BytesBefore - BytesUpTo(Count);
+        SeparateBefore += next.SeparateBefore - SeparateUpTo(Count);
         ResidentBefore = next.ResidentBefore - ResidentBytes;
     }
 
@@ -174,21 +181,21 @@ internal sealed class HistoryBlock
     public void Drop()
     {
         _movable?.Drop();
-        _coldValues?.DropFrom(0);
+        _separateValues?.DropFrom(0);
     }
 
     /// <summary>Removes the records from one on.</summary>
     public void Truncate(int count)
     {
         Count = count;
-        _coldValues?.DropFrom(count);
+        _separateValues?.DropFrom(count);
     }
 
     /// <summary>Gives an empty block its room.</summary>
     public void Allocate(int capacity) => _bytes = new byte[capacity];
 
     /// <summary>Keeps the old value of the last record outside the block.</summary>
-    public void AddColdValue(MovableBytes value) => (_coldValues ??= new()).Add(Count - 1, value);
+    public void AddSeparateValue(MovableBytes value) => (_separateValues ??= new()).Add(Count - 1, value);
 
     /// <summary>Adds the record that has been written to <see cref="Free"/>.</summary>
     public void Add(int bytes, in HistoryLinks links)
@@ -206,15 +213,12 @@ internal sealed class HistoryBlock
 
     private void LetMove(ScratchSpace? space)
     {
-        if (space is not null && Capacity >= space.Memory.SmallestBytes)
-            (_movable, _bytes) = (new MovableBytes(space, _bytes, Used), []);
-    }
-
-    private ReadOnlyMemory<byte> WholeRecord(int place, byte[] bytes)
-    {
-        var record = Record(place, bytes);
-        if (ColdValue(place) is not { } value)
-            return record;
-        return (byte[])[.. record.Span, .. value.Peek().AsSpan(0, value.Length)];
+        if (space is null || Capacity < space.Memory.SmallestBytes)
+            return;
+        // Each block of a large deletion would soon give way to the next ones. By then it would be so old that only a
+        // full garbage collection could free it.
+        var isOfOneDeletion = Count > 1 && _links[0].IsDelete && _links[Count - 1].Revision == 0;
+        _movable = new MovableBytes(space, _bytes, Used, evictsOthers: !isOfOneDeletion);
+        _bytes = [];
     }
 }

@@ -85,14 +85,15 @@ internal readonly record struct HistoryRecord(byte Form, bool IsDelete, long Rev
     }
 
     /// <summary>Writes the first record of a key since a snapshot, without the value that is in the snapshot.</summary>
-    public static void WriteFirst(ReadOnlySpan<byte> record, IBufferWriter<byte> destination)
+    public static void WriteFirst(in StoredRecord stored, IBufferWriter<byte> destination)
     {
+        var record = stored.Bytes.Span;
         var reader = new SpanReader(record, "history");
         var head = Read(ref reader);
         // The snapshot must not give an internal key an old value that the history has dropped.
         if (head.Form != Whole || record[head.Key].StartsWith(KvKey.InternalPrefix))
         {
-            destination.Write(record);
+            stored.WriteTo(destination);
             return;
         }
 

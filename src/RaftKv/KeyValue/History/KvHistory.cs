@@ -73,28 +73,30 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>The bytes of the records from one on.</summary>
     public long BytesFrom(long number) => TotalBytes - BlockOf(number).BytesUpTo(PlaceOf(number));
 
-    /// <summary>Adds a change.</summary>
+    /// <summary>The number of <see cref="SeparateValues"/> in the records before one, since the beginning.</summary>
+    public long SeparateBefore(long number) => BlockOf(number).SeparateUpTo(PlaceOf(number));
+
+    /// <summary>Adds a change. It may take the old value away from the entry, unless the change extends it.</summary>
     /// <param name="revision">The revision that the change makes.</param>
     /// <param name="key">The key.</param>
     /// <param name="entry">The key's entry before the change; <see langword="null"/> if it is absent.</param>
     /// <param name="previous">The last record of the key; 0 if there is none.</param>
     /// <param name="change">The kind of change.</param>
-    /// <param name="coldValue">The value of a deleted entry, which the history takes over without reading it.</param>
     /// <returns>The number of the record.</returns>
-    public long Add(
-        long revision, KvKey key, KvEntry? entry, long previous, KvChange change, MovableBytes? coldValue = null)
+    public long Add(long revision, KvKey key, KvEntry? entry, long previous, KvChange change)
     {
         var form = entry is null ? HistoryRecord.Absent
             : change != KvChange.Extend ? HistoryRecord.Whole
             : FormOfExtension(previous < Start ? 0 : previous);
         var isDelete = change == KvChange.Delete;
-        var value = form == HistoryRecord.Whole && coldValue is null ? entry!.LiveValue.Span : [];
+        var separate = change == KvChange.Extend ? null : entry?.TakeValue(longFrom: sizes.HistoryBlockBytes / 2);
+        var value = form == HistoryRecord.Whole && separate is null ? entry!.LiveValue.Span : [];
         var block = RoomFor(HistoryRecord.MostBytes(key) + value.Length, revision);
         var head = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);
         value.CopyTo(block.Free[head..]);
         var number = Link(block, head + value.Length, previous, revision, form, isDelete);
-        if (coldValue is not null)
-            block.AddColdValue(coldValue);
+        if (separate is not null)
+            block.AddSeparateValue(separate);
         return number;
     }
 
@@ -275,15 +277,12 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
 
         if (!CanDrop)
             return 0;
-        BlockOf(_first).ColdValue(PlaceOf(_first))?.Drop();
+        BlockOf(_first).SeparateValue(PlaceOf(_first))?.Drop();
         return _first++;
     }
 
-    /// <summary>
-    /// A view of the records from one on, each with the number of the key's record before it. It stays valid while the
-    /// history goes on.
-    /// </summary>
-    public IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)> Cut(long from)
+    /// <summary>A view of the records from one on. It stays valid while the history goes on.</summary>
+    public IEnumerator<StoredRecord> Cut(long from)
     {
         var first = (int)((from >> PlaceBits) - _firstBlock);
         return HistoryBlock.Walk([.. _blocks.Skip(first).Select(block => (block, block.Count))], PlaceOf(from));
@@ -294,8 +293,8 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>The beginning of a record's old value, which is in the block or beside it.</summary>
     private ReadOnlyMemory<byte> ValueOf(long number, ReadOnlyMemory<byte> inBlock, int length)
     {
-        if (BlockOf(number).ColdValue(PlaceOf(number)) is { } cold)
-            return cold.Read().AsMemory(0, length);
+        if (BlockOf(number).SeparateValue(PlaceOf(number)) is { } separate)
+            return separate.Read().AsMemory(0, length);
         // Copy a short value. Otherwise its reader would keep a whole block from the disk in memory.
         var value = inBlock[..length];
         return space is not null && length < sizes.HistoryBlockBytes / 2 ? value.ToArray() : value;

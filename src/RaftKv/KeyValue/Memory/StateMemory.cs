@@ -7,8 +7,8 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     private readonly MemoryHold _history = new(account, MemoryUse.History);
     private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
 
-    // The oldest revision when its changes were last counted, and their number.
-    private (long Revision, long Records) _oldest;
+    // The oldest revision when its changes were last counted, their number, and the separate values up to their end.
+    private (long Revision, long Records, long SeparateValues) _oldest;
 
     /// <summary>The sum of <see cref="KvEntry.ResidentBytes"/> of the present keys.</summary>
     public long EntriesBytes { get; set; }
@@ -41,8 +41,8 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         var history = state.History;
         if (_oldest.Revision != state.OldestRevision)
         {
-            var later = history.CountFrom(history.FirstOf(state.OldestRevision + 1));
-            _oldest = (state.OldestRevision, history.Count - later);
+            var later = history.FirstOf(state.OldestRevision + 1);
+            _oldest = (state.OldestRevision, history.Count - history.CountFrom(later), history.SeparateBefore(later));
         }
 
         var compactableRecords = history.Count - _oldest.Records;
@@ -51,7 +51,9 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         _snapshots.Resize(state.SavedBytes);
         var deletedKeys = Math.Min(state.Deleted.Count, compactableRecords);
         var bytesPerDeletedKey = DeletedBytes / Math.Max(1, state.Deleted.Count);
-        CompactableBytes = (compactableRecords * HistoryBlock.IndexBytes) + (deletedKeys * bytesPerDeletedKey);
+        var separateValues = history.SeparateBefore(history.End) - _oldest.SeparateValues;
+        CompactableBytes = (compactableRecords * HistoryBlock.IndexBytes) + (deletedKeys * bytesPerDeletedKey)
+            + (separateValues * SeparateValues.IndexBytes);
     }
 
     /// <summary>Frees what a snapshot has saved. No command may come for a long time to measure that.</summary>

@@ -189,13 +189,13 @@ internal sealed class KvEntry
         _value = Array.Empty<byte>();
     }
 
-    /// <summary>Gives the value away if it is on the disk only, like <see cref="Drop"/>.</summary>
-    public MovableBytes? TakeColdValue()
+    /// <summary>Gives the value away, like <see cref="Drop"/>, if a copy would read the disk or be long.</summary>
+    public MovableBytes? TakeValue(int longFrom)
     {
-        if (Movable is not { IsCold: true } cold)
+        if (Movable is not { } movable || (!movable.IsCold && _length < longFrom))
             return null;
         _value = Array.Empty<byte>();
-        return cold;
+        return movable;
     }
 
     /// <summary>Forgets the value and the metadata of a deleted key.</summary>

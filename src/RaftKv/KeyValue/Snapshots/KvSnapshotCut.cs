@@ -16,7 +16,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly IEnumerator<(long Id, long TtlMs, long DueMs)>? _leases;
     private readonly IEnumerator<int> _sessions;
-    private readonly IEnumerator<(ReadOnlyMemory<byte> Record, long Previous)>? _history;
+    private readonly IEnumerator<StoredRecord>? _history;
     private readonly ArrayBufferWriter<byte> _hash = new();
 
     // Each call writes a part of the block, and returns whether the part of the snapshot is complete.
@@ -137,11 +137,11 @@ internal sealed class KvSnapshotCut : ISnapshotCut
             _state.Work.Visit();
             if (_history is null || !_history.MoveNext())
                 return true;
-            var (record, previous) = _history.Current;
-            if (previous < _changes?.First)
-                HistoryRecord.WriteFirst(record.Span, _block);
+            var record = _history.Current;
+            if (record.Previous < _changes?.First)
+                HistoryRecord.WriteFirst(record, _block);
             else
-                _block.Write(record.Span);
+                record.WriteTo(_block);
         }
 
         return false;

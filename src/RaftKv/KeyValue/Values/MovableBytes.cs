@@ -22,11 +22,15 @@ internal sealed class MovableBytes
     /// <param name="space">The space in the scratch file.</param>
     /// <param name="bytes">The bytes, and perhaps room for more.</param>
     /// <param name="length">The number of bytes.</param>
-    public MovableBytes(ScratchSpace space, byte[] bytes, int length)
+    /// <param name="evictsOthers">Whether other bytes give way if the memory is full. If not, these do.</param>
+    public MovableBytes(ScratchSpace space, byte[] bytes, int length, bool evictsOthers = true)
     {
         _space = space;
         _length = length;
-        Enter(bytes);
+        if (evictsOthers || space.Memory.HasRoomFor(bytes.Length))
+            Enter(bytes);
+        else
+            WriteFile(bytes);
     }
 
     public int Length => _length;
@@ -89,13 +93,8 @@ internal sealed class MovableBytes
     /// <summary>Frees the memory. Writes the bytes to the file if they are not there yet.</summary>
     public void MoveToDisk()
     {
-        var bytes = _bytes.AsSpan(0, _length);
-        if (_place is null && !_space.IsClosed)
-        {
-            _checksum = XxHash3.HashToUInt64(bytes);
-            _place = _space.Write(bytes);
-        }
-
+        if (_place is null)
+            WriteFile(_bytes!);
         Leave();
     }
 
@@ -124,6 +123,15 @@ internal sealed class MovableBytes
         if (_node is not null)
             _space.Memory.Remove(_node, _bytes!.Length);
         _node = null;
+    }
+
+    private void WriteFile(byte[] buffer)
+    {
+        if (_space.IsClosed)
+            return;
+        var bytes = buffer.AsSpan(0, _length);
+        _checksum = XxHash3.HashToUInt64(bytes);
+        _place = _space.Write(bytes);
     }
 
     private byte[] ReadFile()

@@ -48,7 +48,12 @@ public sealed class ValueMemory(
     /// <summary>Whether the values take memory that other uses need, or may belong to a closed store.</summary>
     internal bool NeedsEvictor => Bytes > Account.RoomForValues || _unchecked is not null;
 
+    private long RoomBytes => Math.Min(maxBytes, Account.RoomForValues);
+
     internal IScratchFile CreateFile() => createFile();
+
+    /// <summary>Whether further bytes fit without an eviction.</summary>
+    internal bool HasRoomFor(int bytes) => Bytes + bytes <= RoomBytes;
 
     /// <summary>Counts bytes that are in memory now. Others may have to move, or even these.</summary>
     internal void Add(LinkedListNode<MovableBytes> added, int bytes)
@@ -73,7 +78,7 @@ public sealed class ValueMemory(
     internal bool Evict(long mostBytes)
     {
         var spared = 0;
-        var room = Math.Min(maxBytes, Account.RoomForValues);
+        var room = RoomBytes;
         var most = Math.Max(room, Bytes - mostBytes);
         while (Bytes > most && _inMemory.First is { } next)
         {

@@ -1,11 +1,14 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// The values of a <see cref="HistoryBlock"/>'s records that were on the disk when their keys were deleted. They stay
-/// where they are, so a deletion reads none of them.
+/// The old values of a <see cref="HistoryBlock"/>'s records that were long, or on the disk, when their keys changed.
+/// They stay where they are, so a put or a deletion neither reads nor copies them.
 /// </summary>
-internal sealed class ColdValues
+internal sealed class SeparateValues
 {
+    /// <summary>The memory of a value that stays when its bytes move to the disk.</summary>
+    public const int IndexBytes = SlotBytes + ValueBytes;
+
     private const int SlotBytes = 24;
     private const int ValueBytes = 64;
 
@@ -36,7 +39,8 @@ internal sealed class ColdValues
         }
     }
 
-    private int CountBefore(int place)
+    /// <summary>The number of values of the records before one.</summary>
+    public int CountBefore(int place)
     {
         var (low, high) = (0, _values.Count);
         while (low < high)
