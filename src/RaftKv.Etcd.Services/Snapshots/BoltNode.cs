@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Google.Protobuf;
 
 namespace RaftKv.Etcd.Snapshots;
 
@@ -70,12 +71,12 @@ internal static class BoltNode
             if (element.Child is { } child)
                 BinaryPrimitives.WriteUInt64LittleEndian(fields[8..], child);
             else
-                BinaryPrimitives.WriteInt32LittleEndian(fields[8..], element.Value.Length);
+                BinaryPrimitives.WriteInt32LittleEndian(fields[8..], element.ValueBytes);
             if (element.IsBucket)
                 BinaryPrimitives.WriteUInt32LittleEndian(node[at..], BucketFlag);
             element.Key.Span.CopyTo(node[free..]);
-            element.Value.Span.CopyTo(node[(free + element.Key.Length)..]);
-            (at, free) = (at + ElementBytes, free + element.Key.Length + element.Value.Length);
+            element.WriteValue(node.Slice(free + element.Key.Length, element.ValueBytes));
+            (at, free) = (at + ElementBytes, free + element.Key.Length + element.ValueBytes);
         }
     }
 
@@ -91,6 +92,12 @@ internal static class BoltNode
 /// <summary>A key of a node, with its value in a leaf, or with its child in a branch.</summary>
 internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {
+    /// <summary>Stands for the value, and is encoded straight into the node.</summary>
+    public IMessage? Message { get; init; }
+
+    /// <summary>The length of the value, or of the encoded <see cref="Message"/>.</summary>
+    public int ValueBytes { get; init; } = Value.Length;
+
     /// <summary>Whether the value is a bucket.</summary>
     public bool IsBucket { get; init; }
 
@@ -98,5 +105,13 @@ internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMe
     public ulong? Child { get; init; }
 
     /// <summary>The room that it takes in a node.</summary>
-    public int Bytes => BoltNode.ElementBytes + Key.Length + Value.Length;
+    public int Bytes => BoltNode.ElementBytes + Key.Length + ValueBytes;
+
+    public void WriteValue(Span<byte> destination)
+    {
+        if (Message is null)
+            Value.Span.CopyTo(destination);
+        else
+            Message.WriteTo(destination);
+    }
 }

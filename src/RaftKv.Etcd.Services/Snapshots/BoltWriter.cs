@@ -23,6 +23,9 @@ internal sealed class BoltWriter(int pageBytes, Action<byte[]>? write)
     /// <summary>Adds a key to the open bucket. Keys must ascend.</summary>
     public void Add(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => Add(0, new BoltElement(key, value));
 
+    /// <summary>Like the other overload. A run that only counts needs only the length of the value.</summary>
+    public void Add(BoltElement row) => Add(0, row);
+
     /// <summary>Makes a bucket of the keys since the last one. Names must ascend.</summary>
     public void EndBucket(ReadOnlyMemory<byte> name)
     {
@@ -78,7 +81,9 @@ internal sealed class BoltWriter(int pageBytes, Action<byte[]>? write)
     private BoltElement WriteNode(int level, int count)
     {
         var (elements, bytes) = _levels[level];
-        var rest = elements.Skip(count).Sum(element => (long)element.Bytes);
+        long rest = 0;
+        for (var i = count; i < elements.Count; i++)
+            rest += elements[i].Bytes;
         var pages = PagesFor(BoltNode.HeaderBytes + bytes - rest);
         if (write is not null)
         {

@@ -31,8 +31,13 @@ internal static class Schema
     /// <summary>Encodes a revision, '_' and the number of a change within the revision. A deletion adds 't'.</summary>
     public static byte[] EncodeRevision(long revision, long change = 0, bool isDelete = false)
     {
-        byte[] key = [.. Encode(revision), (byte)'_', .. Encode(change)];
-        return isDelete ? [.. key, (byte)'t'] : key;
+        var key = new byte[isDelete ? RevisionBytes + 1 : RevisionBytes];
+        BinaryPrimitives.WriteInt64BigEndian(key, revision);
+        key[sizeof(long)] = (byte)'_';
+        BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(sizeof(long) + 1), change);
+        if (isDelete)
+            key[^1] = (byte)'t';
+        return key;
     }
 
     /// <exception cref="InvalidDataException">The bytes are no revision.</exception>

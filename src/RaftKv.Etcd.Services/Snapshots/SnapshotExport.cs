@@ -66,20 +66,28 @@ internal sealed class SnapshotExport : IDisposable
         _store.Dispose();
     }
 
-    private static (ReadOnlyMemory<byte> Key, byte[] Value) Row(string key, byte[] value) =>
-        (Encoding.ASCII.GetBytes(key), value);
+    private static BoltElement Row(string key, byte[] value) => new(Encoding.ASCII.GetBytes(key), value);
+
+    private static BoltElement Row(ReadOnlyMemory<byte> key, IMessage value) =>
+        new(key, default) { Message = value, ValueBytes = value.CalculateSize() };
+
+    /// <summary>The length of the field with a key's value. An empty value has no field.</summary>
+    private static int FieldBytes(int valueLength) => valueLength == 0
+        ? 0
+        : CodedOutputStream.ComputeTagSize(Protocol.KeyValue.ValueFieldNumber)
+            + CodedOutputStream.ComputeLengthSize(valueLength) + valueLength;
 
     private IEnumerable<int> Run()
     {
         var counter = new BoltWriter(_pageBytes, null);
-        foreach (var rows in _store.Index().Concat(WriteBuckets(counter)))
+        foreach (var rows in _store.Index().Concat(WriteBuckets(counter, withValues: false)))
             yield return rows;
         var meta = counter.End();
         DatabaseBytes = (long)meta.Pages * _pageBytes;
         Emit(meta.Encode());
         Emit((meta with { Transaction = 1 }).Encode());
         var writer = new BoltWriter(_pageBytes, Emit);
-        foreach (var rows in WriteBuckets(writer))
+        foreach (var rows in WriteBuckets(writer, withValues: true))
             yield return rows;
         if (writer.End() != meta)
             throw new InvalidOperationException("The store of a snapshot has changed between two reads.");
@@ -91,14 +99,14 @@ internal sealed class SnapshotExport : IDisposable
         Output.Enqueue(pages);
     }
 
-    private IEnumerable<int> WriteBuckets(BoltWriter writer)
+    private IEnumerable<int> WriteBuckets(BoltWriter writer, bool withValues)
     {
         foreach (var bucket in Schema.Buckets)
         {
-            foreach (var (key, value) in RowsOf(bucket))
+            foreach (var row in RowsOf(bucket, withValues))
             {
-                if (!key.IsEmpty)
-                    writer.Add(key, value);
+                if (!row.Key.IsEmpty)
+                    writer.Add(row);
                 _store.Work.Visit();
                 yield return 1;
             }
@@ -108,20 +116,19 @@ internal sealed class SnapshotExport : IDisposable
     }
 
     /// <summary>The rows of a bucket in order. A row without a key stands for work that has no result.</summary>
-    private IEnumerable<(ReadOnlyMemory<byte> Key, byte[] Value)> RowsOf(string bucket) => bucket switch
+    private IEnumerable<BoltElement> RowsOf(string bucket, bool withValues) => bucket switch
     {
         Schema.Auth =>
         [
             Row(Schema.AuthEnabled, [_users.Enabled ? (byte)1 : (byte)0]),
             Row(Schema.AuthRevision, Schema.Encode((long)Math.Max(_users.Revision, 1))),
         ],
-        Schema.Roles => UserRows.Of(_users.Roles).Select(row => (row.Name.Memory, row.ToByteArray())),
-        Schema.Users => UserRows.Of(_users.Users).Select(row => (row.Name.Memory, row.ToByteArray())),
-        Schema.Keys => KeyRows(),
+        Schema.Roles => UserRows.Of(_users.Roles).Select(row => Row(row.Name.Memory, row)),
+        Schema.Users => UserRows.Of(_users.Users).Select(row => Row(row.Name.Memory, row)),
+        Schema.Keys => KeyRows(withValues),
         // No remaining time: without checkpoints, etcd would take it for the time of each later renewal, too.
-        Schema.Leases => _store.Leases.Select(lease => (
-            (ReadOnlyMemory<byte>)Schema.Encode(lease.Id),
-            new LeaseRow { Id = lease.Id, Ttl = (lease.TtlMs + 999) / 1000 }.ToByteArray())),
+        Schema.Leases => _store.Leases.Select(
+            lease => Row(Schema.Encode(lease.Id), new LeaseRow { Id = lease.Id, Ttl = (lease.TtlMs + 999) / 1000 })),
         Schema.Meta when _store.OldestRevision > 1 =>
         [
             Row(Schema.FinishedCompaction, Schema.EncodeRevision(_store.OldestRevision)),
@@ -130,24 +137,26 @@ internal sealed class SnapshotExport : IDisposable
         _ => [],
     };
 
-    private IEnumerable<(ReadOnlyMemory<byte> Key, byte[] Value)> KeyRows()
+    /// <param name="withValues">Whether the rows are written. Otherwise they only have the right length.</param>
+    private IEnumerable<BoltElement> KeyRows(bool withValues)
     {
         long revision = 0, change = 0;
-        foreach (var item in _store.Read())
+        foreach (var (item, valueLength) in _store.Read(withValues))
         {
             if (item.Key.IsInternal)
             {
-                yield return (default, []);
+                yield return default;
                 continue;
             }
 
             (revision, change) = (item.ModRevision, item.ModRevision == revision ? change + 1 : 0);
             var pair = RangeConversion.ToKeyValue(item.Version == 0 ? new KvItem(item.Key, default) : item);
-            yield return (Schema.EncodeRevision(revision, change, isDelete: item.Version == 0), pair.ToByteArray());
+            var row = Row(Schema.EncodeRevision(revision, change, isDelete: item.Version == 0), pair);
+            yield return withValues ? row : row with { ValueBytes = row.ValueBytes + FieldBytes(valueLength) };
         }
 
         // etcd takes its revision from the last row. No range and no watch contains the empty key.
         if (_store.Revision > Math.Max(revision, _store.OldestRevision))
-            yield return (Schema.EncodeRevision(_store.Revision, isDelete: true), []);
+            yield return new BoltElement(Schema.EncodeRevision(_store.Revision, isDelete: true), default);
     }
 }

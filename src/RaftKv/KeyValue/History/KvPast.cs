@@ -23,6 +23,15 @@ internal readonly struct KvPast(KvState state)
     public KvVersion At(KvEntry entry, bool isDeleted, long position) =>
         new(state, entry, isDeleted, state.History.FirstFrom(entry.LastRecord, position));
 
+    /// <summary>The version that a change has written. It must be no deletion.</summary>
+    public KvVersion After(long number)
+    {
+        var key = new KvKey(state.History.Read(number).KeyBytes);
+        var present = state.Store.Find(key);
+        var entry = present ?? state.Deleted.Find(key)!;
+        return new KvVersion(state, entry, isDeleted: present is null, state.History.NextOfKey(number));
+    }
+
     /// <summary>Describes a change in the history.</summary>
     public KvEvent EventOf(long number, KvPrevious previous = KvPrevious.BeforeChange)
     {

@@ -57,7 +57,7 @@ internal sealed class KvRevisionReader : IDisposable
         {
             Work.Visit(SortWork);
             if (keys.Version is { Exists: true } version)
-                run.Add(new IndexEntry(version.Metadata.ModRevision, version.Key.SharedBytes));
+                run.Add(new IndexEntry(version.Metadata.ModRevision, keys.Entry));
             if (Work.IsSliceOver)
                 yield return EndRun(run);
         }
@@ -66,7 +66,8 @@ internal sealed class KvRevisionReader : IDisposable
     }
 
     /// <summary>Reads all versions of all keys. A deletion has version 0. The index must be complete.</summary>
-    public IEnumerable<KvItem> Read()
+    /// <param name="withValues">Whether to read the values. Their lengths alone cost much less.</param>
+    public IEnumerable<(KvItem Item, int ValueLength)> Read(bool withValues)
     {
         var next = new PriorityQueue<int, (long Revision, int Run)>(
             _runs.Select((run, number) => (0, (run[0].Revision, number))));
@@ -76,18 +77,30 @@ internal sealed class KvRevisionReader : IDisposable
             if (place + 1 < run.Length)
                 next.Enqueue(place + 1, (run[place + 1].Revision, lowest.Run));
             Work.Visit(SortWork);
-            yield return _state.Past.Find(KvKey.Sharing(run[place].Key), _first).Read();
+            yield return Read(BeforeHistory(run[place].Entry), withValues);
         }
 
         for (long read = 0, number = _first; read < _records; read++)
         {
             number = read == 0 ? number : _state.History.After(number);
-            yield return _state.Past.EventOf(number, KvPrevious.None).Item;
+            yield return _state.History.IsDelete(number)
+                ? (_state.Past.EventOf(number, KvPrevious.None).Item, 0)
+                : Read(_state.Past.After(number), withValues);
         }
     }
 
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose() => _state.Unpin(this, _first);
+
+    private static (KvItem Item, int ValueLength) Read(KvVersion version, bool withValue)
+    {
+        var item = version.Read(withValue);
+        return (item, withValue ? item.Value.Length : version.ValueLength);
+    }
+
+    /// <summary>A key that has changed may have another entry by now. All others need no search.</summary>
+    private KvVersion BeforeHistory(KvEntry entry) =>
+        entry.LastRecord < _first ? _state.Past.Present(entry) : _state.Past.Find(entry.Key, _first);
 
     private int EndRun(List<IndexEntry> run)
     {
@@ -99,10 +112,11 @@ internal sealed class KvRevisionReader : IDisposable
         return count;
     }
 
-    /// <summary>Shares the bytes of the key with the store. A key object would more than double the index.</summary>
-    private readonly record struct IndexEntry(long Revision, byte[] Key) : IComparable<IndexEntry>
+    /// <summary>Shares the entry with the store. A key object would more than double the index.</summary>
+    private readonly record struct IndexEntry(long Revision, KvEntry Entry) : IComparable<IndexEntry>
     {
-        public int CompareTo(IndexEntry other) =>
-            Revision != other.Revision ? Revision.CompareTo(other.Revision) : Key.AsSpan().SequenceCompareTo(other.Key);
+        public int CompareTo(IndexEntry other) => Revision != other.Revision
+            ? Revision.CompareTo(other.Revision)
+            : Entry.KeyBytes.SequenceCompareTo(other.Entry.KeyBytes);
     }
 }
