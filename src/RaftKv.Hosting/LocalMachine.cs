@@ -90,6 +90,9 @@ public sealed class LocalMachine : IDisposable
     /// <inheritdoc cref="SocketNetwork.AllowSilence"/>
     internal void AllowSilence(TimeSpan silence) => _network.AllowSilence(silence);
 
+    /// <inheritdoc cref="FileDisk.BeginStageAsync"/>
+    internal ValueTask BeginStageAsync() => _disk.BeginStageAsync();
+
     /// <summary>Runs an action on the loop. Any thread may call this.</summary>
     /// <returns>Completes when the action is done, with its result or exception.</returns>
     public async Task<TResult> RunAsync<TResult>(Func<NodePlatform, Task<TResult>> action)

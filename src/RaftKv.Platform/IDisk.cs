@@ -48,6 +48,12 @@ public interface IDiskFile : IDisposable
     void Write(long offset, ReadOnlyMemory<byte> data);
 
     /// <summary>
+    /// Like <see cref="Write"/>, for recovery: it repeats or clears bytes, and adds nothing to what the file says. So
+    /// an earlier copy of the file is as good as before.
+    /// </summary>
+    internal void Rewrite(long offset, ReadOnlyMemory<byte> data) => Write(offset, data);
+
+    /// <summary>
     /// Cuts the file, or extends it with zeros. Queued like a write; durable after <see cref="FlushAsync"/>.
     /// </summary>
     void SetLength(long length);

@@ -1,6 +1,7 @@
 using RaftKv.Hosting.Threading;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Storage;
 
 namespace RaftKv.Hosting.Disk;
 
@@ -18,7 +19,7 @@ internal sealed class FileDisk : IDisk, IDisposable
     private readonly FileStream? _logLock;
     private readonly DiskThread _thread;
     private int _scratchFiles;
-    private bool _hasWritten;
+    private bool _hasBegunStage;
 
     /// <summary>Locks a directory, and that of its log. Creates it if it is absent.</summary>
     /// <exception cref="IOException">The directory cannot be used, or another process uses it.</exception>
@@ -83,13 +84,18 @@ internal sealed class FileDisk : IDisk, IDisposable
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         FileDiskFile? file = null;
-        await _thread.RunAsync(() => file = new FileDiskFile(_thread, PathOf(name), BeforeWrite));
+        await _thread.RunAsync(
+            () => file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null));
         return file!;
     }
 
     /// <inheritdoc/>
-    public ValueTask RenameAsync(string from, string to) =>
-        _thread.RunAsync(() => File.Move(PathOf(from), PathOf(to), overwrite: true));
+    public ValueTask RenameAsync(string from, string to) => _thread.RunAsync(() =>
+    {
+        if (IsSegment(to))
+            BeginStage();
+        File.Move(PathOf(from), PathOf(to), overwrite: true);
+    });
 
     /// <inheritdoc/>
     public async ValueTask DeleteAsync(string name)
@@ -124,6 +130,9 @@ internal sealed class FileDisk : IDisk, IDisposable
     public IScratchFile CreateScratchFile() => new ScratchFile(
         PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing);
 
+    /// <summary>Outdates all copies of a separate log and its data directory, because the node has started.</summary>
+    public ValueTask BeginStageAsync() => _thread.RunAsync(BeginStage);
+
     /// <summary>Finishes the queued operations and unlocks the directory.</summary>
     public void Dispose()
     {
@@ -133,12 +142,17 @@ internal sealed class FileDisk : IDisk, IDisposable
         _lock.Dispose();
     }
 
-    /// <summary>A start that fails before it writes, as with half a copy of the log, outdates no other copy.</summary>
-    private void BeforeWrite()
+    private static bool IsSegment(string name) => SegmentHeader.TryParseName(name, out _);
+
+    /// <summary>
+    /// Advances the stage once: before the log gets anything new, or when the node has started. So a start that fails,
+    /// as with half a copy of either directory, outdates no other copy.
+    /// </summary>
+    private void BeginStage()
     {
-        if (!_hasWritten)
+        if (!_hasBegunStage)
             _paths.Stage?.Advance();
-        _hasWritten = true;
+        _hasBegunStage = true;
     }
 
     /// <summary>Outdates the copies that were made during this run.</summary>
@@ -146,7 +160,7 @@ internal sealed class FileDisk : IDisk, IDisposable
     {
         try
         {
-            if (_hasWritten && _paths.Stage is { Fits: true } stage)
+            if (_hasBegunStage && _paths.Stage is { Fits: true } stage)
                 stage.Advance();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -154,7 +168,7 @@ internal sealed class FileDisk : IDisk, IDisposable
             // The directories still fit each other, as after a crash.
         }
 
-        _hasWritten = false;
+        _hasBegunStage = false;
     }
 
     private string PathOf(string name) =>

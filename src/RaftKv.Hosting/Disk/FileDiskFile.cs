@@ -13,11 +13,11 @@ internal sealed class FileDiskFile : IDiskFile
     private readonly DiskThread _thread;
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
-    private readonly Action _beforeWrite;
+    private readonly Action? _beforeWrite;
     private long _unflushedBytes;
     private Exception? _writeFailure;
 
-    public FileDiskFile(DiskThread thread, string path, Action beforeWrite)
+    public FileDiskFile(DiskThread thread, string path, Action? beforeWrite)
     {
         _thread = thread;
         _beforeWrite = beforeWrite;
@@ -43,12 +43,10 @@ internal sealed class FileDiskFile : IDiskFile
     }
 
     /// <inheritdoc/>
-    public void Write(long offset, ReadOnlyMemory<byte> data)
-    {
-        Length = Math.Max(Length, offset + data.Length);
-        _unflushedBytes += data.Length;
-        _ = _thread.TryEnqueue(() => Try(() => RandomAccess.Write(_handle, data.Span, offset)), IsQuick);
-    }
+    public void Write(long offset, ReadOnlyMemory<byte> data) => Write(offset, data, _beforeWrite);
+
+    /// <inheritdoc/>
+    void IDiskFile.Rewrite(long offset, ReadOnlyMemory<byte> data) => Write(offset, data, before: null);
 
     /// <summary>
     /// Cuts the file, or extends it by really writing zeros. If it left a hole, the file system would allocate blocks
@@ -57,7 +55,7 @@ internal sealed class FileDiskFile : IDiskFile
     public void SetLength(long length)
     {
         Length = length;
-        _ = _thread.TryEnqueue(() => Try(() =>
+        _ = _thread.TryEnqueue(() => Try(_beforeWrite, () =>
         {
             var current = RandomAccess.GetLength(_handle);
             if (length < current)
@@ -84,6 +82,13 @@ internal sealed class FileDiskFile : IDiskFile
 
     private bool IsQuick => _unflushedBytes <= QuickBytes;
 
+    private void Write(long offset, ReadOnlyMemory<byte> data, Action? before)
+    {
+        Length = Math.Max(Length, offset + data.Length);
+        _unflushedBytes += data.Length;
+        _ = _thread.TryEnqueue(() => Try(before, () => RandomAccess.Write(_handle, data.Span, offset)), IsQuick);
+    }
+
     private void Flush()
     {
         if (_writeFailure is { } failure)
@@ -95,11 +100,11 @@ internal sealed class FileDiskFile : IDiskFile
         UnixFile.Flush(_handle, _file.Name);
     }
 
-    private void Try(Action write)
+    private void Try(Action? before, Action write)
     {
         try
         {
-            _beforeWrite();
+            before?.Invoke();
             write();
         }
 #pragma warning disable CA1031 // The next flush reports the exception.

@@ -6,8 +6,8 @@ using RaftKv.Storage;
 namespace RaftKv.Hosting.Disk;
 
 /// <summary>
-/// Ties a separate log to its data directory at one stage of their life. Both get a new stage before the first write
-/// of a run, and again at its end. So an earlier copy of either one no longer fits the other.
+/// Ties a separate log to its data directory at one stage of their life. Both get a new stage when a run has read
+/// its data, before its first entry or vote, and again at its end. So an earlier copy of either one no longer fits.
 /// </summary>
 /// <remarks>
 /// A stage is a count and a random number. The data directory lists two stages that it accepts, which differ only

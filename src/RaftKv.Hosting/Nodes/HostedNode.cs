@@ -50,6 +50,8 @@ internal sealed partial class HostedNode : IDisposable
         var store = await StoreNode.StartAsync(options, platform);
         Certificates?.Expect(HostPort.Parse(store.Options.Address).Host);
         Inform(store.Server.Node.Health);
+        store.Server.Node.Heap.Looked += new CollectionPauses(store.Options.Replica.Raft.ElectionTimeout, _log).Check;
+        await Machine.BeginStageAsync();
         return store;
     }
 

@@ -66,7 +66,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
             return false;
 
         // A power loss may undo the deletion, and bring back a torn header that only the cache has lost.
-        file.Write(headerBytes, new byte[Math.Min(BatchHeader.Bytes, file.Length - headerBytes)]);
+        file.Rewrite(headerBytes, new byte[Math.Min(BatchHeader.Bytes, file.Length - headerBytes)]);
         await file.FlushAsync();
         return true;
     }
@@ -195,7 +195,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
                 throw new CorruptStorageException(name, _offset, reason);
             // If the next flush fails, the cache hides the tail from a later start. A header byte must warn it.
             if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
-                file.Write(_offset, new byte[] { 1 });
+                file.Rewrite(_offset, new byte[] { 1 });
             bytes.Span[(int)_offset..end].Clear();
             // Clear the end of the header first. If the cut fails half way, the rest must still look like a torn write
             // and not like a complete but damaged header.
@@ -204,12 +204,12 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
             var tailEnd = mayBeHidden ? bytes.Length : end;
             if (tailEnd > mark)
             {
-                file.Write(mark, bytes[mark..tailEnd]);
+                file.Rewrite(mark, bytes[mark..tailEnd]);
                 await file.FlushAsync();
             }
         }
 
-        file.Write(_lastBatchOffset, bytes[(int)_lastBatchOffset..headerEnd]);
+        file.Rewrite(_lastBatchOffset, bytes[(int)_lastBatchOffset..headerEnd]);
         await file.FlushAsync();
     }
 }

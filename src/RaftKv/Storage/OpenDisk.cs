@@ -52,6 +52,8 @@ internal sealed class OpenDisk(IDisk disk) : IDisk, IDisposable
 
         public void Write(long offset, ReadOnlyMemory<byte> data) => Open().Write(offset, data);
 
+        void IDiskFile.Rewrite(long offset, ReadOnlyMemory<byte> data) => Open().Rewrite(offset, data);
+
         public void SetLength(long length) => Open().SetLength(length);
 
         public ValueTask FlushAsync() => Open().FlushAsync();

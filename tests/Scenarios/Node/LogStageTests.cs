@@ -1,5 +1,12 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Nodes;
+using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
+using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Node;
@@ -122,6 +129,60 @@ public sealed class LogStageTests : IDisposable
         new LocalMachine("node", PathOf("data")).Dispose();
 
         Assert.Equal(2, await RunAsync("data", "log"));
+    }
+
+    [Fact]
+    public async Task A_start_that_has_only_recovered_its_log_outdates_no_copy()
+    {
+        await RecoverAsync("data", append: true);
+        Copy("data", "copy");
+
+        await RecoverAsync("copy", append: false);
+
+        await RecoverAsync("data", append: false);
+        await RecoverAsync("copy", append: true);
+        await RefusesAsync("is older than its log", "data", "log");
+    }
+
+    [Fact]
+    public async Task A_node_that_has_started_outdates_the_copies_although_it_writes_nothing()
+    {
+        var port = LoopbackPorts.First(1);
+        var server = LabCluster.OptionsOf(new Member(new NodeId(1), $"127.0.0.1:{port}", MemberRole.Voter));
+        server = server with { Replica = server.Replica with { FirstStart = FirstStart.Joins } };
+        await ServeAsync();
+        Copy("log", "before");
+
+        await ServeAsync();
+
+        await RefusesAsync("has an outdated log", "data", "before");
+
+        async Task ServeAsync()
+        {
+            DataPaths.Assign(PathOf("data"), PathOf("log"));
+            using var node = new HostedNode(server, PathOf("data"), null, NullLoggerFactory.Instance, _ => { });
+            await node.Machine.RunAsync(async platform =>
+            {
+                var store = await node.StartAsync(new StoreNodeOptions(server, "data", _ => { }), platform);
+                await store.StopAsync();
+                return store;
+            });
+        }
+    }
+
+    /// <summary>Reads the log as a starting node does, and perhaps adds a group to it.</summary>
+    private async Task RecoverAsync(string data, bool append)
+    {
+        DataPaths.Assign(PathOf(data), PathOf("log"));
+        using var machine = new LocalMachine("node", PathOf(data));
+        await machine.RunAsync(async platform =>
+        {
+            using var storage = await NodeStorage.OpenAsync(
+                new MeteredDisk(platform.Disk), new() { SegmentBytes = 4096 }, new("c", new NodeId(1)), isNew: true);
+            if (append)
+                await storage.OpenGroupAsync(new GroupId(storage.Unopened.Count), FirstStart.Joins);
+            return append;
+        });
     }
 
     private string PathOf(string name) => _directory.File(name);

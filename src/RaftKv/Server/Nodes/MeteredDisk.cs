@@ -65,6 +65,12 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
             file.Write(offset, data);
         }
 
+        void IDiskFile.Rewrite(long offset, ReadOnlyMemory<byte> data)
+        {
+            owner.LogBytesWritten += data.Length;
+            file.Rewrite(offset, data);
+        }
+
         public void SetLength(long length) => file.SetLength(length);
 
         public ValueTask FlushAsync() =>
