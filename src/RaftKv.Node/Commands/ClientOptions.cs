@@ -148,9 +148,14 @@ internal sealed class ClientOptions
     }
 
     /// <summary>Creates a Clerk that gives each server all the time for its first attempt.</summary>
-    public Clerk ConnectOnce(ParseResult parsed, IReadOnlyList<string> servers)
+    /// <param name="parsed">The command line.</param>
+    /// <param name="servers">The endpoints.</param>
+    /// <param name="longest">Limits the time-out of the command line.</param>
+    public Clerk ConnectOnce(ParseResult parsed, IReadOnlyList<string> servers, TimeSpan? longest = null)
     {
         var patience = TimeSpan.FromSeconds(parsed.GetValue(Timeout));
+        if (patience > longest)
+            patience = longest.Value;
         return Connect(parsed, options => options with
         {
             Endpoints = servers,

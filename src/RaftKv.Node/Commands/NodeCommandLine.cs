@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftKv.Client;
-using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Terminals;
 
@@ -17,7 +16,8 @@ internal static class NodeCommandLine
     public static async Task<int> RunAsync(
         string[] arguments, TextWriter output, TextWriter error, CancellationToken cancellationToken = default)
     {
-        var root = CreateRoot();
+        var options = new ClientOptions();
+        var root = CreateRoot(options);
         CommandHelp.Replace(root, NodeExamples.All, NodeExamples.GroupsOf);
         // A value may begin with @. Do not treat it as a file with more arguments.
         var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null };
@@ -65,8 +65,9 @@ internal static class NodeCommandLine
         catch (Exception exception) when (exception is ClerkException or IOException or UnauthorizedAccessException)
         {
             await error.WriteLineAsync(EscapedText.ForConsole(exception.Message));
-            if (exception is ClerkUnavailableException && parsed.CommandResult.Command is AdministrationCommand)
-                await error.WriteLineAsync($"This command needs a majority. {ClusterStatus.WithoutMajority}");
+            if (exception is ClerkUnavailableException && parsed.CommandResult.Command is AdministrationCommand
+                && await MajorityAdvice.FindAsync(options, parsed) is { } advice)
+                await error.WriteLineAsync(advice);
             return ExitCode.Failed;
         }
         catch (OperationCanceledException)
@@ -83,9 +84,9 @@ internal static class NodeCommandLine
     }
 
     /// <summary>All commands, with their options.</summary>
-    public static RootCommand CreateRoot()
+    public static RootCommand CreateRoot(ClientOptions? options = null)
     {
-        var options = new ClientOptions();
+        options ??= new ClientOptions();
         return new RootCommand("RaftKv: a replicated key-value store. Run its nodes, use it, or measure it.")
         {
             ServeCommand.Create(),

@@ -23,6 +23,11 @@ internal class ClusterStatus
     public bool HasMajority =>
         Members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) >= 1;
 
+    /// <summary>The voters that work, and without any one of which the others would be no majority.</summary>
+    protected IEnumerable<NodeId> IndispensableVoters => HasMajorityWithout(NodeId.None)
+        ? Members.Members.Select(member => member.Id).Where(member => !HasMajorityWithout(member))
+        : [];
+
     protected IReadOnlyList<ServerAnswer> Answers => _answers;
 
     protected IEnumerable<ServerStatus> Known => _answers.Select(answer => answer.Status).OfType<ServerStatus>();
@@ -87,6 +92,16 @@ internal class ClusterStatus
             _ => $"{string.Join(" and ", leaders)} both claim to lead. Run the command again.",
         };
     }
+
+    private bool HasMajorityWithout(NodeId absent)
+    {
+        var working = Known.Where(CanVote).Select(server => server.Id).Except([absent]).ToList();
+        return Members.Reached(voter => working.Contains(voter) ? 1 : 0) >= 1;
+    }
+
+    /// <summary>A server without a configuration is still starting, or has lost its data.</summary>
+    private bool CanVote(ServerStatus server) => server.Configuration.Members.Count > 0
+        && Leader?.Followers.Any(follower => follower.Id == server.Id && follower.HasLostData) != true;
 
     /// <summary>
     /// Whether a server has not answered because others refuse its certificate. A certificate must name the address of

@@ -105,6 +105,7 @@ public sealed class StatusReportTests
                 "node 1: 9500 of 10000 client sessions are open; new clients take the place of idle ones",
                 "node 5: is starting; has read 2 of 10 kB of its data",
                 "node 9 at x:1: is refused: n5 belongs to another cluster",
+                "The cluster stops if node 1 or node 2 fails.",
             ],
             _report.Remarks());
         Assert.Equal("The health check fails for node 3; the reasons are above.", _report.Problem());
@@ -127,7 +128,7 @@ public sealed class StatusReportTests
     {
         Answer("a:1", Server(1, Role.Leader) with { StoreBytes = 41 << 20, MaxStoreBytes = 120 << 20 });
         Answer("b:1", Server(2, Role.Follower) with { StoreBytes = 41 << 20, MaxStoreBytes = 120 << 20 });
-        Assert.Equal(["node 1: the store takes 41 of 120 MiB (34 % of the quota)"], _report.Remarks());
+        Assert.Equal(["node 1: the store takes 41 of 120 MiB (34 % of the quota)"], _report.Remarks().SkipLast(1));
 
         Answer("c:1", Server(3, Role.Leader) with
         {
@@ -162,6 +163,21 @@ public sealed class StatusReportTests
     }
 
     [Fact]
+    public void The_report_says_when_the_next_failure_stops_the_cluster_and_finds_no_problem_in_it()
+    {
+        Answer("a:1", Server(1, Role.Leader));
+        Answer("long.name:7001", Server(12, Role.Follower));
+        Assert.Empty(_report.Remarks());
+
+        Answer("b:1", Server(2, Role.Follower));
+        Assert.Equal(["The cluster stops if node 1 or node 2 fails."], _report.Remarks());
+        Assert.Null(_report.Problem());
+
+        Answer("c:1", Server(3, Role.Follower));
+        Assert.Empty(_report.Remarks());
+    }
+
+    [Fact]
     public void Learners_do_not_count_toward_a_majority()
     {
         Answer("a:1", Server(1, Role.Leader));
@@ -183,6 +199,7 @@ public sealed class StatusReportTests
     [Fact]
     public void The_report_names_a_stuck_disk_of_the_leader_as_a_problem()
     {
+        Answer("a:1", Server(1, Role.Follower));
         Answer("b:1", Server(2, Role.Follower) with { DiskDelay = TimeSpan.FromSeconds(61.2) });
         Answer("c:1", Server(3, Role.Leader) with { DiskDelay = TimeSpan.FromMilliseconds(900) });
         Assert.Equal(["node 2: the disk is hanging; a write has been waiting for 61.2 s"], _report.Remarks());

@@ -50,8 +50,24 @@ public sealed class AdviceTests : IDisposable
 
         var status = await RunAsync(ExitCode.Failed, ["client", .. client, "status"]);
         var save = await RunAsync(ExitCode.Failed, ["snapshot", "save", _directory.File("backup"), .. client]);
+        var removal = await RunAsync(ExitCode.Failed, ["client", .. client, "member", "remove", "2"]);
 
-        Assert.All([status, save], advice => Assert.Matches("lost for good.*`raftkv recover`", advice));
+        Assert.All([status, save, removal], advice => Assert.Matches("lost for good.*`raftkv recover`", advice));
+    }
+
+    [Fact]
+    public async Task A_new_node_that_does_not_run_is_no_reason_to_recover()
+    {
+        string[] client = ["client", "--endpoints", Address];
+        await RunAsync(ExitCode.Good, ["init", .. Node]);
+        using var node = new ProgramProcess(["serve", .. Node]);
+        await RunAsync(ExitCode.Good, [.. client, "--timeout", "60", "put", "k", "v"]);
+
+        var advice = await RunAsync(
+            ExitCode.Failed, [.. client, "--timeout", "3", "member", "add", "2", $"127.0.0.1:{_port + 1}"]);
+
+        Assert.Contains("serve --join", advice);
+        Assert.DoesNotMatch("recover|majority", advice);
     }
 
     [Theory]

@@ -35,7 +35,8 @@ internal sealed class StatusReport : ClusterStatus
         // A former leader may not know its successor yet. Ignore what it says about its followers.
         Known.DistinctBy(server => server.Id).OrderBy(server => server.Id)
             .Select(server => server.Id == Leader?.Id ? server : server with { Followers = [] })
-            .SelectMany(StatusRemarks.Of);
+            .SelectMany(StatusRemarks.Of)
+            .Concat(RemarkOnNextFailure());
 
     /// <summary>The table, the remarks and the verdict as one JSON object.</summary>
     public string ToJson()
@@ -50,6 +51,11 @@ internal sealed class StatusReport : ClusterStatus
             return cell;
         return column < 3 ? cell.PadRight(widths[column]) : cell.PadLeft(widths[column]);
     }
+
+    /// <summary>The owner of a single voter knows that it has no reserve.</summary>
+    private string[] RemarkOnNextFailure() => IndispensableVoters.ToArray() is [_, _, ..] voters
+        ? [$"The cluster stops if {string.Join(" or ", voters.Select(voter => voter.Name))} fails."]
+        : [];
 
     private string[] Row(StatusDocument.Node node)
     {
