@@ -42,7 +42,7 @@ internal sealed record OperationSettings
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
-    /// <summary>The memory of a server. Without shards, even ids have half as much again. 0: no limit.</summary>
+    /// <summary>The memory of a server. Even ids have half as much again. 0: no limit.</summary>
     public int MemoryBytes { get; init; }
 
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
@@ -140,8 +140,7 @@ internal sealed record OperationSettings
         var options = HasTightServers ? Tighten(old, seed.ClusterFaults.ConnectsSlowly) : old;
         if (MemoryBytes == 0)
             return options;
-        // A shard that has filled a larger node could never move to a smaller one.
-        var bytes = seed.Shards > 0 || old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
+        var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
         return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
     }
 

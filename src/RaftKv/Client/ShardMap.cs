@@ -28,6 +28,14 @@ public sealed record ShardMap(
     /// <summary>The most shards of a store.</summary>
     public const int MaxShards = ReplicaId.Limit - 1;
 
+    /// <summary>
+    /// Why the leaders of shards have taken back parts of the last change; <see langword="null"/>: none has. Releases
+    /// before 0.5.0 ignore this.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<string>? Refusals { get; set; }
+
     /// <summary>The key of the map in the store of the controller.</summary>
     internal static KvKey Key { get; } = "shards";
 

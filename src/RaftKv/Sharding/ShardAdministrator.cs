@@ -5,7 +5,8 @@ namespace RaftKv.Sharding;
 
 /// <summary>
 /// Changes which nodes have which shards. A change is one write: it replaces the map. After that, the leaders of the
-/// shards carry it out, whether the administrator still runs or not.
+/// shards carry it out, whether the administrator still runs or not. A shard stays where it is if a new node has too
+/// little memory for it. The other shards move, and then the change throws a <see cref="KvRejectedException"/>.
 /// </summary>
 /// <param name="clerk">A Clerk of the store.</param>
 public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
@@ -149,12 +150,13 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
         {
             var bytes = await ReadBytesAsync(cancellationToken);
             var map = ShardMap.Decode(bytes)!;
-            var next = change(map) with { Version = map.Version + 1 };
+            var next = change(map) with { Version = map.Version + 1, Refusals = null };
             // If another administrator was faster, begin again with the new map.
             isWritten = (await _controller!.CompareAndSwapAsync(
                 ShardMap.Key, bytes, next.Encode(), cancellationToken)).Swapped;
         }
 
-        return await WaitAsync(cancellationToken);
+        var reached = await WaitAsync(cancellationToken);
+        return reached.Refusals is { } refusals ? throw new KvRejectedException(string.Join(' ', refusals)) : reached;
     }
 }

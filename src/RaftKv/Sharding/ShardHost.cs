@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -12,7 +13,7 @@ namespace RaftKv.Sharding;
 /// Runs the shards of a store on one node, as the map wants. The map is a value in a small store of its own, the
 /// controller. Its members read it from their own replica, and other nodes ask them.
 /// </summary>
-public sealed class ShardHost : IDisposable
+public sealed partial class ShardHost : IDisposable
 {
     private readonly KvServer _controller;
     private readonly ShardHostOptions _options;
@@ -122,6 +123,17 @@ public sealed class ShardHost : IDisposable
         return await RetryAsync(async () => await clerk.GetSettledMembersAsync(CancellationToken.None));
     }
 
+    /// <summary>Writes the map of <see cref="ShardPlacement.TakeBack"/>, unless another change comes first.</summary>
+    internal async Task TakeMoveBackAsync(int shard, Configuration members, int node, string lack)
+    {
+        await using var controller = _clerk.For(ShardMap.ControllerOf(_controller.Group));
+        var bytes = await RetryAsync(() => controller.GetAsync(ShardMap.Key));
+        if (ShardPlacement.TakeBack(ShardMap.Decode(bytes!.Value)!, shard, members, node, lack) is not { } next)
+            return;
+        if ((await controller.CompareAndSwapAsync(ShardMap.Key, bytes, next.Encode())).Swapped)
+            LogTakenBack(Node.Platform.Logging.CreateLogger("RaftKv.Shards"), next.Refusals![^1]);
+    }
+
     /// <summary>The group of a shard.</summary>
     internal GroupId GroupOf(int shard) => ShardMap.GroupOf(_controller.Group, shard);
 
@@ -130,6 +142,9 @@ public sealed class ShardHost : IDisposable
         if (!_isStopped)
             Failed?.Invoke(fault);
     }
+
+    [LoggerMessage(LogLevel.Warning, "{Refusal}")]
+    private static partial void LogTakenBack(ILogger logger, string refusal);
 
     /// <summary>Why this node cannot serve its shards; <see langword="null"/> if it can.</summary>
     private string? Fault()

@@ -47,6 +47,29 @@ internal static class ShardPlacement
         }
     }
 
+    /// <summary>Takes the move of a shard back, because one of its new nodes has no room for it.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="members">Its present members. The voters keep it, and those that were leaving stay.</param>
+    /// <param name="node">The new node.</param>
+    /// <param name="lack">How much memory that node lacks.</param>
+    /// <returns>The next map; <see langword="null"/> if this one does not ask for that move.</returns>
+    public static ShardMap? TakeBack(ShardMap map, int shard, Configuration members, int node, string lack)
+    {
+        int[] voters = [.. members.Voters.Select(voter => ReplicaId.NodeOf(voter).Value).Order()];
+        var areKnown = voters.All(voter => map.Nodes.Any(known => known.Id == voter));
+        if (!areKnown || !map.Shards[shard - 1].Contains(node))
+            return null;
+        var refusal = $"Shard {shard} stays on nodes {string.Join(' ', voters)}. Node {node} cannot take it: {lack}.";
+        return map with
+        {
+            Version = map.Version + 1,
+            Nodes = [.. map.Nodes.Select(old => voters.Contains(old.Id) ? old with { IsLeaving = false } : old)],
+            Shards = [.. map.Shards.Select((old, i) => i == shard - 1 ? voters : old)],
+            Refusals = [.. map.Refusals ?? [], refusal],
+        };
+    }
+
     /// <summary>Whether a shard has the members that the map wants.</summary>
     public static bool IsReached(ShardMap map, int shard, Configuration members) =>
         !members.IsJoint && Changes(map, shard, members).Count == 0;

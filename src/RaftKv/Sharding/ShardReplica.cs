@@ -7,8 +7,8 @@ using RaftKv.Storage;
 namespace RaftKv.Sharding;
 
 /// <summary>
-/// One shard on one node. Its leader changes the members of the shard until they are those of the map. The other nodes
-/// ask the members whether they have become one, or are one no longer.
+/// One shard on one node. Its leader changes the members of the shard until they are those of the map, or changes the
+/// map if a node has no room. The other nodes ask the members whether they have become one, or are one no longer.
 /// </summary>
 internal sealed class ShardReplica(ShardHost host, int shard)
 {
@@ -48,7 +48,11 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             var isWanted = map.Shards[shard - 1].Contains(host.Node.Options.Id.Value);
             if (Server is { Replica: { Raft: { Role: Role.Leader } raft } replica })
             {
-                if (ShardPlacement.Changes(map, shard, raft.Configuration) is { Count: > 0 } changes)
+                if (FindSmallLearner(map, replica) is var (node, lack))
+                {
+                    await host.TakeMoveBackAsync(shard, raft.Configuration, node, lack);
+                }
+                else if (ShardPlacement.Changes(map, shard, raft.Configuration) is { Count: > 0 } changes)
                 {
                     Moments.Reach(Moment.ShardMoves);
                     await replica.ChangeMembershipAsync(changes);
@@ -73,6 +77,19 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         }
 
         _isBusy = false;
+    }
+
+    /// <summary>Finds a node that the map wants, and that would wait for the shard until it gets more memory.</summary>
+    private (int Node, string Lack)? FindSmallLearner(ShardMap map, IReplica leader)
+    {
+        foreach (var member in leader.Raft.Configuration.Members)
+        {
+            var node = ReplicaId.NodeOf(member.Id).Value;
+            if (map.Shards[shard - 1].Contains(node) && host.Node.Peers.LackOfMemory(member.Id, leader) is { } lack)
+                return (node, lack);
+        }
+
+        return null;
     }
 
     private async Task CheckMembershipAsync(bool isWanted)

@@ -23,6 +23,7 @@ public sealed class ShardMoveTests
 
     private ShardHost _founder = null!;
     private ShardHost _second = null!;
+    private int _secondMemory = 1 << 30;
 
     [Fact]
     public void Shards_move_away_and_back_within_a_few_time_outs() => Run(async (rig, clerk, administrator) =>
@@ -53,6 +54,34 @@ public sealed class ShardMoveTests
 
         Assert.Single(_second.Shards);
     });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_shard_stays_if_the_new_node_is_too_small_for_it(bool hasOtherShard)
+    {
+        _secondMemory = 100 << 20;
+        Run(async (rig, _, administrator) =>
+        {
+            await administrator.JoinAsync([new(2, "host:2")]);
+            await administrator.MoveAsync(1, [1]);
+            await administrator.MoveAsync(2, hasOtherShard ? [1, 2] : [1]);
+            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+
+            var moving = hasOtherShard ? administrator.MoveAsync(1, [1, 2]) : administrator.LeaveAsync([1]);
+
+            await rig.UntilAsync(() => moving.IsCompleted, _timeout * 20);
+            var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => moving);
+            Assert.Contains("Shard 1 stays on nodes 1. Node 2 cannot take it: it has 60 MiB", refusal.Message);
+            var map = await administrator.ReadAsync();
+            Assert.Equal([1], map.Shards[0]);
+            Assert.Equal([new(1, "host:1"), new ShardNode(2, "host:2")], map.Nodes);
+            await rig.UntilAsync(() => _second.Shards.Count() == (hasOtherShard ? 1 : 0), _timeout * 10);
+
+            _founder.Node.Memory.Add(MemoryUse.Keys, -_secondMemory);
+            Assert.Equal([2], (await administrator.MoveAsync(1, [2])).Shards[0]);
+        });
+    }
 
     [Fact]
     public void Shards_begin_and_move_although_connections_open_slowly() => Run(
@@ -137,12 +166,13 @@ public sealed class ShardMoveTests
         Assert.Equal([KvStatus.Ok, KvStatus.Ok], (await commands).Select(reply => reply.Status));
     });
 
-    private static async Task<ShardHost> StartAsync(LabCluster lab, int id)
+    private async Task<ShardHost> StartAsync(LabCluster lab, int id)
     {
         var server = LabCluster.WithTimeout(lab.OptionsOf(id), _timeout);
+        var memory = new MemoryAccount(id == 1 ? 1 << 30 : _secondMemory);
         server = server with
         {
-            KeyValue = new() { Limits = new() { MaxStoreBytes = Quota, MaxValueBytes = 20 }, Memory = new(1 << 30) },
+            KeyValue = new() { Limits = new() { MaxStoreBytes = Quota, MaxValueBytes = 20 }, Memory = memory },
             Replica = id == 1 ? server.Replica : server.Replica with { FirstStart = FirstStart.Joins },
         };
         var options = new StoreNodeOptions(server, "data", fault => Assert.Fail($"{fault}"))

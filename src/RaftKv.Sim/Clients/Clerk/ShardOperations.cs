@@ -120,6 +120,9 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         : $"map {map.Version} with nodes {string.Join(' ', map.Nodes.Select(n => $"{n.Id}{(n.IsLeaving ? "-" : "")}"))}"
             + $" and shards on {string.Join(", ", map.Shards.Select(nodes => string.Join(' ', nodes)))}";
 
+    /// <summary>Whether a leader has taken a move back. It may only if the nodes differ in their memory.</summary>
+    private bool LacksMemory(ShardMap map) => map.Refusals is not null && configuration.Operations!.MemoryBytes > 0;
+
     private bool IsAmong(ShardMap map, int first) => _maps.Skip(first).Any(each => Text(each) == Text(map));
 
     private int DrawNode(Job job) => job.Draw.Any([.. Enumerable.Range(1, configuration.Nodes)]);
@@ -148,7 +151,7 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         catch (KvRejectedException)
         {
             _openChanges--;
-            job.MayBeRejected = _maps.Skip(first).Any(isImpossible);
+            job.MayBeRejected = _maps.Skip(first).Any(isImpossible) || _maps.Skip(first + 1).Any(LacksMemory);
             throw;
         }
     }

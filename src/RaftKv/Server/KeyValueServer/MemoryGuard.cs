@@ -82,8 +82,9 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
         if (room >= 0 || share >= ShareOf(Smallest().Bytes, HasLargeShare))
             return null;
         var needed = share - room;
+        var otherRemedy = server.Node.Options.NodesReturn ? "choose another node" : "remove it";
         return $"it has {share >> 20} MiB of memory for keys and short values, and the store needs "
-            + $"{(needed >> 20) + 1} MiB; restart it with more memory, or remove it";
+            + $"{(needed >> 20) + 1} MiB; restart it with more memory, or {otherRemedy}";
     }
 
     /// <summary>The most memory that a request adds; 0 for the requests that a full store accepts.</summary>

@@ -9,6 +9,9 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class PeerAdmission(RaftNodeOptions options, IEnumerable<IReplica> replicas)
 {
+    // The last hello of each learner that had no room for a group.
+    private readonly SortedDictionary<NodeId, Hello> _tooSmall = [];
+
     /// <summary>The least protocol version with which a server can take part in any group of this node.</summary>
     public int LeastProtocol => replicas.Min(replica => (int?)(replica.Demands?.RecordedProtocol ?? 0)) ?? 0;
 
@@ -18,22 +21,54 @@ internal sealed class PeerAdmission(RaftNodeOptions options, IEnumerable<IReplic
         if (peer.Versions.Newest < LeastProtocol)
             return $"{peer.From.Name} runs an older release with protocol version {peer.Versions.Newest}, and the "
                 + $"cluster's data needs version {LeastProtocol}; upgrade it";
-        return replicas.Select(replica => WhyNoRoom(peer, replica)).FirstOrDefault(lack => lack is not null);
+        // The node may have restarted with more memory.
+        _tooSmall.Remove(peer.From);
+        foreach (var replica in replicas)
+        {
+            if (!Admits(peer, replica, out var refusal) && refusal is not null)
+                return refusal;
+        }
+
+        return null;
     }
 
-    /// <summary>Why a learner has no room for a group that this node leads; otherwise <see langword="null"/>.</summary>
-    public string? WhyNoRoom(Hello peer, IReplica replica)
+    /// <summary>Whether a group may hear a server. It must not if it leads, and its learner has no room.</summary>
+    /// <param name="peer">The server.</param>
+    /// <param name="replica">The group.</param>
+    /// <param name="refusal">Why the connection must end; <see langword="null"/> if it stays.</param>
+    public bool Admits(Hello peer, IReplica replica, out string? refusal)
     {
-        if (replica.Raft.Role != Role.Leader || RoleOf(peer.From, replica) != MemberRole.Learner)
-            return null;
-        if (replica.Demands?.WhyTooSmall(peer) is not { } lack || VotesAnywhere(peer.From))
-            return null;
-        return $"the learner {peer.From.Name} gets no data: {lack}";
+        refusal = null;
+        if (LackOf(peer, replica) is not { } lack)
+            return true;
+        Remember(peer);
+        // All groups share the connection, and no group may lose a member with room for another one's sake.
+        if (!replicas.Any(other => RoleOf(peer.From, other) is not null && LackOf(peer, other) is null))
+            refusal = $"the learner {peer.From.Name} gets no data: {lack}";
+        return false;
     }
 
-    /// <summary>All groups share the connection, and a group must never lose a voter for another one's sake.</summary>
-    private bool VotesAnywhere(NodeId node) =>
-        replicas.Any(replica => RoleOf(node, replica) is not (null or MemberRole.Learner));
+    /// <summary>Says how much memory a learner is known to lack; otherwise <see langword="null"/>.</summary>
+    public string? LackOfMemory(NodeId learner, IReplica replica) =>
+        _tooSmall.TryGetValue(options.NodeOf(learner), out var peer) ? LackOf(peer, replica) : null;
+
+    private string? LackOf(Hello peer, IReplica replica) =>
+        replica.Raft.Role == Role.Leader && RoleOf(peer.From, replica) == MemberRole.Learner
+            ? replica.Demands?.WhyTooSmall(peer)
+            : null;
+
+    private void Remember(Hello peer)
+    {
+        if (!_tooSmall.ContainsKey(peer.From))
+        {
+            foreach (var former in _tooSmall.Keys.Where(node => !IsLearner(node)).ToArray())
+                _tooSmall.Remove(former);
+        }
+
+        _tooSmall[peer.From] = peer;
+    }
+
+    private bool IsLearner(NodeId node) => replicas.Any(replica => RoleOf(node, replica) == MemberRole.Learner);
 
     private MemberRole? RoleOf(NodeId node, IReplica replica)
     {

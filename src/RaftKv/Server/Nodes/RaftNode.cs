@@ -109,6 +109,8 @@ public sealed class RaftNode : IDisposable
 
     internal PeerLinks Links { get; }
 
+    internal PeerAdmission Peers => _peers;
+
     /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
     internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding, Life = () => Life };
 
@@ -367,10 +369,9 @@ public sealed class RaftNode : IDisposable
         if (Find(group) is not { } replica)
             return null;
         // The store may have outgrown a learner since its hello.
-        if (_peers.WhyNoRoom(sender, replica) is { } lack)
-            return lack;
-        replica.Receive(message);
-        return null;
+        if (_peers.Admits(sender, replica, out var refusal))
+            replica.Receive(message);
+        return refusal;
     }
 
     private void OnGone(NodeId node, string address)
