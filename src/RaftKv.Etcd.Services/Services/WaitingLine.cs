@@ -55,7 +55,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
 
     /// <summary>Waits until a key is the first one.</summary>
     /// <returns>The revision of the store at that moment.</returns>
-    /// <exception cref="EtcdException">The key is gone, because its lease has ended.</exception>
+    /// <exception cref="EtcdException">The key has ended with its lease, or the permission has ended.</exception>
     public async ValueTask<long> WaitAsync(ByteString name, Protocol.KeyValue own, Call call)
     {
         var waiting = LineOf(name, call, isPatient: true)
@@ -63,6 +63,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         var place = await store.AskAsync(new ValueTask<LockLine.Place>(waiting), call.Cancellation);
         if (call.IsEnding)
             throw call.Cancelled;
+        access.RequireStill(call, user => Permit(user, name, own.Lease));
         return place.IsInLine ? place.Revision : throw Failures.LeaseNotFound();
     }
 

@@ -42,6 +42,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         // Clients retry after "leader changed".
         using var onStateEnd = call.FailOn(Failures.LeaderChanged, stateEnds);
         using var export = new SnapshotExport(keys, users, store.Limits);
+        // A member that lagged has caught up meanwhile, so the snapshot may be newer than the end of the permission.
+        call.Access?.RequireRoot();
         store.Memory.Change(0, keys.MemoryBytes);
         var machine = store.Server.StateMachine;
         var backlog = new ReaderBacklog(machine);

@@ -33,17 +33,28 @@ internal sealed class CallAccess(Store store, UserRules rules)
             call.Access?.Require(request);
     }
 
-    /// <summary>
-    /// Whether the caller of an open stream may still read a range. Its user counts, not its login: a new password or
-    /// the expiry of its token ends no stream.
-    /// </summary>
-    public bool MayStillRead(KvScan range, Call call)
+    /// <summary>Whether the caller of an open stream may still read a range.</summary>
+    public bool MayStillRead(KvScan range, Call call) =>
+        rules.Current is not { Enabled: true } || AccessOfWaiting(call)?.MayRead(range) == true;
+
+    /// <summary>Checks a call that has waited without a time limit again, before it answers.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="permit">Throws if a user may not make the call.</param>
+    /// <exception cref="EtcdException">The caller may not make the call any more.</exception>
+    public void RequireStill(Call call, Action<Access> permit)
     {
         if (rules.Current is not { Enabled: true })
-            return true;
-        // A stream from before authentication was turned on has no user yet.
-        var name = call.User ?? (store.Limits.CertificatesLogIn ? call.CertificateName : null);
-        return rules.AccessOf(name)?.MayRead(range) == true;
+            return;
+        try
+        {
+            permit(AccessOfWaiting(call) ?? throw Access.Denied());
+        }
+        catch (EtcdException)
+        {
+            // As in a new call, a login that has ended is the first reason.
+            _ = call.Access;
+            throw;
+        }
     }
 
     /// <inheritdoc cref="UserRules.OnChange"/>
@@ -65,5 +76,16 @@ internal sealed class CallAccess(Store store, UserRules rules)
             if (!access.MayUseLease(request, id, store.Server.StateMachine.State.Leases))
                 throw Access.Denied();
         }
+    }
+
+    /// <summary>
+    /// Finds the present permissions of a call that waits. Neither a new password nor the expiry of its token ends its
+    /// login. The end of all tokens does, which includes turning authentication off.
+    /// </summary>
+    private Access? AccessOfWaiting(Call call)
+    {
+        var certified = store.Limits.CertificatesLogIn ? call.CertificateName : null;
+        var hasLogin = call.TokenCheckedAt >= rules.SecretVersion;
+        return rules.AccessOf(hasLogin ? call.User : certified);
     }
 }

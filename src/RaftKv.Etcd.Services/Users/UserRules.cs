@@ -65,6 +65,9 @@ internal sealed partial class UserRules
     /// <summary>Counts the changes of <see cref="Current"/>. It is 0 while the users are unknown.</summary>
     public int Version { get; private set; }
 
+    /// <summary>The <see cref="Version"/> that has brought the present secret. All earlier tokens have ended.</summary>
+    public int SecretVersion { get; private set; }
+
     /// <summary>Cancelled when root replaces the secret that signs the present tokens.</summary>
     public CancellationToken TokensEnded => _tokens.Token;
 
@@ -110,6 +113,8 @@ internal sealed partial class UserRules
         if (before is { Enabled: true } && _current.Enabled && before.Secret != _current.Secret)
             EndTokens();
         Version++;
+        if (before?.Secret != _current.Secret)
+            SecretVersion = Version;
         _server.Memory.Users.Resize(_bytes.Length + UserMemory.Of(_current));
         IndexByName(_current);
         TellListeners();

@@ -138,9 +138,9 @@ internal sealed class Evidence
             return;
         if (!call.IsUnknown && ForPermissions(call) is { } request)
             AddPermission(call, new Timed(call.CalledTicks, request), refusal, call.EndedTicks);
-        // The server grants the lease of a lock first, and the permission may end before it writes the key.
-        if (refusal is not null && Line.Of(call.Request) is { Lease: 0 })
-            Possibilities.AddRange(Possibility.Of(call).Where(write => write.Cause is LeaseGrantRequest));
+        // The permission may end after the server has granted the lease of a lock, or while the call waits in line.
+        if (refusal is not null && Line.Of(call.Request) is not null)
+            Possibilities.AddRange(Possibility.Of(call));
         if (refusal is not null || !StoreRules.Knows(call.Request) || IsOverLimit(call))
             return;
         Possibilities.AddRange(Possibility.Of(call).Select(WithoutUntriedPassword));

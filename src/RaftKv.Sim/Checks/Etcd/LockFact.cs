@@ -16,11 +16,23 @@ internal sealed class LockFact(Exchange call, Line line) : Fact(call, call.Calle
 
     public override IEnumerable<long> Leases(KeySpace keys) => _lease == 0 ? [] : [_lease];
 
-    public override EtcdState? Apply(Instant instant) => Problem(instant.Keys) is null ? instant.State : null;
+    public override EtcdState? Apply(Instant instant) =>
+        (Problem(instant.Keys) ?? LostPermission(instant)) is null ? instant.State : null;
 
     public override string Contradiction(Instant instant) =>
         $"is answered {CallText.Of(new Answer(Call.Response, Call.Error))}, but at revision {instant.Revision} "
-        + Problem(instant.Keys);
+        + (Problem(instant.Keys) ?? LostPermission(instant));
+
+    /// <summary>A call that has waited must have its permission when it gets the lock, or later.</summary>
+    private string? LostPermission(Instant instant)
+    {
+        if (Call.Response is not { } response)
+            return null;
+        var caller = Call.Login is { } login ? new Caller(login.User) : null;
+        var isPermitted = instant.Since(response.Header.Revision)
+            .Any(state => Permissions.Refusal(state, caller, line.Range) is null);
+        return isPermitted ? null : "its user has lost the permission";
+    }
 
     private string? Problem(KeySpace keys)
     {

@@ -41,20 +41,30 @@ internal sealed class WatchPermissionFact(Exchange call, WatchCreateRequest watc
     {
         if (Response.Canceled)
         {
-            // A member ignores a token while authentication is off, so such a stream may have no user.
+            // A member ignores a token while authentication is off, and turning it off ends all tokens.
             var mayLackUser = Call.Login?.Token is not null
-                && instant.Since(createdAt).LastOrDefault() is { Accounts.IsEnabled: false };
+                && instant.Since(createdAt).Any(state => !state.Accounts.IsEnabled);
             return mayLackUser || !instant.Since(createdAt).All(IsPermitted) ? instant.State : null;
         }
 
         // A member that gets a snapshot skips the users in between, so any later permission is enough.
         var last = Math.Max(createdAt, Response.Events[^1].Kv.ModRevision);
-        return instant.Since(last).Any(IsPermitted) ? instant.State : null;
+        var tokenEnd = TokenEnd(instant);
+        return instant.Since(last).Any(state => IsPermitted(state)
+            && (!state.Accounts.IsEnabled || state.Keys.Revision < tokenEnd)) ? instant.State : null;
     }
 
     public override string Contradiction(Instant instant) =>
         $"gets {CallText.Of(Response)} for {CallText.Of(watch)}, but its user "
         + (Response.Canceled ? "has never lost the permission" : "had lost the permission before");
+
+    /// <summary>The revision at which authentication was turned off under the stream's token, if it has one.</summary>
+    private long TokenEnd(Instant instant)
+    {
+        var turnedOff = instant.Since(createdAt).Reverse().SkipWhile(state => !state.Accounts.IsEnabled)
+            .FirstOrDefault(state => !state.Accounts.IsEnabled);
+        return Call.Login?.Token is not null && turnedOff is not null ? turnedOff.Keys.Revision : long.MaxValue;
+    }
 
     private bool IsPermitted(EtcdState state) =>
         Permissions.Refusal(state, Call.Login is { } login ? new Caller(login.User) : null, watch) is null;

@@ -66,6 +66,66 @@ public sealed class LostPermissionTests
         Assert.Equal(ends, ResponsesOf(stream).Last().Canceled);
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Turning_authentication_off_and_on_ends_the_watch_of_a_token(bool hasToken) => Run(async lab =>
+    {
+        var stream = hasToken
+            ? lab.Begin(Watch("a"), token: await lab.LogInAsync("root", RootPassword))
+            : lab.Begin(Watch("a"), "root");
+        await PutAsync(lab, "other");
+
+        await lab.AsRootAsync(new AuthDisableRequest());
+        await lab.AsRootAsync(new AuthEnableRequest());
+        await PutAsync(lab, "a");
+
+        Assert.Equal(hasToken, ResponsesOf(stream).Last().Canceled);
+        Assert.Equal(hasToken ? 0 : 1, ResponsesOf(stream).Sum(response => response.Events.Count));
+    });
+
+    [Theory]
+    [InlineData(true, "user")]
+    [InlineData(true, "role")]
+    [InlineData(true, "nothing")]
+    [InlineData(false, "user")]
+    public void A_caller_that_loses_its_permission_in_line_gets_no_lock(bool isLock, string loss) => Run(async lab =>
+    {
+        await lab.AddUserAsync("eve", Owns("a", "b"));
+        var name = Bytes("a");
+        var held = await lab.AsRootAsync<LockResponse>(new LockRequest { Name = name });
+        var waiting = lab.Begin(isLock ? new LockRequest { Name = name } : new CampaignRequest { Name = name }, "eve");
+        await PutAsync(lab, "other");
+
+        await lab.AsRootAsync(loss switch
+        {
+            "user" => new AuthUserDeleteRequest { Name = "eve" },
+            "role" => new AuthRoleDeleteRequest { Role = "eve" },
+            _ => (IMessage)new AuthRoleAddRequest { Name = "other" },
+        });
+        await lab.AsRootAsync(new UnlockRequest { Key = held.Key });
+
+        Assert.Equal(loss == "nothing" ? null : GrpcStatus.PermissionDenied, (await waiting.End)?.Status);
+        var line = await lab.AsRootAsync<RangeResponse>(new RangeRequest { Key = name, RangeEnd = Bytes("b") });
+        Assert.Equal(loss == "nothing" ? 1 : 0, line.Count);
+    });
+
+    [Fact]
+    public void A_snapshot_that_waits_for_the_end_of_its_role_is_denied() => Run(async lab =>
+    {
+        await lab.AddUserAsync("eve");
+        await lab.AsRootAsync(new AuthUserGrantRoleRequest { User = "eve", Role = "root" });
+        var hold = ApplyHold.On(lab.Server.Replica);
+        lab.Begin(new AuthUserDeleteRequest { Name = "eve" }, "root");
+        await Task.Delay(Rig.Moment, lab.Platform.Time);
+
+        var snapshot = lab.Begin(new RaftKv.Etcd.Protocol.SnapshotRequest(), "eve");
+        hold.Dispose();
+
+        Assert.Equal(GrpcStatus.PermissionDenied, (await snapshot.End)?.Status);
+        Assert.Empty(snapshot.Responses);
+    });
+
     [Fact]
     public void A_deleted_user_observes_no_leader() => Run(async lab =>
     {
