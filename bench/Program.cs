@@ -19,7 +19,7 @@ const string Usage = """
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
                                      and parts (leader, single, follower, failover, kubernetes)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: renewals, watchers, ranges or delete
+                                     CASE: renewals, fleet, watchers, ranges or delete
            etcd gets OLD NEW         the CPU time and bytes for gets and puts through the etcd API of two builds
            etcd store OLD NEW        the CPU time of two builds for puts, gets, lists and restarts with 200,000 keys
            etcd pauses KEYS PROGRAM...  the longest pause of a small get beside each heavy request

@@ -13,6 +13,7 @@ internal static class EtcdBench
         new Dictionary<string, Func<string, Task<string>>>
         {
             ["renewals"] = RenewAsync,
+            ["fleet"] = FleetBench.RunAsync,
             ["watchers"] = WatchAsync,
             ["ranges"] = ReadAllAsync,
             ["delete"] = DeleteAsync,

@@ -36,6 +36,9 @@ internal sealed record EtcdLimits
     /// <summary>The most renewals of one stream that are in progress.</summary>
     public int RenewalsAtATime { get; init; } = 256;
 
+    /// <summary>The longest time for which a renewal waits for others, with which it shares an entry.</summary>
+    public TimeSpan RenewalWindow { get; init; } = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The size of a page in a snapshot: a power of 2, and at least 512.</summary>
     public int SnapshotPageBytes { get; init; } = 4096;
 

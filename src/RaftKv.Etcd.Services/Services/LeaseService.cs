@@ -13,6 +13,8 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private const long MinTtl = 2;
     private const long MaxTtl = 9_000_000_000;
 
+    private readonly Renewals _renewals = new(store);
+
     public IEnumerable<Method> Methods =>
     [
         Method.Unary("/etcdserverpb.Lease/LeaseGrant", "lease/grant", LeaseGrantRequest.Parser, Method.ForEveryUser,
@@ -99,7 +101,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private async Task<LeaseKeepAliveResponse> RenewAsync(long id, Call call)
     {
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
-        var result = id != 0 ? await store.ExecuteAsync(renew, call.Cancellation) : None();
+        var result = id != 0 ? await _renewals.RenewAsync(renew, call.Cancellation) : None();
         return new LeaseKeepAliveResponse
         {
             Header = store.Header(result.Revision),

@@ -72,6 +72,9 @@ internal sealed class SimCluster
     /// <summary>Occurs when a leader of the first group commits for the first time in its term.</summary>
     public event Action<Machine>? Commits;
 
+    /// <summary>Occurs on a host's loop when it reads a value or a block of history from its disk.</summary>
+    public event Action<Machine>? ValueRead;
+
     /// <summary>Changes the options of each server that starts.</summary>
     public Func<KvServerOptions, KvServerOptions> Configure { get; set; } = options => options;
 
@@ -283,7 +286,7 @@ internal sealed class SimCluster
         IScratchFile CreateScratchFile()
         {
             Situations.Reach(Situation.ValuesOnDisk);
-            return machine.Disk.CreateScratchFile();
+            return new TimedScratchFile(machine.Disk.CreateScratchFile(), () => ValueRead?.Invoke(machine));
         }
     }
 }

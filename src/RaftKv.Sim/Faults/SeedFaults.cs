@@ -41,6 +41,8 @@ internal sealed class SeedFaults
             membership,
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),
+            new SlowReadFaults(world, cluster, configuration),
+            new SlowLeaderFaults(world, cluster, configuration),
             new FullHeapFaults(world, cluster, configuration),
             new MemoryPressureFaults(world, cluster, configuration),
             new PoorLinkFaults(world, cluster, configuration),

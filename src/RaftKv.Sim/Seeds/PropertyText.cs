@@ -73,6 +73,8 @@ internal static class PropertyText
             + "have added it as a new member.",
         "progress while one disk hangs" =>
             "One disk that hangs must not hold up the cluster. So a leader hands over when its own disk hangs.",
+        "a slow leader hands over" =>
+            "A leader that commits but does not apply answers no client. So it hands over to a voter that is faster.",
         "one change at a time" or "no change before an entry of the own term is committed"
             or "quorums of neighbouring configurations intersect" =>
             "Every majority before a change of the members must share a server with every majority after it. So a "

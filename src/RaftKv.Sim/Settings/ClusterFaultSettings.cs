@@ -77,6 +77,12 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between <see cref="Faults.LateApplyFaults"/>; zero: none.</summary>
     public TimeSpan LateApplyEvery { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.SlowReadFaults"/>; zero: none.</summary>
+    public TimeSpan SlowReadsEvery { get; init; }
+
+    /// <summary>The time of <see cref="Faults.SlowLeaderFaults"/>; zero: never. There are no other faults.</summary>
+    public TimeSpan SlowLeaderAfter { get; init; }
+
     /// <summary>Mean time between <see cref="Faults.FullHeapFaults"/>; zero: none.</summary>
     public TimeSpan FullHeapEvery { get; init; }
 

@@ -45,6 +45,7 @@ internal sealed record FaultChoices
         PauseEvery = OneIn(2, 2.0, 6, 12),
         DiskErrorEvery = OneIn(2, 2.0, 6, 16),
         DiskHangEvery = OneIn(2, 4.0, 12),
+        SlowReadsEvery = OneIn(3, 4.0),
         SlowLinkEvery = OneIn(2, 2.0, 4, 8),
         TransferEvery = OneIn(2, 0.8, 2.5, 6),
         MembershipEvery = OneIn(2, 0.8, 2.5, 6),
@@ -79,6 +80,7 @@ internal sealed record FaultChoices
     public double[] MembershipEvery { get; init; } = [0];
     public double[] DiskLossAfter { get; init; } = [0];
     public double[] LateApplyEvery { get; init; } = [0];
+    public double[] SlowReadsEvery { get; init; } = [0];
     public double[] PoorLinkEvery { get; init; } = [0];
     public double[] LongTurnsEvery { get; init; } = [0];
     public double[] FullHeapEvery { get; init; } = [0];
@@ -133,6 +135,7 @@ internal sealed record FaultChoices
             SlowLinkEvery = timeout * choose.One(SlowLinkEvery),
             TransferEvery = timeout * choose.One(TransferEvery),
             LateApplyEvery = timeout * choose.One(LateApplyEvery),
+            SlowReadsEvery = timeout * choose.One(SlowReadsEvery),
             PoorLinkEvery = timeout * choose.One(PoorLinkEvery),
             LongTurnsEvery = timeout * choose.One(LongTurnsEvery),
             FullHeapEvery = timeout * choose.One(FullHeapEvery),
@@ -153,6 +156,7 @@ internal sealed record FaultChoices
     {
         Upgrades = [false],
         LateApplyEvery = [0],
+        SlowReadsEvery = [0],
         PoorLinkEvery = [0],
         FarRoundTripShare = [0],
         FullHeapEvery = [0],

@@ -18,4 +18,5 @@ internal enum SeedKind
     Hours,
     Refusals,
     SlowConnects,
+    SlowLeader,
 }

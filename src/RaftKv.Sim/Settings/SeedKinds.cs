@@ -22,7 +22,9 @@ internal static class SeedKinds
     ];
 
     private static readonly (int Percent, SeedKind Kind)[] _all =
-        [(21, SeedKind.Etcd), (25, SeedKind.Operations), (15, SeedKind.Operator), .. _plain];
+    [
+        (21, SeedKind.Etcd), (24, SeedKind.Operations), (1, SeedKind.SlowLeader), (15, SeedKind.Operator), .. _plain,
+    ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
     public static SeedConfiguration Draw(IDecisions choose)
@@ -54,6 +56,7 @@ internal static class SeedKinds
         SeedKind.Rivals => Rivals(SeedChoices.General(choose)),
         SeedKind.HeldReplies => HeldReplies(SeedChoices.General(choose)),
         SeedKind.HangingDisk => HangingDisk(SeedChoices.General(choose)),
+        SeedKind.SlowLeader => SlowLeader(SeedChoices.General(choose)),
         SeedKind.Hours => Hours(TimeSpan.FromSeconds(Pick(choose, "election time-out", 9, 12, 18))),
         SeedKind.Refusals => Refusals(SeedChoices.General(choose), stepMs: Pick(choose, "step", 0.1, 1)),
         SeedKind.SlowConnects =>
@@ -175,6 +178,15 @@ internal static class SeedKinds
             HasClockFaults = false,
             Always = new() { OnlyDisksHang = true },
         },
+    };
+
+    /// <summary>One leader that applies nothing, and the time to check that it hands over.</summary>
+    private static SeedChoices SlowLeader(SeedChoices general) => general with
+    {
+        Nodes = [2, 3, 5],
+        Duration = [26],
+        ThinkTime = [0.5],
+        Faults = new() { Always = new() { SlowLeaderAfter = general.ElectionTimeout * 8 } },
     };
 
     /// <summary>

@@ -113,6 +113,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
             command = command with { Request = AllKeysRules.Narrow(command.Request) };
         }
 
+        if (LacksEtcdRules
+            && command.Request is { IsOfEtcd: true, IsReadOnly: false, Transaction.NeedsEtcdRules: true })
+            return Failed(RpcOutcome.NotSent, "its release lacks etcd's rules; upgrade all nodes");
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
         return CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group)

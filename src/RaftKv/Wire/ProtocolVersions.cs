@@ -36,6 +36,12 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers check and convert the arguments of a class's timers.</summary>
     public const int WithCheckedTimers = 7;
 
+    /// <summary>The first version whose servers know <see cref="KeyValue.CommandParts.HidesOwnWrites"/>.</summary>
+    public const int WithHiddenWrites = 7;
+
+    /// <summary>The first version whose servers renew several leases with one command.</summary>
+    public const int WithSharedRenewals = 7;
+
     /// <summary>The versions that this code supports.</summary>
     public static ProtocolVersions Supported { get; } = new(1, WithCheckedTimers);
 

@@ -33,6 +33,8 @@ internal static class RequestCodec
             message.Transaction = ToProtocol(transaction);
         if (request.Forbidden is { } forbidden)
             message.Forbidden.AddRange(forbidden.Select(ToProtocol));
+        if (request.FurtherLeases is { } leases)
+            message.FurtherLeases.AddRange(leases);
         return message;
     }
 
@@ -66,6 +68,7 @@ internal static class RequestCodec
         var forbidden = ReadForbidden(ref reader, out error);
         if (error is not null)
             return false;
+        var furtherLeases = operation == KvOperation.KeepLease ? ReadFurtherLeases(ref reader) : null;
         if ((options & OfEtcd) != 0)
             maxOperations = KvLimits.HighestEtcdOperations;
         if (!reader.IsAtEnd || options is < 0 or > (KeepValue | KeepLease | ReturnPrevious | OfEtcd)
@@ -105,9 +108,20 @@ internal static class RequestCodec
 
         if (request is not null && forbidden is not null)
             request = request with { Forbidden = forbidden };
+        if (request is not null && furtherLeases is not null)
+            request = request with { FurtherLeases = furtherLeases };
         if (request is { IsOfEtcd: true })
             request = AllKeysRules.Hide(request);
         return request is not null;
+    }
+
+    /// <summary>Leaves those beyond the limit unread, which makes the request malformed.</summary>
+    private static List<long>? ReadFurtherLeases(ref FieldReader reader)
+    {
+        List<long>? leases = null;
+        while (leases?.Count != KvLimits.HighestFurtherLeases && reader.Number(12) is not 0 and var lease)
+            (leases ??= []).Add(lease);
+        return leases;
     }
 
     private static List<KvScan>? ReadForbidden(ref FieldReader reader, out KvProblem? error)

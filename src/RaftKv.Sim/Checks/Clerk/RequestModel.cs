@@ -147,8 +147,8 @@ internal sealed class RequestModel
 
     private KvPage Scan(KvScan range, int mostItems, int mostBytes)
     {
-        // In a transaction, the last revision includes the transaction's own writes.
-        var revision = range.Revision == State.Revision ? 0 : range.Revision;
+        // After a transaction's own writes, the newest revision is a part of the past.
+        var revision = range.Revision == State.Revision && _request.IsReadOnly ? 0 : range.Revision;
         if (revision > State.Revision)
             Refuse(KvReason.FutureRevision, revision, State.Revision);
         else if (revision > 0 && revision < State.Oldest)

@@ -111,7 +111,12 @@ internal sealed class StoreDrill
         var number = Math.Max(1, _log.Count - (_draw.OneIn(10) ? _draw.Below(4) : 0));
         var first = Math.Max(1, number - _draw.Any(0, 0, 1, 4));
         var command = new KvCommand(request, client, new((ulong)number), new((ulong)first)) { Limits = _limits };
-        _log.Add(command with { TimeMs = Math.Max(0, _store.TimeMs + _draw.Any(-1, 0, 1, 1)) });
+        var hidesOwnWrites = request.Transaction?.MayReadOwnWritesAt(_store.Revision, []) == true;
+        _log.Add(command with
+        {
+            TimeMs = Math.Max(0, _store.TimeMs + _draw.Any(-1, 0, 1, 1)),
+            Parts = new CommandParts { HidesOwnWrites = hidesOwnWrites },
+        });
         var index = new LogIndex(_log.Count);
         _scheduler.Record(null, TraceKind.Node, 0, 0, $"a store without a cluster runs {CallText.Of(request)}");
         var bytes = KvCommandCodec.Encode(_log[^1]);
@@ -130,7 +135,7 @@ internal sealed class StoreDrill
             Encodings.Check(command, result);
         if (_draw.OneIn(4))
             _damage.Check(_log[^1]);
-        Require("the version of a command", bytes[0], StoredFormats.VersionOf(request));
+        Require("the version of a command", bytes[hidesOwnWrites ? 2 : 0], StoredFormats.VersionOf(request));
         Require("the hash of the copy", _copy.StateHash, _store.StateHash);
         CheckState();
         return result;

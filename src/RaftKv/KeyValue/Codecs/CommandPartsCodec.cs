@@ -15,6 +15,7 @@ internal static class CommandPartsCodec
         NoRoom = 1 << 1,
         Caller = 1 << 2,
         Class = 1 << 3,
+        HidesOwnWrites = 1 << 4,
     }
 
     public static void Write(ref SpanWriter writer, CommandParts parts)
@@ -34,6 +35,7 @@ internal static class CommandPartsCodec
         {
             Protocol = flags.HasFlag(Part.Protocol) ? (int)reader.Number("protocol", 1, int.MaxValue) : 0,
             HasNoRoom = flags.HasFlag(Part.NoRoom),
+            HidesOwnWrites = flags.HasFlag(Part.HidesOwnWrites),
             Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
             Class = flags.HasFlag(Part.Class) ? ClassStamp.Read(ref reader) : null,
         };
@@ -51,6 +53,8 @@ internal static class CommandPartsCodec
             flags |= Part.Caller;
         if (parts.Class is not null)
             flags |= Part.Class;
+        if (parts.HidesOwnWrites)
+            flags |= Part.HidesOwnWrites;
         return flags;
     }
 }

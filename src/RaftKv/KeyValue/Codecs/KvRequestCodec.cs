@@ -62,6 +62,14 @@ internal static class KvRequestCodec
 
         if (!hasOptions || operation == KvOperation.Transaction)
             return;
+        if (operation == KvOperation.KeepLease)
+        {
+            writer.Varint((ulong)request.FurtherLeases!.Count);
+            foreach (var lease in request.FurtherLeases)
+                writer.Varint((ulong)lease);
+            return;
+        }
+
         if (operation == KvOperation.Scan)
         {
             writer.Varint((ulong)request.Range!.Revision);
@@ -101,7 +109,11 @@ internal static class KvRequestCodec
                 new KvRequest(operation, KvKey.Empty) { Lease = (long)reader.Varint("lease") },
             _ => ReadSimple(ref reader, bytes, operation),
         };
-        if (hasOptions && operation is not (KvOperation.Scan or KvOperation.Transaction))
+        if (hasOptions && operation == KvOperation.KeepLease)
+        {
+            request = request with { FurtherLeases = ReadFurtherLeases(ref reader) };
+        }
+        else if (hasOptions && operation is not (KvOperation.Scan or KvOperation.Transaction))
         {
             request = request with
             {
@@ -158,6 +170,14 @@ internal static class KvRequestCodec
             KvOperation.Put or KvOperation.Append => new KvRequest(operation, key, bytes[reader.Bytes("value")]),
             _ => KvRequest.CompareAndSwap(key, ReadExpected(ref reader, bytes), bytes[reader.Bytes("value")]),
         };
+    }
+
+    private static long[] ReadFurtherLeases(ref SpanReader reader)
+    {
+        var leases = new long[reader.Number("number of further leases", 1, KvLimits.HighestFurtherLeases)];
+        for (var i = 0; i < leases.Length; i++)
+            leases[i] = (long)reader.Varint("lease");
+        return leases;
     }
 
     private static KvRequest ReadGrant(ref SpanReader reader)

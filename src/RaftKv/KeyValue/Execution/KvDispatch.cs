@@ -66,11 +66,12 @@ internal sealed class KvDispatch(KvStateMachine machine)
         var refusal = _state.Alarms.RefusalOf(command.Request)
             ?? (command.Parts.HasNoRoom ? KvRefusal.NoRoom : null)
             ?? (command.Request.MayFind ? FindingProblem(session, command.Limits) : null);
+        var limits = command.Parts.HidesOwnWrites ? command.Limits with { HidesOwnWrites = true } : command.Limits;
         var result = refusal is not null
             ? new KvResult(KvStatus.Rejected) { Refusal = refusal, Revision = _state.Revision }
             : command.Operation == KvOperation.Alarm ? SetAlarm(command.Request)
             : _execution.Run(
-                command.Request, command.Limits, LeaseIds.AtIndex(index, command.ClientId), machine.ViewsOf(command));
+                command.Request, limits, LeaseIds.AtIndex(index, command.ClientId), machine.ViewsOf(command));
         _session = session;
         return End(command, result);
     }

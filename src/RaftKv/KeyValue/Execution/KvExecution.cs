@@ -131,6 +131,7 @@ internal sealed class KvExecution
         KvOperation.Scan => ScanAsync(request.Range!),
         KvOperation.Compact => new(Compact(request.Revision)),
         KvOperation.GrantLease => new(GrantLease(request.Lease != 0 ? request.Lease : leaseId, request.Time)),
+        KvOperation.KeepLease when request.FurtherLeases is not null => KeepLeasesAsync(request.Leases),
         KvOperation.KeepLease => new(KeepLease(request.Lease)),
         KvOperation.RevokeLease => RevokeLeaseAsync(request.Lease),
         KvOperation.ExpireLeases => ExpireLeasesAsync(),
@@ -191,6 +192,19 @@ internal sealed class KvExecution
     private KvResult KeepLease(long id) => _state.Leases.Renew(id, _state.Sessions.NowMs) is { } renewed
         ? new KvResult(KvStatus.Ok) { Succeeded = true, Leases = [renewed] }
         : new KvResult(KvStatus.Ok) { Leases = [] };
+
+    private async ValueTask<KvResult> KeepLeasesAsync(IEnumerable<long> ids)
+    {
+        var renewed = new List<KvLease>();
+        foreach (var id in ids)
+        {
+            await Slices.PauseIfDue();
+            if (_state.Leases.Renew(id, _state.Sessions.NowMs) is { } lease)
+                renewed.Add(lease);
+        }
+
+        return new KvResult(KvStatus.Ok) { Succeeded = renewed.Count > 0, Leases = renewed };
+    }
 
     private async ValueTask<KvResult> RevokeLeaseAsync(long id)
     {

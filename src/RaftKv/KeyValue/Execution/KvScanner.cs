@@ -16,7 +16,7 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
     /// <param name="isReplicated">Whether the page decides the result of a write, on which all must agree.</param>
     public ValueTask<KvPage> ReadAsync(KvScan range, int mostItems, int mostBytes, bool isReplicated = false)
     {
-        var isPresent = range.Revision == 0 || range.Revision == slices.Revision;
+        var isPresent = range.Revision == 0 || (range.Revision == slices.Revision && !run.Limits.HidesOwnWrites);
         if (!isPresent && !CheckRevision(range))
             return new(_empty);
         var position = isPresent ? slices.Position : PositionOf(range);

@@ -15,6 +15,12 @@ internal sealed record CommandParts
     /// <summary>Whether the leader has found no room for the write. The replicas then refuse it.</summary>
     public bool HasNoRoom { get; init; }
 
+    /// <summary>
+    /// Whether a transaction's read of the newest revision does not see the writes of that transaction. Without this
+    /// part it does, as in releases before 0.5.0, which cannot read the part.
+    /// </summary>
+    public bool HidesOwnWrites { get; init; }
+
     /// <summary>Who uses the command's session; <see langword="null"/>: its owner is not checked.</summary>
     public SessionCaller? Caller { get; init; }
 

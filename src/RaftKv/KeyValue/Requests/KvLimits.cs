@@ -75,6 +75,9 @@ public sealed record KvLimits
     /// <summary>The most bytes that a request of the etcd API can write.</summary>
     internal const int HighestEtcdBytes = 10 * 1024 * 1024;
 
+    /// <summary>The most <see cref="KvRequest.FurtherLeases"/>. All members must agree.</summary>
+    internal const int HighestFurtherLeases = 255;
+
     /// <summary>The limit that marks a paged result in a command. All members must agree.</summary>
     private const int PagedResultBytes = 7 * 1024 * 1024;
 
@@ -90,6 +93,9 @@ public sealed record KvLimits
     /// transaction, and a range may have any number of keys. Older releases cannot apply such a command.
     /// </summary>
     internal bool HasEtcdRules { get; init; }
+
+    /// <inheritdoc cref="CommandParts.HidesOwnWrites"/>
+    internal bool HidesOwnWrites { get; init; }
 
     /// <summary>
     /// Whether a result ends when it is full, and its caller reads the rest from its own replica. Commands of version 6

@@ -125,9 +125,16 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// </summary>
     internal IReadOnlyList<KvScan>? Forbidden { get; init; }
 
+    /// <summary>
+    /// The leases that a KeepLease renews beside <see cref="Lease"/>. The result lists those of all that exist.
+    /// Releases before 0.5.0 cannot read such a request.
+    /// </summary>
+    internal IReadOnlyList<long>? FurtherLeases { get; init; }
+
     /// <summary>The leases that the request may renew, revoke, or put a key on.</summary>
     internal IEnumerable<long> Leases =>
         Transaction is { } parts ? parts.Then.Concat(parts.Else).SelectMany(part => part.Leases)
+        : FurtherLeases is { } further ? further.Prepend(Lease)
         : Lease != 0 && Operation is KvOperation.Put or KvOperation.KeepLease or KvOperation.RevokeLease ? [Lease]
         : [];
 
@@ -158,6 +165,7 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     {
         KvOperation.Scan => Range is { HasOptions: true },
         KvOperation.Transaction => Transaction is { NeedsHistory: true },
+        KvOperation.KeepLease => FurtherLeases is not null,
         >= KvOperation.Compact => false,
         _ => Lease != 0 || KeepValue || KeepLease || ReturnPrevious,
     };

@@ -25,6 +25,9 @@ public sealed record KvTransaction(
     internal bool ReadsPast =>
         Then.Concat(Else).Any(operation => operation is { Range.Revision: > 0 } or { Transaction.ReadsPast: true });
 
+    /// <summary>Whether a server that lacks <see cref="KvLimits.HasEtcdRules"/> may differ from etcd.</summary>
+    internal bool NeedsEtcdRules => ReadsPast || MayCompareOwnWrites([]);
+
     /// <summary>Whether only a store with history can run it.</summary>
     internal bool NeedsHistory
     {
@@ -46,9 +49,7 @@ public sealed record KvTransaction(
     /// <param name="written">The ranges that were written before. This method adds to them.</param>
     internal bool MayCompareOwnWrites(List<KvScan> written)
     {
-        if (Compares.Select(compare => compare.Range ?? KvScan.Of(compare.Key)).Any(range => written.Exists(
-            other => (range.End is null || other.First < range.End)
-                && (other.End is null || range.First < other.End))))
+        if (Compares.Any(compare => Overlaps(compare.Range ?? KvScan.Of(compare.Key), written)))
             return true;
         foreach (var operation in Then.Concat(Else))
         {
@@ -60,6 +61,35 @@ public sealed record KvTransaction(
 
         return false;
     }
+
+    /// <summary>Whether a read of a revision or a later one may see a key that an earlier operation writes.</summary>
+    /// <param name="revision">The revision.</param>
+    /// <param name="written">The ranges that were written before. This method adds to them.</param>
+    internal bool MayReadOwnWritesAt(long revision, List<KvScan> written)
+    {
+        foreach (var operation in Then.Concat(Else))
+        {
+            if (operation.Transaction is { } inner)
+            {
+                if (inner.MayReadOwnWritesAt(revision, written))
+                    return true;
+            }
+            else if (!operation.IsReadOnly)
+            {
+                written.Add(operation.Range ?? KvScan.Of(operation.Key));
+            }
+            else if (operation.Range is { } range && range.Revision >= Math.Max(1, revision)
+                && Overlaps(range, written))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool Overlaps(KvScan range, List<KvScan> others) => others.Exists(
+        other => (range.End is null || other.First < range.End) && (other.End is null || range.First < other.End));
 
     private static int CountOf(IReadOnlyList<KvRequest> operations)
     {

@@ -28,6 +28,8 @@ internal readonly struct RequestCheck(KvLimits limits)
         KvOperation.Transaction => OfTransaction(request.Transaction),
         KvOperation.Compact => request.Revision < 1 ? $"revision {request.Revision} is not positive" : null,
         KvOperation.GrantLease => OfLeaseId(request.Lease, lowest: 0) ?? OfTimeToLive(request.Time),
+        KvOperation.KeepLease when request.FurtherLeases is not null && !limits.AreOfEtcd =>
+            "only the etcd API of a member may renew several leases with one request",
         KvOperation.KeepLease or KvOperation.RevokeLease => OfLeaseId(request.Lease, lowest: 1),
         KvOperation.ReadLeases => OfLeaseId(request.Lease, lowest: 0),
         KvOperation.Alarm => KvAlarm.Read(request.Value.Span) is null ? "the alarm is of an unknown kind" : null,

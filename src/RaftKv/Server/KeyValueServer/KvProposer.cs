@@ -5,11 +5,16 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>Completes a command with what only the leader knows, and puts it into the log.</summary>
-internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral referral)
+internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMonitor lag, Referral referral)
 {
+    private static readonly KvReply _lagging = new(KvStatus.Busy, "the leader is still applying earlier writes");
+
     /// <summary>Proposes a command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
+        // A renewal counts from its place in the log. If it had to wait, its lease or session could end first.
+        if (lag.IsLagging && command.Operation is not (KvOperation.KeepLease or KvOperation.KeepAlive))
+            return _lagging;
         command = server.Gates.WithCaller(Stamp(command));
         command = server.Class?.Leader.Stamp(command) ?? command;
         var memoryCost = server.Memory.CostOf(command.Request);

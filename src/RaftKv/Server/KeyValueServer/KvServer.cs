@@ -38,13 +38,16 @@ public sealed class KvServer : IDisposable
         Memory = new MemoryGuard(this, options);
         Evictor = options.ValueMemory is { } values ? new ValueEvictor(this, values) : null;
         Reader = new KvReader(this, _referral);
-        _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
+        var statuses = new MemberStatusCall(node, group, replica.Raft.Options.MemberCallTimeout);
+        var lag = new ApplyLagMonitor(replica, node.Time, statuses.AskAsync);
+        _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), lag, _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         Chores = new LeaderChores(this, options, electionTimeout / 3);
         Gates = new UpgradeGates(this, options);
         Class = options.Class is { Newest.Number: > 0 } ? new ClassServer(this, options, _referral) : null;
         Disk = new DiskReclaimer(this);
         HistoryCleaner.Start(this);
+        UpgradeNotice.Start(machine, node.Platform.Logging);
         replica.Snapshots.MakeRoom = options.HoldsOneState ? DropStateAsync : null;
         replica.CompleteStatus = Describe;
         ((IReplica)replica).Demands = new StoreDemands(this);

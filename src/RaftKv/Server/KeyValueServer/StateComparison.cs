@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
@@ -52,14 +51,10 @@ internal sealed class StateComparison(KvServer server, TimeSpan interval)
     /// <returns><see langword="null"/> if the member does not answer, or has no hash at the same entry.</returns>
     private async Task<(NodeId, bool)?> CompareAsync(Member member, IReadOnlyList<StateHash> hashes)
     {
-        var options = server.Node.Options;
         var timeout = server.Replica.Raft.Options.MemberCallTimeout;
-        using var channel = new RpcChannel(
-            server.Node.Platform, server.Node.AsClient, member.Address, options.NodeOf(member.Id),
-            options.Rpc.ForOneCall(timeout), server.Group);
-        var answer = await channel.CallAsync(new StatusRequest(), timeout, CancellationToken.None);
+        var status = await new MemberStatusCall(server.Node, server.Group, timeout).AskAsync(member);
         var differences = hashes.Join(
-            answer.Reply?.Server?.Hashes ?? [], own => own.Index, other => other.Index,
+            status?.Hashes ?? [], own => own.Index, other => other.Index,
             (own, other) => own.Hash != other.Hash).ToList();
         return differences is [.., var differs] ? (member.Id, differs) : null;
     }

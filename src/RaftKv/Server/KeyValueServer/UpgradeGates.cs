@@ -49,6 +49,13 @@ internal sealed class UpgradeGates
             return AskMembersFirstAsync(command, client);
         if (MayHaveMissedRecord())
             return CatchUpFirstAsync(command, client);
+        if (MayReadOwnWrites(request))
+        {
+            if (!_server.Versions.AllowHiddenWrites)
+                return ValueTask.FromResult(WaitFor("reads of the newest revision after a transaction's own writes"));
+            command = command with { Parts = command.Parts with { HidesOwnWrites = true } };
+        }
+
         if (!ReferenceEquals(request, command.Request))
             command = command with { Request = request };
         return null;
@@ -84,8 +91,15 @@ internal sealed class UpgradeGates
         new(KvStatus.Busy, $"not every member is known to have {feature}; upgrade all nodes");
 
     private static bool NeedsEtcdRules(KvRequest request) =>
-        request is { IsOfEtcd: true, Transaction: { } transaction }
-        && (transaction.MayCompareOwnWrites([]) || transaction.ReadsPast);
+        request is { IsOfEtcd: true, Transaction.NeedsEtcdRules: true };
+
+    /// <summary>
+    /// Whether a Clerk's transaction needs <see cref="CommandParts.HidesOwnWrites"/>. The revision only grows, so one
+    /// that is not the newest now will not be the newest when the command is applied.
+    /// </summary>
+    private bool MayReadOwnWrites(KvRequest request) =>
+        request is { IsOfEtcd: false, Transaction: { ReadsPast: true } transaction }
+        && transaction.MayReadOwnWritesAt(_server.StateMachine.Revision, []);
 
     /// <summary>Leaves out what older members lack; <see langword="null"/> if that could change the result.</summary>
     private KvRequest? OlderFormOf(KvRequest request)
@@ -125,6 +139,8 @@ internal sealed class UpgradeGates
     {
         if (request.IsOfEtcd && !AllowEtcdRules && NeedsEtcdRules(request))
             return WaitFor("etcd's rules");
+        if (request.FurtherLeases is not null && !_server.Versions.AllowSharedRenewals)
+            return WaitFor("shared renewals");
         // While an alarm is raised, all members have applied one before.
         if (request.Operation == KvOperation.Alarm && _server.StateMachine.Alarms.Raised.Count == 0 && !AllowEtcdRules)
             return WaitFor("alarms");

@@ -46,6 +46,12 @@ internal readonly struct MemberVersions(RaftNode node, Raft raft, int recorded)
     /// <summary>Whether commands may have <see cref="KeyValue.CommandParts"/>.</summary>
     public bool AllowParts => AllHave(ProtocolVersions.WithParts);
 
+    /// <summary>Whether commands may have <see cref="KeyValue.CommandParts.HidesOwnWrites"/>.</summary>
+    public bool AllowHiddenWrites => AllHave(ProtocolVersions.WithHiddenWrites);
+
+    /// <summary>Whether commands may have <see cref="KeyValue.KvRequest.FurtherLeases"/>.</summary>
+    public bool AllowSharedRenewals => AllHave(ProtocolVersions.WithSharedRenewals);
+
     /// <summary>Whether a voter is known to hold two states while it restores a snapshot.</summary>
     public bool HasVoterWithTwoStates
     {

@@ -21,6 +21,9 @@ internal sealed class ReplicaNotices(
     /// <summary>Raised at the end of a turn that has changed the role, the term, the leader or the members.</summary>
     public event Action? Changed;
 
+    /// <summary>Raised at the end of a turn in which this leader has left committed entries unapplied.</summary>
+    public event Action? LeaderHasUnapplied;
+
     /// <summary>Why no message reaches a peer, or <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; set; } = _ => null;
 
@@ -60,7 +63,14 @@ internal sealed class ReplicaNotices(
     {
         LogRoleChange();
         LogRemoval();
+        if (raft.Role == Role.Leader && raft.AppliedIndex < raft.CommitIndex)
+            LeaderHasUnapplied?.Invoke();
     }
+
+    public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time) => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name,
+        $"hands the leadership to {successor}, which is faster: entry {entry} has been committed for "
+        + $"{Milliseconds(time.Ticks)}, and is not applied here. Check this node's disk and processor");
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);

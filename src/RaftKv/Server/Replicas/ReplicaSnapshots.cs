@@ -65,11 +65,11 @@ internal sealed class ReplicaSnapshots<TResult>(
     public bool PacesCommands => _whole is not null && raft.Role == Role.Leader && IsLogTooLong;
 
     /// <summary>
-    /// Whether a follower must accept no entries. It allows a quarter more than the leader, so that the leader usually
-    /// stops first, which costs less than entries that are sent again.
+    /// Whether a follower must accept no entries until it has saved, restored or applied what fills its log. It allows
+    /// a quarter more than the leader, so that the leader usually stops first. That costs less than sending again.
     /// </summary>
-    public bool RefusesEntries =>
-        (IsSaving || IsRestoring) && LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4);
+    public bool RefusesEntries => (IsSaving || IsRestoring || replica.Applied < raft.CommitIndex)
+        && LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4);
 
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);

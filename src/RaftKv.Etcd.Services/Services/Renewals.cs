@@ -1,0 +1,105 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.KeyValue;
+using RaftKv.Wire;
+
+namespace RaftKv.Etcd.Services;
+
+/// <summary>
+/// Lets the renewals of this member's clients share entries of the log, because each entry costs every member a flush.
+/// After a quiet period, a renewal goes at once. Further ones wait until <see cref="EtcdLimits.RenewalWindow"/> has
+/// passed since the last ones went. Each gets its own result after the commit.
+/// </summary>
+internal sealed class Renewals(Store store)
+{
+    private const int MostInEntry = 1 + KvLimits.HighestFurtherLeases;
+
+    /// <summary>The replicas check an entry against one set of permissions.</summary>
+    private static readonly EqualityComparer<IReadOnlyList<KvScan>> _samePermissions =
+        EqualityComparer<IReadOnlyList<KvScan>>.Create(
+            static (one, other) => one!.SequenceEqual(other!),
+            static ranges => ranges is [var first, ..] ? first.GetHashCode() : 0);
+
+    private List<Waiter> _waiting = [];
+    private long? _sentAt;
+
+    private TimeProvider Time => store.Platform.Time;
+
+    /// <summary>The log's record binds every later leader, which the versions of today's connections do not.</summary>
+    private bool CanMembersShare =>
+        store.Server.StateMachine.State.Format.Protocol >= ProtocolVersions.WithSharedRenewals;
+
+    /// <summary>Executes the renewal of one lease, whose permissions are checked.</summary>
+    /// <exception cref="EtcdException">See <see cref="Store.ExecuteAsync"/>.</exception>
+    public async ValueTask<KvResult> RenewAsync(KvRequest request, CancellationToken cancellationToken)
+    {
+        var waiter = new Waiter(request);
+        using var onCancel = cancellationToken.Register(() => waiter.TrySetCanceled(cancellationToken));
+        Add(waiter);
+        return await waiter.Task ?? await store.ExecuteAsync(request, cancellationToken);
+    }
+
+    private void Add(Waiter waiter)
+    {
+        _waiting.Add(waiter);
+        var timeLeft = _sentAt is { } sentAt ? store.Limits.RenewalWindow - Time.GetElapsedTime(sentAt) : default;
+        if (timeLeft <= TimeSpan.Zero || _waiting.Count == MostInEntry)
+            SendWaiting();
+        else if (_waiting.Count == 1)
+            SendLater(_waiting, timeLeft);
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void SendLater(List<Waiter> waiting, TimeSpan delay)
+    {
+        await Task.Delay(delay, Time);
+        if (waiting == _waiting)
+            SendWaiting();
+    }
+
+    private void SendWaiting()
+    {
+        var wanted = _waiting.Where(waiter => !waiter.Task.IsCanceled);
+        _waiting = [];
+        _sentAt = Time.GetTimestamp();
+        foreach (var alike in wanted.GroupBy(waiter => waiter.Request.Forbidden ?? [], _samePermissions))
+            Send([.. alike]);
+    }
+
+    private async void Send(List<Waiter> waiters)
+    {
+        // Separate renewals that go in the same turn still share a flush.
+        if (waiters.Count == 1 || !CanMembersShare)
+        {
+            waiters.ForEach(waiter => waiter.GoAlone());
+            return;
+        }
+
+        long[] further = [.. waiters.Skip(1).Select(waiter => waiter.Request.Lease)];
+        try
+        {
+            var result = await store.ExecuteAsync(waiters[0].Request with { FurtherLeases = further }, default);
+            var renewed = result.Leases!.DistinctBy(lease => lease.Id).ToDictionary(lease => lease.Id);
+            waiters.ForEach(waiter => waiter.Answer(result, renewed.GetValueOrDefault(waiter.Request.Lease)));
+        }
+        catch (EtcdException refusal) when (refusal.Reason == KvReason.PermissionDenied)
+        {
+            // One of the leases has got a forbidden key since its check. The others must not fail with it.
+            waiters.ForEach(waiter => waiter.GoAlone());
+        }
+        catch (EtcdException failure)
+        {
+            waiters.ForEach(waiter => waiter.TrySetException(failure));
+        }
+    }
+
+    /// <summary>A renewal that waits for its result, or for <see langword="null"/> if it must go alone.</summary>
+    private sealed class Waiter(KvRequest request) : TaskCompletionSource<KvResult?>
+    {
+        public KvRequest Request => request;
+
+        public void GoAlone() => TrySetResult(null);
+
+        public void Answer(KvResult shared, KvLease? lease) =>
+            TrySetResult(shared with { Succeeded = lease is not null, Leases = lease is null ? [] : [lease] });
+    }
+}

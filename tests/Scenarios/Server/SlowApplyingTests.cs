@@ -1,0 +1,101 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Server;
+
+/// <summary>Members that store and commit entries in time, but apply them late.</summary>
+public sealed class SlowApplyingTests
+{
+    private const int MaxLogBytes = 20_000;
+
+    private static readonly TimeSpan _timeout = Rig.Ms(300);
+
+    [Fact]
+    public void A_slow_leader_hands_over_to_the_voter_that_is_faster() => Run(async (rig, cluster) =>
+    {
+        var slow = cluster.Leader;
+        var fast = cluster.Servers.Last(server => server != slow);
+        using var leaderHold = ApplyHold.On(slow.Replica);
+        using var followerHold = ApplyHold.On(cluster.Follower.Replica);
+        await using var clerk = cluster.NewClerk();
+
+        var put = clerk.PutAsync("k", "v").AsTask();
+
+        await rig.UntilAsync(() => put.IsCompletedSuccessfully, _timeout * 4);
+        Assert.Same(fast, cluster.Leader);
+        Assert.Contains(rig.Lines, line => $"{line}".Contains("which is faster", StringComparison.Ordinal));
+    });
+
+    [Fact]
+    public void Among_equally_slow_members_the_leader_stays_and_takes_only_renewals() => Run(async (rig, cluster) =>
+    {
+        var leader = cluster.Leader;
+        var term = leader.Replica.Raft.Term;
+        var holds = cluster.Servers.ConvertAll(server => ApplyHold.On(server.Replica));
+        var first = leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession));
+        await rig.SleepAsync(_timeout * 20);
+
+        var entries = leader.Replica.Raft.LastIndex;
+        var second = leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
+        var renewal = leader.ExecuteAsync(LabCluster.Command(KvRequest.RenewLease(1)));
+        await rig.SleepAsync(Rig.Moment);
+        Assert.Equal(entries.Next, leader.Replica.Raft.LastIndex);
+        Assert.Equal(KvStatus.Busy, (await second).Status);
+
+        // The leader is a tenth slower than the others.
+        var own = holds[cluster.Servers.IndexOf(leader)];
+        holds.Except([own]).ToList().ForEach(hold => hold.Dispose());
+        await rig.SleepAsync(_timeout * 2);
+        own.Dispose();
+        Assert.Equal(KvStatus.Ok, (await first).Status);
+        Assert.NotEqual(KvStatus.Busy, (await renewal).Status);
+        Assert.Equal(KvStatus.Ok, (await leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession))).Status);
+        Assert.Equal(term, leader.Replica.Raft.Term);
+    });
+
+    [Fact]
+    public void Hand_overs_get_rare_if_leading_makes_every_member_slow() => Run(async (rig, cluster) =>
+    {
+        foreach (var replica in cluster.Servers.Select(server => server.Replica))
+            replica.Applier.MayApply = _ => replica.Raft.Role != Role.Leader;
+        _ = cluster.Leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
+        await rig.SleepAsync(_timeout * 200);
+        var term = cluster.Leader.Replica.Raft.Term;
+
+        await rig.SleepAsync(_timeout * 200);
+
+        Assert.InRange(cluster.Leader.Replica.Raft.Term.Value - term.Value, 1, 6);
+    });
+
+    [Fact]
+    public void The_log_of_a_slow_follower_stays_within_its_limit() => Run(async (rig, cluster) =>
+    {
+        var slow = cluster.Follower;
+        await using var clerk = cluster.NewClerk();
+
+        using (ApplyHold.On(slow.Replica))
+        {
+            for (var key = 0; key < 100; key++)
+                await clerk.PutAsync($"{key}", new byte[1_000]);
+            Assert.InRange(slow.Replica.Snapshots.LogBytes, 0, 2 * MaxLogBytes);
+        }
+
+        await rig.UntilAsync(() => slow.StateMachine.KeyCount == 100, _timeout * 10);
+    });
+
+    private static void Run(Func<Rig, LabCluster, Task> test) => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 3)
+        {
+            Configure = options => LabCluster.WithTimeout(
+                options with { Replica = options.Replica with { MaxLogBytes = MaxLogBytes, TrailingBytes = 2_000 } },
+                _timeout),
+        };
+        await cluster.StartAsync();
+        await rig.SleepAsync(_timeout);
+        await test(rig, cluster);
+    });
+}
