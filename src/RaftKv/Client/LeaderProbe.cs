@@ -111,8 +111,9 @@ internal sealed class LeaderProbe(
         if (servers.Addresses.Where(address => address != leader.Current).ToArray() is not [_, ..] others)
             return;
         _turn = (_turn + 1) % others.Length;
-        var result = await channels.To(others[_turn])
-            .CallAsync(new StatusRequest(), attemptTimeout, CancellationToken.None);
+        // A server that misses the leader, too, answers as soon as it knows the next one.
+        var question = new StatusRequest { Wait = attemptTimeout / 2 };
+        var result = await channels.To(others[_turn]).CallAsync(question, attemptTimeout, CancellationToken.None);
         if (result.Reply?.Server is { } status && status.Configuration.Find(status.Leader) is { } member)
             Follow(status.Term, member.Address);
     }

@@ -48,6 +48,9 @@ internal sealed record MembershipRequest(IReadOnlyList<MemberChange> Changes, bo
 /// <summary>Asks a server, leader or not, for its own status.</summary>
 internal sealed record StatusRequest : AdministrationRequest
 {
+    /// <summary>How long a server whose leader is silent may wait for the next one. Older ones never wait.</summary>
+    public TimeSpan Wait { get; init; }
+
     internal override bool IsRepeatable => true;
 
     /// <inheritdoc/>

@@ -16,6 +16,10 @@ public sealed partial class Raft
     /// <summary>Whether a request can count on a leader, now or after a failover.</summary>
     internal bool ExpectsLeader => Leader != NodeId.None || IsReplacingLeader;
 
+    /// <summary>Whether this server has missed two heartbeats in a row, so that an election may be near.</summary>
+    internal bool MissesLeader(long now) =>
+        Role != Role.Leader && now - _lastContact >= 2 * _options.HeartbeatInterval.Ticks;
+
     /// <summary>The time between two candidates. It is enough for a pre-vote, so they rarely split the vote.</summary>
     private long CandidateTicks => Math.Max(1, _options.HeartbeatInterval.Ticks / 6);
 

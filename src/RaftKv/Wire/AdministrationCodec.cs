@@ -38,9 +38,9 @@ internal static class AdministrationCodec
                     Note = change.Note ?? "",
                 });
         }
-        else if (request is StatusRequest)
+        else if (request is StatusRequest status)
         {
-            message.Status = new Protocol.Status();
+            message.Status = new Protocol.Status { WaitMs = int.CreateSaturating(status.Wait.TotalMilliseconds) };
         }
         else if (request is SnapshotRequest read)
         {
@@ -85,7 +85,7 @@ internal static class AdministrationCodec
             { Transfer: { Successor: >= 0 and var successor } } => (new TransferRequest(new NodeId(successor)), null),
             { Transfer: { Successor: var nobody } } => (null, $"the new leader {nobody} is not a valid node id"),
             { Membership: { } membership } => Read(membership),
-            { Status: not null } => (new StatusRequest(), null),
+            { Status.WaitMs: var wait } => (new StatusRequest { Wait = TimeSpan.FromMilliseconds(wait) }, null),
             { ReadSnapshot: { SnapshotIndex: >= 0, SnapshotTerm: >= 0, Offset: >= 0 } read } => (
                 new SnapshotRequest(new(new(read.SnapshotIndex), new(read.SnapshotTerm)), read.Offset, read.IsBackup),
                 null),

@@ -3,6 +3,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Seeds;
@@ -32,6 +33,28 @@ public sealed class FailoverTests
             () => cluster.ServerOn(follower)!.Replica.Raft.Leader == NodeId.None, settings.ElectionTimeout / 4));
         Assert.True(states[follower].HasLeader);
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_Clerk_finds_the_successor_of_a_hanging_leader_without_a_further_question(ulong seed) => Rig.Run(
+        async rig =>
+        {
+            var cluster = new LabCluster(rig, 3) { HasOwnHosts = true };
+            await cluster.StartAsync();
+            await using var clerk = cluster.NewClerk();
+            await clerk.PutAsync("k", "v");
+            var hanging = cluster.Leader;
+            cluster.HostOf(hanging).Pause();
+
+            var put = clerk.PutAsync("k", "w").AsTask();
+
+            while (!cluster.Servers.Exists(server => server != hanging && server.Replica.Raft.Role == Role.Leader))
+                await rig.SleepAsync(Rig.Ms(1));
+            await rig.UntilAsync(() => put.IsCompletedSuccessfully, Rig.Ms(20));
+        },
+        seed);
 
     [Fact]
     public void A_write_at_a_follower_goes_straight_to_the_leader_and_leaves_it_when_it_hangs_and_is_replaced()

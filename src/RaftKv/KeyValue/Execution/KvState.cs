@@ -163,7 +163,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         var old = change == KvChange.Overwrite && entry is not null ? InternalHistory.WithoutValue(entry) : entry;
         if (entry is not null)
             Exclude(entry);
-        var record = History.Add(Revision + 1, key, old, last, change);
+        var record = History.Add(Revision + 1, key, old, last, change, mayTake: change != KvChange.Extend);
         var (created, version) = entry is null ? (Revision + 1, 1)
             : entry.ModRevision == 0 ? (BeganAt, 2)
             : (entry.CreateRevision, entry.Version + 1);
@@ -191,7 +191,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         _cut?.BeforeWrite(key, entry, KvChange.Delete);
         Changes++;
         Exclude(entry);
-        var record = History.Add(Revision + 1, key, entry, entry.LastRecord, KvChange.Delete);
+        var record = History.Add(Revision + 1, key, entry, entry.LastRecord, KvChange.Delete, mayTake: true);
         entry.Drop();
         Store.Remove(key);
         if (!HasHistory)

@@ -76,20 +76,21 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>The number of <see cref="SeparateValues"/> in the records before one, since the beginning.</summary>
     public long SeparateBefore(long number) => BlockOf(number).SeparateUpTo(PlaceOf(number));
 
-    /// <summary>Adds a change. It may take the old value away from the entry, unless the change extends it.</summary>
+    /// <summary>Adds a change.</summary>
     /// <param name="revision">The revision that the change makes.</param>
     /// <param name="key">The key.</param>
     /// <param name="entry">The key's entry before the change; <see langword="null"/> if it is absent.</param>
     /// <param name="previous">The last record of the key; 0 if there is none.</param>
     /// <param name="change">The kind of change.</param>
+    /// <param name="mayTake">Whether the entry may lose its value, which spares a copy and a read of the disk.</param>
     /// <returns>The number of the record.</returns>
-    public long Add(long revision, KvKey key, KvEntry? entry, long previous, KvChange change)
+    public long Add(long revision, KvKey key, KvEntry? entry, long previous, KvChange change, bool mayTake = false)
     {
         var form = entry is null ? HistoryRecord.Absent
             : change != KvChange.Extend ? HistoryRecord.Whole
             : FormOfExtension(previous < Start ? 0 : previous);
         var isDelete = change == KvChange.Delete;
-        var separate = change == KvChange.Extend ? null : entry?.TakeValue(longFrom: sizes.HistoryBlockBytes / 2);
+        var separate = mayTake ? entry?.TakeValue(longFrom: sizes.HistoryBlockBytes / 2) : null;
         var value = form == HistoryRecord.Whole && separate is null ? entry!.LiveValue.Span : [];
         var block = RoomFor(HistoryRecord.MostBytes(key) + value.Length, revision);
         var head = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);

@@ -12,8 +12,8 @@ internal sealed partial class UpgradeNotice(KvStateMachine machine, ILogger logg
     public static void Start(KvStateMachine machine, ILoggerFactory logging)
     {
         var notice = new UpgradeNotice(machine, logging.CreateLogger("RaftKv.Node"));
+        // A record that arrives in a snapshot is noticed with the next command.
         machine.Applied += (_, _, _) => notice.Check();
-        machine.Restored += notice.Check;
     }
 
     [LoggerMessage(

@@ -36,7 +36,7 @@ internal sealed class AdministrationService(
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
             MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
-            StatusRequest => new KvReply(KvStatus.Ok) { Server = StatusOf(node, replica) },
+            StatusRequest status => await DescribeAsync(replica, status.Wait),
             SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
             _ => new KvReply(KvStatus.Rejected, "unknown request"),
         };
@@ -64,6 +64,12 @@ internal sealed class AdministrationService(
         if (_lastBusy is not null && _lastBusy == before)
             return;
         node.Audit.Add(client, request, answer, isDenied);
+    }
+
+    private async ValueTask<KvReply> DescribeAsync(IReplica replica, TimeSpan wait)
+    {
+        await replica.Silence.WaitForEndAsync(wait);
+        return new KvReply(KvStatus.Ok) { Server = StatusOf(node, replica) };
     }
 
     private async Task<KvReply> TransferAsync(IReplica replica, NodeId successor) =>

@@ -29,6 +29,9 @@ internal interface IReplica : IDisposable
     /// <summary>Adds what only the state machine's owner knows to a status.</summary>
     Func<ServerStatus, ServerStatus> CompleteStatus { get; }
 
+    /// <summary>Lets callers wait while the replica hears no leader.</summary>
+    LeaderSilence Silence { get; }
+
     /// <summary>What the state demands of members; <see langword="null"/>: nothing.</summary>
     IMemberDemands? Demands { get; set; }
 

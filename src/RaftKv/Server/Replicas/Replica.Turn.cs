@@ -48,6 +48,7 @@ public sealed partial class Replica<TResult>
             if (!Snapshots.PacesCommands)
                 Snapshots.Paced.Release();
             NextTurn.Release();
+            _silence.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
             if (!_stopped)

@@ -40,6 +40,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly TurnWatch _watch;
     private readonly ReplicaInbox _inbox;
     private readonly CommitNotice _commitNotice;
+    private readonly LeaderSilence _silence;
     private bool _stopped;
     private string? _fault;
 
@@ -59,6 +60,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(send, observer);
         _commitNotice = new(_raft);
+        _silence = new(_raft, platform.Time, Now);
         _inbox = new(platform, memory, Now, RunTurn);
         Applier = new(this, _raft, machine, _inbox, _watch, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;
@@ -122,6 +124,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     /// <inheritdoc/>
     string? IReplica.Fault => _fault;
+
+    /// <inheritdoc/>
+    LeaderSilence IReplica.Silence => _silence;
 
     /// <inheritdoc/>
     IMemberDemands? IReplica.Demands { get; set; }
@@ -279,6 +284,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _pendingReads.Stop();
         _transfers.Stop();
         NextLeader.Release();
+        _silence.Release();
         NextTurn.Release();
     }
 
