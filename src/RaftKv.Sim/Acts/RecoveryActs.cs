@@ -160,6 +160,9 @@ internal sealed class RecoveryActs(Site site, BackupActs backups)
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");
         }
 
+        Promise.Restore.Require(
+            found.Copies.All(copy => copy.Node <= found.HighestId),
+            $"`recover` offers the ids after {found.HighestId}, but a survivor has one of them");
         foreach (var shard in found.Missing)
             cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, bump, default) { IsLost = true };
         cluster.Nodes.Add(node);

@@ -128,6 +128,11 @@ internal sealed class KnownCluster
             throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
+        var hasOlderReader = recorded < ProtocolVersions.WithSharedRenewals && Nodes.Exists(node =>
+            node.Protocol < ProtocolVersions.WithSharedRenewals && readers.Members.Any(each => Runs(node, each)));
+        if (hasOlderReader
+            && KvCommand.Decode(entry.Data) is { Parts.HidesOwnWrites: true } or { Request.FurtherLeases: not null })
+            throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} in a form that 0.4.0 cannot read");
         var version = entry.Data.Span[0];
         // Since etcd's rules, each version of the protocol has brought one version of commands.
         var needed = ProtocolVersions.WithEtcdRules + version - EtcdCommand;

@@ -30,6 +30,9 @@ internal sealed class StoreRecovery : IDisposable
     private long _mapVersion;
     private long _highestRevision;
 
+    // Among the survivors and the nodes of the map. A node that has joined for shards is no member of the controller.
+    private int _highestNode;
+
     private StoreRecovery(KvServerOptions options, IDisk disk, int shards) =>
         (_options, _disk, Shards) = (options, disk, shards);
 
@@ -44,7 +47,7 @@ internal sealed class StoreRecovery : IDisposable
     public IReadOnlyList<int> MissingShards => [.. Wanted.Where(shard => Newest(shard) is null)];
 
     /// <summary>Members that join the new cluster need ids above this one.</summary>
-    public NodeId HighestId => new(Math.Max(Self.Value, Newest(0)?.Log.Configuration.HighestId.Value ?? 0));
+    public NodeId HighestId => new(Math.Max(_highestNode, Newest(0)?.Log.Configuration.HighestId.Value ?? 0));
 
     private NodeId Self => _options.Replica.Raft.Id;
 
@@ -118,6 +121,7 @@ internal sealed class StoreRecovery : IDisposable
     {
         var storage = await NodeStorage.OpenAsync(disk, _options.Storage, new(_options.ClusterId, node), isNew: false);
         _storages.Add(storage);
+        _highestNode = Math.Max(_highestNode, node.Value);
         var found = new List<Copy>();
         foreach (var stored in storage.Unopened.ToArray())
             found.Add(await OpenAsync(storage, node, stored));
@@ -153,8 +157,10 @@ internal sealed class StoreRecovery : IDisposable
     {
         var store = new KvStateMachine(new KvOptions());
         await StoredState.ReplayAsync(controller.Data, store);
-        if (StoreLayout.MapIn(store) is { } map)
-            (Shards, _mapVersion) = (map.Shards.Count, Math.Max(_mapVersion, map.Version));
+        if (StoreLayout.MapIn(store) is not { } map)
+            return;
+        (Shards, _mapVersion) = (map.Shards.Count, Math.Max(_mapVersion, map.Version));
+        _highestNode = Math.Max(_highestNode, map.Nodes.Max(node => node.Id));
     }
 
     private Task ReplaceAsync(Copy own, ulong founding, long revisionBump)

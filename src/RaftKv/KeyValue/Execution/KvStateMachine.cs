@@ -43,6 +43,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>Raised after a snapshot has replaced the state.</summary>
     public event Action? Restored;
 
+    /// <summary>Raised when a command records a newer protocol version, unless the store is new.</summary>
+    internal event Action<int>? Upgraded;
+
     /// <summary>The number of keys.</summary>
     public int KeyCount => _dropped?.KeyCount ?? _state.Store.Count;
 
@@ -166,6 +169,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
                 return false;
             _state.Work.Visit();
             _applying = KvCommandCodec.Decode(command);
+            if (HasHistory && _applying.Parts.Protocol > _state.Format.Protocol)
+                Upgraded?.Invoke(_applying.Parts.Protocol);
             _unseen = _state.History.End;
             _result = _dispatch.Begin(index, _applying);
         }

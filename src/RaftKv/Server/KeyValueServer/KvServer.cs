@@ -47,9 +47,9 @@ public sealed class KvServer : IDisposable
         Class = options.Class is { Newest.Number: > 0 } ? new ClassServer(this, options, _referral) : null;
         Disk = new DiskReclaimer(this);
         HistoryCleaner.Start(this);
-        UpgradeNotice.Start(machine, node.Platform.Logging);
         replica.Snapshots.MakeRoom = options.HoldsOneState ? DropStateAsync : null;
         replica.CompleteStatus = Describe;
+        machine.Upgraded += replica.Notices.Upgraded;
         ((IReplica)replica).Demands = new StoreDemands(this);
         _fullness = new FullStoreWatch(this);
         if (group == GroupId.First)

@@ -26,6 +26,11 @@ internal static partial class ReplicaLog
     [LoggerMessage(4, LogLevel.Information, "{Node} has restored snapshot {Snapshot} from the leader")]
     public static partial void SnapshotRestored(ILogger logger, string node, SnapshotId snapshot);
 
+    [LoggerMessage(10, LogLevel.Information,
+        "all members have protocol version {Protocol}, and the store has recorded that. There is no way back: a "
+        + "release with an older version can neither read this data nor join the cluster")]
+    public static partial void Upgraded(ILogger logger, int protocol);
+
     [LoggerMessage(9, LogLevel.Warning,
         "{Node} was busy for {Milliseconds} ms: {LongestMilliseconds} ms were spent on {Work}{Unreported}")]
     public static partial void LongTurn(

@@ -75,6 +75,8 @@ internal sealed class ReplicaNotices(
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);
 
+    public void Upgraded(int protocol) => ReplicaLog.Upgraded(logger, protocol);
+
     public void CannotShrink(string reason) =>
         ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"keeps the files of deleted data: {reason}");
 
