@@ -15,6 +15,7 @@ internal static class CommandPartsCodec
         NoRoom = 1 << 1,
         Caller = 1 << 2,
         Class = 1 << 3,
+        HidesOwnWrites = 1 << 4,
 
         /// <summary>Has no field. Release 0.4.0 accepts any protocol version, but refuses this flag.</summary>
         NewerProtocol = 1 << 5,
@@ -37,6 +38,7 @@ internal static class CommandPartsCodec
         {
             Protocol = flags.HasFlag(Part.Protocol) ? RecordedFormat.Read(ref reader) : 0,
             HasNoRoom = flags.HasFlag(Part.NoRoom),
+            HidesOwnWrites = flags.HasFlag(Part.HidesOwnWrites),
             Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
             Class = flags.HasFlag(Part.Class) ? ClassStamp.Read(ref reader) : null,
         };
@@ -56,6 +58,8 @@ internal static class CommandPartsCodec
             flags |= Part.Caller;
         if (parts.Class is not null)
             flags |= Part.Class;
+        if (parts.HidesOwnWrites)
+            flags |= Part.HidesOwnWrites;
         return flags;
     }
 }

@@ -38,7 +38,9 @@ public sealed class KvServer : IDisposable
         Memory = new MemoryGuard(this, options);
         Evictor = options.ValueMemory is { } values ? new ValueEvictor(this, values) : null;
         Reader = new KvReader(this, _referral);
-        _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
+        var statuses = new MemberStatusCall(node, group, replica.Raft.Options.MemberCallTimeout);
+        var lag = new ApplyLagMonitor(replica, node.Time, statuses.AskAsync);
+        _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), lag, _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         Chores = new LeaderChores(this, options, electionTimeout / 3);
         Gates = new UpgradeGates(this, options);
@@ -47,6 +49,7 @@ public sealed class KvServer : IDisposable
         HistoryCleaner.Start(this);
         replica.Snapshots.MakeRoom = options.HoldsOneState ? DropStateAsync : null;
         replica.CompleteStatus = Describe;
+        machine.Upgraded += replica.Notices.Upgraded;
         ((IReplica)replica).Demands = new StoreDemands(this);
         _fullness = new FullStoreWatch(this);
         if (group == GroupId.First)
