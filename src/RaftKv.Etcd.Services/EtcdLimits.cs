@@ -27,6 +27,12 @@ internal sealed record EtcdLimits
     /// <summary>The most memory for the responses of large ranges. One range alone may exceed it.</summary>
     public long MaxRangeMemoryBytes { get; init; } = long.MaxValue;
 
+    /// <summary>The most memory for unsent answers of up to a page; 0: the share of the node's account.</summary>
+    public long MaxAnswerMemoryBytes { get; init; }
+
+    /// <summary>An answer up to this size never waits for room. The memory of its call covers it.</summary>
+    public int SmallAnswerBytes { get; init; } = 4096;
+
     /// <summary>Whether a caller without a token is the user that its certificate names.</summary>
     public bool CertificatesLogIn { get; init; }
 

@@ -1,8 +1,11 @@
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd;
@@ -20,6 +23,8 @@ internal sealed class EtcdServices : IDisposable
     private readonly UserDirectory _users;
     private readonly MemberRules _memberRules;
     private readonly EndingQueue _endings;
+    private readonly ExitQueue _answers;
+    private readonly ExitQueue _events;
     private readonly Func<Call, Access?> _logIn;
     private readonly Dictionary<string, Method> _byPath;
 
@@ -38,6 +43,9 @@ internal sealed class EtcdServices : IDisposable
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
         _store = new Store(server, node, platform, limits, _member);
         _endings = new EndingQueue(server.Turns.Watches);
+        var memory = new ExitMemory(server.Node.Memory, server.Evictor, server.Node.Rpc.RefusalCounts, limits);
+        _answers = new ExitQueue(MemoryUse.Answers, memory, platform, node.Rpc.StallTimeout, limits);
+        _events = new ExitQueue(MemoryUse.Events, memory, platform, node.Rpc.StallTimeout, limits);
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
         _users = new UserDirectory(_rules, _store, _others);
@@ -50,7 +58,7 @@ internal sealed class EtcdServices : IDisposable
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
-            .. new WatchService(_store, access, Watches).Methods,
+            .. new WatchService(_store, access, _events, Watches).Methods,
             .. leases.Methods,
             .. new LockService(_store, line).Methods,
             .. new ElectionService(_store, line, access).Methods,
@@ -79,7 +87,10 @@ internal sealed class EtcdServices : IDisposable
     public ClusterIdentity Identity => _store.Identity;
 
     /// <summary>The account of the node's memory. Any thread may use it.</summary>
-    public KeyValue.MemoryAccount Memory => _store.Server.Node.Memory;
+    public MemoryAccount Memory => _store.Server.Node.Memory;
+
+    /// <summary>The node's refusals. Any thread may use them.</summary>
+    public RefusalCounts Refusals => _store.Server.Node.Rpc.RefusalCounts;
 
     /// <inheritdoc cref="UserDirectory.Changes"/>
     public int ChangesOfUsers => _users.Changes;
@@ -102,6 +113,8 @@ internal sealed class EtcdServices : IDisposable
             return EtcdException.NoLeader();
         call.LogIn = _logIn;
         call.Endings = _endings;
+        call.Exit = method.SendsEvents ? _events : _answers;
+        call.IsStream = method.IsStream;
         using var onEnd = method.Waits ? call.FailSoonOn(EtcdException.Stopped, _member.Ended) : default;
         using var onLoss = method.IsStream && call.RequiresLeader
             ? call.FailSoonOn(EtcdException.NoLeader, _member.LeaderLost)
@@ -118,7 +131,13 @@ internal sealed class EtcdServices : IDisposable
                 _memberRules.RequireVoter();
             if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))
                 await WaitForUsersAsync(call);
+            if (method is { ReservesFirst: true, Waits: false })
+                await call.ReserveAsync(AnswerSize.Unknown);
             await method.RunAsync(call);
+            if (method.IsStream && call.Cancellation.IsCancellationRequested)
+                failure = call.Cancelled;
+            else
+                await call.FinishAsync();
         }
         catch (EtcdException expected)
         {
@@ -127,6 +146,10 @@ internal sealed class EtcdServices : IDisposable
         catch (OperationCanceledException)
         {
             failure = call.Cancelled;
+        }
+        finally
+        {
+            call.Reserved?.Dispose();
         }
 
         if (peer is not null && call.Action is { } action)
@@ -144,6 +167,8 @@ internal sealed class EtcdServices : IDisposable
     public void Dispose()
     {
         Stop();
+        _answers.Dispose();
+        _events.Dispose();
         _users.Dispose();
         _others.Dispose();
         _store.Reads.Dispose();

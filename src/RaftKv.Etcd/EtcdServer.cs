@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Connections;
 using RaftKv.Etcd.Metrics;
 using RaftKv.Etcd.Services;
 using RaftKv.Platform;
@@ -66,7 +67,11 @@ public sealed class EtcdServer : IDisposable
             Connections = limit,
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
         };
-        var etcd = new EtcdServer(CreateHost(options, limit), services, platform.Loop)
+        var blocks = new BlockPool();
+        var host = CreateHost(options, limit, serve => context =>
+            new PortConnection(context, services.Memory, services.Refusals, node.Rpc.StallTimeout)
+                .RunAsync(serve, blocks));
+        var etcd = new EtcdServer(host, services, platform.Loop)
         {
             Routes = application.Routes,
             Peers = meter is null ? null : new PeerMetrics(meter, server, services, platform),
@@ -125,7 +130,8 @@ public sealed class EtcdServer : IDisposable
     /// <summary>
     /// Creates Kestrel. Its host is never started, so it adds no configuration, signal handlers or log lines.
     /// </summary>
-    private static WebApplication CreateHost(EtcdOptions options, ConnectionLimit limit)
+    private static WebApplication CreateHost(
+        EtcdOptions options, ConnectionLimit limit, Func<ConnectionDelegate, ConnectionDelegate> track)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
@@ -142,13 +148,13 @@ public sealed class EtcdServer : IDisposable
             limits.MinRequestBodyDataRate = null;
             limits.MinResponseDataRate = null;
             foreach (var (endPoint, usesTls) in options.Listeners)
-                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null));
+                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null).Use(track));
             foreach (var (endPoint, usesTls) in options.MetricsListeners)
             {
                 kestrel.Listen(endPoint, listen =>
                 {
                     MetricsListener.Mark(listen);
-                    Configure(listen, usesTls ? options.Tls : null);
+                    Configure(listen, usesTls ? options.Tls : null).Use(track);
                 });
             }
         });
@@ -158,12 +164,13 @@ public sealed class EtcdServer : IDisposable
         return builder.Build();
     }
 
-    private static void Configure(ListenOptions listen, Func<SslServerAuthenticationOptions>? tls)
+    private static ListenOptions Configure(ListenOptions listen, Func<SslServerAuthenticationOptions>? tls)
     {
         listen.Protocols = HttpProtocols.Http1AndHttp2;
         if (tls is not null)
             listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls()) });
         else
             listen.RecognizeHttp2();
+        return listen;
     }
 }

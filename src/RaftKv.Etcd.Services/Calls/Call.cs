@@ -1,16 +1,22 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using Google.Protobuf;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Users;
+using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
 
-/// <summary>One call of a client, as the services see it. They use it on the node's loop only.</summary>
+/// <summary>
+/// One call of a client, as the services see it. They use it on the node's loop only. It is the only way to the client,
+/// and counts every response in its <see cref="ExitQueue"/> until the connection has taken it.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
-internal abstract class Call
+internal abstract class Call : IClientFlow
 {
     private readonly CancellationTokenSource _ending = new();
     private EtcdException? _reason;
+    private Reservation? _reservation;
 
     /// <summary>Ends when the client has left, its deadline has passed, or the server ends the call.</summary>
     public CancellationToken Cancellation => _ending.Token;
@@ -21,8 +27,27 @@ internal abstract class Call
     /// <summary>Finds out what the caller may do. <see cref="EtcdServices"/> sets it.</summary>
     public Func<Call, Access?>? LogIn { private get; set; }
 
+    /// <summary>Whether there may be more than one response. <see cref="EtcdServices"/> sets it.</summary>
+    public bool IsStream { get; set; }
+
     /// <summary>Paces <see cref="CancelSoon"/>. <see cref="EtcdServices"/> sets it.</summary>
     public EndingQueue? Endings { protected get; set; }
+
+    /// <summary>Counts the responses. <see cref="EtcdServices"/> sets it; without it, nothing is counted.</summary>
+    public ExitQueue? Exit { private get; set; }
+
+    /// <summary>The connection that the call shares with others.</summary>
+    public abstract ClientConnection Connection { get; }
+
+    /// <summary>The memory of the call's responses; <see langword="null"/> if it has needed none.</summary>
+    public Reservation? Reserved => _reservation;
+
+    /// <summary>Changes whenever the client has taken a part of a response.</summary>
+    public virtual int Progress => 0;
+
+    object IClientFlow.Connection => Connection;
+
+    bool IClientFlow.IsUnwanted => Cancellation.IsCancellationRequested;
 
     /// <summary>
     /// Whether the call must fail, although <see cref="Cancellation"/> may not have ended yet. Its login may be over or
@@ -73,6 +98,8 @@ internal abstract class Call
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }
 
+    private Reservation Reservation => _reservation ??= new Reservation(Exit!, this);
+
     /// <summary>Ends the call. The first reason counts.</summary>
     public void Cancel(EtcdException? reason = null)
     {
@@ -94,17 +121,68 @@ internal abstract class Call
 
     /// <inheritdoc cref="ReceiveAsync"/>
     public async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser)
-        where T : class, IMessage<T> => (T?)await ReceiveAsync(parser);
-
-    /// <summary>Adds a response. <see cref="FlushAsync"/> or the end of the call sends it.</summary>
-    public abstract void Write(IMessage response);
+        where T : class, IMessage<T> => Cancellation.IsCancellationRequested ? null : (T?)await ReceiveAsync(parser);
 
     /// <summary>
-    /// Sends the responses so far. Completes when the client's connection has room for more, so a slow client slows
-    /// only its own call.
+    /// Waits until there is room for a response, and reserves it. Call this before building the response. It does
+    /// nothing if the response is small, or if the call has a reservation.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or refused for lack of room.</exception>
+    public async ValueTask ReserveAsync(AnswerSize size)
+    {
+        if (!await TryReserveAsync(size))
+            throw new OperationCanceledException(Cancellation);
+    }
+
+    /// <summary>Like <see cref="ReserveAsync"/>, but returns false instead of throwing.</summary>
+    public ValueTask<bool> TryReserveAsync(AnswerSize size) =>
+        Exit!.IsSmall(size) || _reservation is { IsHeld: true } ? new(true) : Exit.AdmitAsync(Reservation, size);
+
+    /// <summary>
+    /// Says how much memory a response takes that is still being built. It stays counted until the call ends, and
+    /// <see cref="Write(IMessage)"/> need not measure it.
+    /// </summary>
+    /// <param name="bytes">The memory of all that the call has built.</param>
+    /// <param name="isLong">Whether the response has more than a page.</param>
+    /// <returns>Why the member cannot hold it; <see langword="null"/> if it can.</returns>
+    public EtcdException? Hold(long bytes, bool isLong) =>
+        _reservation is null && !isLong && bytes <= Exit!.SmallBytes ? null : Reservation.Hold(bytes, isLong);
+
+    /// <summary>Adds a response. <see cref="FlushAsync"/> or the end of the call sends it.</summary>
+    /// <exception cref="EtcdException">A stream has not reserved a large response, and there is no room.</exception>
+    public void Write(IMessage response)
+    {
+        if (Exit is not null && _reservation is not { IsMeasured: true })
+        {
+            var bytes = AnswerSize.MemoryOf(response);
+            if (bytes > Exit.SmallBytes || _reservation is { IsHeld: true })
+                Reservation.AddUnsent(bytes, mayRefuse: IsStream && _reservation is not { IsHeld: true });
+        }
+
+        Add(response);
+    }
+
+    /// <summary>Adds any number of responses for which the call has reserved, with their memory.</summary>
+    public void Write(IReadOnlyList<IMessage> responses, long bytes)
+    {
+        Reservation.AddUnsent(bytes, mayRefuse: false);
+        for (var i = 0; i < responses.Count; i++)
+            Add(responses[i]);
+    }
+
+    /// <summary>
+    /// Sends the responses so far. Completes when the client's connection has taken them, so a slow client slows only
+    /// its own call.
     /// </summary>
     /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
-    public abstract ValueTask FlushAsync();
+    public async ValueTask FlushAsync()
+    {
+        if (!await TryFlushAsync())
+            throw new OperationCanceledException(Cancellation);
+    }
+
+    /// <summary>Like <see cref="FlushAsync"/>, but returns false instead of throwing.</summary>
+    public ValueTask<bool> TryFlushAsync() => _reservation is { IsHeld: true } ? SendCountedAsync(null) : SendAsync();
 
     /// <summary>Sends a response at once. See <see cref="FlushAsync"/>.</summary>
     public ValueTask WriteAsync(IMessage response)
@@ -113,24 +191,25 @@ internal abstract class Call
         return FlushAsync();
     }
 
-    /// <summary>Adds keys to a list of a response, and adds the response.</summary>
-    public void Write(IMessage response, ICollection<Protocol.KeyValue> list, IEnumerable<Protocol.KeyValue> keys)
+    /// <summary>Sends a long list, after <see cref="Hold"/>. It is never converted or encoded as a whole.</summary>
+    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    public async ValueTask WriteListAsync(ListResponse list)
     {
-        foreach (var key in keys)
-            list.Add(key);
-        Write(response);
+        if (!await SendCountedAsync(list))
+            throw new OperationCanceledException(Cancellation);
     }
 
-    /// <summary>Sends a long list. A real connection sends it in chunks, so it is never encoded as a whole.</summary>
-    /// <param name="response">The response without its keys.</param>
-    /// <param name="list">Its empty list for them.</param>
-    /// <param name="field">The number of that list's field.</param>
-    /// <param name="keys">The keys. Any thread may enumerate them, and more than once.</param>
-    public virtual ValueTask WriteListAsync(
-        IMessage response, ICollection<Protocol.KeyValue> list, int field, IEnumerable<Protocol.KeyValue> keys)
+    /// <summary>Sends the counted responses that the method has left unsent.</summary>
+    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    public ValueTask FinishAsync()
     {
-        Write(response, list, keys);
-        return FlushAsync();
+        if (_reservation is not { HasUnsent: true } reservation)
+            return default;
+        if (!TrySendAfterEnd(reservation))
+            return FlushAsync();
+        reservation.BeginSending();
+        _reservation = null;
+        return default;
     }
 
     /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>
@@ -143,7 +222,8 @@ internal abstract class Call
 
     /// <summary>
     /// Receives and sends at the same time. A failure of one side cancels the other. Both have ended when this returns,
-    /// because the server gives the call's buffers to the next call of the connection.
+    /// because the server gives the call's buffers to the next call of the connection. Both should return when the call
+    /// is cancelled: exceptions cost more than all else when thousands of streams end together.
     /// </summary>
     public async Task RunDuplexAsync(Func<Task> receive, Func<Task> send)
     {
@@ -171,8 +251,38 @@ internal abstract class Call
     }
 
     /// <summary>Reads the next request.</summary>
-    /// <returns><see langword="null"/> when the client sends no more.</returns>
+    /// <returns><see langword="null"/> when the client sends no more, or when the call is cancelled.</returns>
     /// <exception cref="EtcdException">The request is malformed or too large.</exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
     protected abstract ValueTask<IMessage?> ReceiveAsync(MessageParser parser);
+
+    /// <summary>Keeps a response for <see cref="SendAsync()"/>, or for the end of the call.</summary>
+    protected abstract void Add(IMessage response);
+
+    /// <summary>Sends the responses so far, and waits until the connection has taken them.</summary>
+    /// <returns>False if the call is cancelled.</returns>
+    protected abstract ValueTask<bool> SendAsync();
+
+    /// <summary>Like <see cref="SendAsync()"/>, for a list. A real connection sends it in chunks.</summary>
+    protected virtual ValueTask<bool> SendAsync(ListResponse list)
+    {
+        Add(list.ToMessage());
+        return SendAsync();
+    }
+
+    /// <summary>Offers to send the last responses together with the status, which saves a flush.</summary>
+    /// <returns>True if the subclass does so. It disposes the reservation on the loop when they have left.</returns>
+    protected virtual bool TrySendAfterEnd(Reservation reservation) => false;
+
+    private async ValueTask<bool> SendCountedAsync(ListResponse? list)
+    {
+        Reservation.BeginSending();
+        try
+        {
+            return await (list is null ? SendAsync() : SendAsync(list));
+        }
+        finally
+        {
+            Reservation.EndSending();
+        }
+    }
 }

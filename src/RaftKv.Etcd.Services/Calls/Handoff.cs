@@ -12,13 +12,13 @@ internal sealed class Handoff<T>(int capacity)
 
     public int Count => _items.Count;
 
-    /// <summary>Adds an item, and then waits until there is room for the next one.</summary>
+    /// <summary>Adds an item, and then waits until there is room for the next one, or the token ends.</summary>
     public async ValueTask AddAsync(T item, CancellationToken cancellationToken)
     {
         _items.Enqueue(item);
         Added.Set();
-        while (_items.Count >= capacity)
-            await _room.WaitAsync(cancellationToken);
+        while (_items.Count >= capacity && !cancellationToken.IsCancellationRequested)
+            await _room.TryWaitAsync(cancellationToken);
     }
 
     public T Peek() => _items.Peek();

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Users;
 
 namespace RaftKv.Etcd.Calls;
@@ -14,6 +15,15 @@ internal sealed record Method(
 {
     /// <summary>Whether a call may wait for changes without a time limit.</summary>
     public bool Waits { get; init; } = IsStream;
+
+    /// <summary>
+    /// Whether a call reserves room for an answer of any size before it runs. Only a few such calls run at a time. So a
+    /// method whose answers are always small turns this off, and so does one that reserves what its request needs.
+    /// </summary>
+    public bool ReservesFirst { get; init; } = !IsStream;
+
+    /// <summary>Whether the responses are changes for watchers, which have their own share of memory.</summary>
+    public bool SendsEvents { get; init; }
 
     /// <summary>Whether a learner of etcd serves the method, at least for some requests.</summary>
     public bool ServesOnLearner { get; init; }
@@ -49,7 +59,10 @@ internal sealed record Method(
         where TRequest : class, IMessage<TRequest>
         where TResponse : IMessage<TResponse> =>
         new(path, Split(jsonPaths), parser, IsStream: false, async call =>
-            call.Write(await answer(await call.ReadAsync(parser) ?? throw NoRequest(), call)));
+            call.Write(await answer(await call.ReadAsync(parser) ?? throw NoRequest(call), call)))
+        {
+            ReservesFirst = !SmallResponses.Types.Contains(typeof(TResponse)),
+        };
 
     /// <summary>
     /// Creates a method with one request, which checks the permissions and writes its response itself, also in chunks.
@@ -65,7 +78,7 @@ internal sealed record Method(
             return reading.IsCompletedSuccessfully ? AnswerAsync(reading.Result, call) : ReadFirstAsync(reading, call);
         });
 
-        Task AnswerAsync(TRequest? request, Call call) => answer(request ?? throw NoRequest(), call);
+        Task AnswerAsync(TRequest? request, Call call) => answer(request ?? throw NoRequest(call), call);
 
         async Task ReadFirstAsync(ValueTask<TRequest?> reading, Call call) => await AnswerAsync(await reading, call);
     }
@@ -83,7 +96,9 @@ internal sealed record Method(
     public static void ForAdministrators<T>(Access access, T request) => access.RequireRoot();
 
     /// <summary>The failure of a call that has ended before its request.</summary>
-    public static EtcdException NoRequest() => new(GrpcStatus.Internal, "the call has no request");
+    public static EtcdException NoRequest(Call call) => call.Cancellation.IsCancellationRequested
+        ? call.Cancelled
+        : new EtcdException(GrpcStatus.Internal, "the call has no request");
 
     private static string[] Split(string paths) => paths.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -14,9 +14,17 @@ internal sealed class Signal
     }
 
     /// <summary>Waits for a signal. Call it once at a time.</summary>
+    /// <exception cref="OperationCanceledException">The token is cancelled.</exception>
     public async ValueTask WaitAsync(CancellationToken cancellationToken)
     {
-        if (!_isSet)
+        if (!await TryWaitAsync(cancellationToken))
+            throw new OperationCanceledException(cancellationToken);
+    }
+
+    /// <summary>Like <see cref="WaitAsync"/>, but returns false if the token is cancelled.</summary>
+    public async ValueTask<bool> TryWaitAsync(CancellationToken cancellationToken)
+    {
+        if (!_isSet && !cancellationToken.IsCancellationRequested)
         {
             _waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             using (cancellationToken.Register(static signal => ((Signal)signal!).Set(), this))
@@ -24,6 +32,6 @@ internal sealed class Signal
         }
 
         _isSet = false;
-        cancellationToken.ThrowIfCancellationRequested();
+        return !cancellationToken.IsCancellationRequested;
     }
 }

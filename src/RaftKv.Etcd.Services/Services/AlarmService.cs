@@ -36,7 +36,7 @@ internal sealed class AlarmService
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "unknown alarm or action");
         // Any linearizable read brings this member up to date. It works with a leader that knows no alarms, too.
         var read = await _store.ExecuteAsync(KvRequest.Get(Users.UserRules.Key), call.Cancellation);
-        var raised = await _store.ReadStateAsync(() => _store.Server.StateMachine.Alarms.Raised, call.Cancellation);
+        var raised = await _store.ReadStateAsync(() => _store.Server.StateMachine.Alarms.Raised, call);
         var response = new AlarmResponse { Header = _store.Header(read.Revision) };
         var asked = new KvAlarm((KvAlarmKind)request.Alarm, request.MemberID);
         if (lists)

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
@@ -13,17 +14,20 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
 {
     public IEnumerable<Method> Methods =>
     [
-        Method.Chunked("/etcdserverpb.KV/Range", "kv/range", RangeRequest.Parser, ReadAsync) with
-        {
-            ServesOnLearner = true,
-        },
+        OfKeys("Range", "kv/range", RangeRequest.Parser, ReadAsync) with { ServesOnLearner = true },
         Method.Stream("/etcdserverpb.KV/RangeStream", "", RangeRequest.Parser, StreamRangeAsync),
-        Method.Chunked("/etcdserverpb.KV/Put", "kv/put", PutRequest.Parser, PutAsync),
-        Method.Chunked("/etcdserverpb.KV/DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
-        Method.Chunked("/etcdserverpb.KV/Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
+        OfKeys("Put", "kv/put", PutRequest.Parser, PutAsync),
+        OfKeys("DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
+        OfKeys("Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
         Method.Unary("/etcdserverpb.KV/Compact", "kv/compaction", CompactionRequest.Parser, Method.ForAdministrators,
             CompactAsync),
     ];
+
+    /// <summary>Creates a method that reserves what its keys need, in <see cref="Store.AnswerAsync"/>.</summary>
+    private static Method OfKeys<TRequest>(
+        string name, string jsonPath, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)
+        where TRequest : class, IMessage<TRequest> =>
+        Method.Chunked($"/etcdserverpb.KV/{name}", jsonPath, parser, answer) with { ReservesFirst = false };
 
     /// <summary>A transaction without any key needs no login.</summary>
     private static bool HasKeys(TxnRequest request) => request.Compare.Count > 0 || request.Success
@@ -48,7 +52,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
 
     private async Task SendKeyAsync(RangeRequest request, KvRequest get, Call call)
     {
-        var result = await store.Reads.ReadAsync(get, ReadConsistency.Stale, call.Cancellation);
+        var result = await store.AnswerAsync(get, call, isSerializable: true);
         access.Confirm(get, call);
         var items = result.Page!.Items;
         if (items is [{ Value.Length: > MemoryAccount.SmallBytes }])
@@ -79,7 +83,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
 
     private async Task StreamRangeAsync(Call call)
     {
-        var request = await call.ReadAsync(RangeRequest.Parser) ?? throw Method.NoRequest();
+        var request = await call.ReadAsync(RangeRequest.Parser) ?? throw Method.NoRequest(call);
         RangeConversion.Check(request);
         var isByKey = request is { SortOrder: SortOrder.Ascend, SortTarget: SortTarget.Key };
         if (request.SortOrder != SortOrder.None && !isByKey)
@@ -99,7 +103,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         var put = await access.PermitAsync(TransactionConversion.ToRequest(request), call);
         try
         {
-            var result = await store.ExecuteAsync(put, call.Cancellation);
+            var result = await store.AnswerAsync(put, call);
             call.Write(TransactionConversion.ToPut(result, store.Header(result.Revision)));
         }
         catch (EtcdException missing) when (request.Lease != 0 && missing.Reason == KvReason.KeyNotFound)

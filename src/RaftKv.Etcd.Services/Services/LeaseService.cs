@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -24,7 +25,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
             KeepAliveAsync),
         Method.Unary(
             "/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive kv/lease/timetolive",
-            LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync),
+            LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync) with { ReservesFirst = false },
         Method.Unary(
             "/etcdserverpb.Lease/LeaseLeases", "lease/leases kv/lease/leases", LeaseLeasesRequest.Parser,
             Method.ForEveryUser, ListAsync),
@@ -85,13 +86,18 @@ internal sealed class LeaseService(Store store, CallAccess access)
             while (true)
             {
                 while (renewals.Count == 0)
-                    await renewals.Added.WaitAsync(call.Cancellation);
+                {
+                    if (!await renewals.Added.TryWaitAsync(call.Cancellation))
+                        return;
+                }
+
                 if (renewals.Take() is not { } renewal)
                     return;
                 call.Write(await renewal);
                 while (renewals.Count > 0 && renewals.Peek() is { IsCompletedSuccessfully: true })
                     call.Write(await renewals.Take()!);
-                await call.FlushAsync();
+                if (!await call.TryFlushAsync())
+                    return;
             }
         }
     }
@@ -110,6 +116,8 @@ internal sealed class LeaseService(Store store, CallAccess access)
 
     private async ValueTask<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Call call)
     {
+        if (request.Keys)
+            await call.ReserveAsync(AnswerSize.Unknown);
         var read = KvRequest.ReadLeases(request.ID);
         var result = request.ID != 0 ? await store.ExecuteAsync(read, call.Cancellation) : None();
         var response = new LeaseTimeToLiveResponse
@@ -122,7 +130,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
             return response;
         (response.TTL, response.GrantedTTL) = (Seconds(lease.Remaining), Seconds(lease.Ttl));
         var user = call.Access;
-        await store.ForEachAsync(request.Keys ? lease.Keys : [], Show, call.Cancellation);
+        await store.ForEachAsync(request.Keys ? lease.Keys : [], Show, call);
         return response;
 
         void Show(KvKey key)
@@ -141,9 +149,9 @@ internal sealed class LeaseService(Store store, CallAccess access)
         var response = new LeaseLeasesResponse { Header = store.Header(result.Revision) };
         // As in etcd, the lease that expires next comes first.
         var sorted = new SortedSet<(TimeSpan Remaining, long Id)>();
-        await store.ForEachAsync(result.Leases!, lease => sorted.Add((lease.Remaining, lease.Id)), call.Cancellation);
+        await store.ForEachAsync(result.Leases!, lease => sorted.Add((lease.Remaining, lease.Id)), call);
         await store.ForEachAsync(
-            sorted, lease => response.Leases.Add(new LeaseStatus { ID = lease.Id }), call.Cancellation);
+            sorted, lease => response.Leases.Add(new LeaseStatus { ID = lease.Id }), call);
         return response;
     }
 }

@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
@@ -32,16 +33,18 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     public static bool Includes(KvRequest request) =>
         request.IsReadOnly && request.Operation is not (KvOperation.ReadLeases or KvOperation.Watch);
 
-    /// <summary>Executes a read.</summary>
+    /// <summary>Executes a read. With a call, it waits for room for the result, after the barrier.</summary>
     /// <exception cref="EtcdException">The server refused it, or there was no leader in time.</exception>
     public async ValueTask<KvResult> ReadAsync(
-        KvRequest request, ReadConsistency consistency, CancellationToken cancellationToken)
+        KvRequest request, ReadConsistency consistency, Call? call, CancellationToken cancellationToken)
     {
         using var span = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
         if (consistency != ReadConsistency.Stale)
             await PassBarrierAsync(cancellationToken);
+        if (call is not null)
+            await call.ReserveAsync(AnswerSize.Of(request, server.StateMachine, server.Limits));
         var command = new KvCommand(request, default, _one, _one) { Consistency = ReadConsistency.Stale };
-        var reply = await RetryAsync(command, cancellationToken) ?? throw Unanswered();
+        var reply = await RetryAsync(command, call, cancellationToken) ?? throw Unanswered();
         return reply.Status == KvStatus.Ok
             ? reply.Result
             : throw Failures.Of(ClerkFailures.Rejected(request, reply.Result), member.HasLeader);
@@ -77,7 +80,7 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     {
         await Task.Yield();
         _nextCallers = null;
-        var reply = await RetryAsync(command: null, CancellationToken.None);
+        var reply = await RetryAsync(command: null, call: null, CancellationToken.None);
         foreach (var caller in callers)
             caller.End(reply is null ? Unanswered() : null);
     }
@@ -92,9 +95,9 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
     }
 
     private async ValueTask<KvReply?> AttemptAsync(
-        KvCommand? command, TimeSpan left, CancellationToken cancellationToken)
+        KvCommand? command, Call? call, TimeSpan left, CancellationToken cancellationToken)
     {
-        var attempt = command is null ? TryBarrierAsync() : server.ExecuteAsync(command);
+        var attempt = command is null ? TryBarrierAsync() : server.ExecuteInNodeAsync(command, call);
         if (attempt.IsCompletedSuccessfully)
             return attempt.Result;
         var reply = attempt.AsTask();
@@ -107,7 +110,7 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
 
     /// <summary>Executes a read, or else passes a barrier.</summary>
     /// <returns>A reply with the status Ok or Rejected; <see langword="null"/> if there was none in time.</returns>
-    private async ValueTask<KvReply?> RetryAsync(KvCommand? command, CancellationToken cancellationToken)
+    private async ValueTask<KvReply?> RetryAsync(KvCommand? command, Call? call, CancellationToken cancellationToken)
     {
         var time = server.Node.Time;
         var deadline = Deadline.After(time, timeout);
@@ -116,7 +119,7 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         while (left > TimeSpan.Zero && !_isDisposed)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var reply = await AttemptAsync(command, left, cancellationToken);
+            var reply = await AttemptAsync(command, call, left, cancellationToken);
             if (reply is { Status: KvStatus.Ok or KvStatus.Rejected })
                 return reply;
             backoff ??= new Backoff(_shortestPause, _longestPause, server.Node.Platform.Entropy);

@@ -104,7 +104,7 @@ internal sealed class MaintenanceService(Store store, ClusterService cluster, Me
         var hash = new XxHash3();
         using var reader = new RangeReader(store, call);
         var result = await reader.ExecuteAsync(KvRequest.Scan(new KvScan { Revision = Math.Max(request.Revision, 0) }));
-        await foreach (var items in reader.ReadAsync(result.Page!, cancellationToken: call.Cancellation))
+        await foreach (var items in reader.ReadAsync(result.Page!))
         {
             // Once all members are upgraded, a change of the users drops their value at earlier revisions.
             foreach (var item in items.Where(item => !(item.Key.IsInternal && store.Server.Versions.AreRecorded)))

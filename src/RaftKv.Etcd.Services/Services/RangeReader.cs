@@ -1,7 +1,7 @@
-using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
 
@@ -11,30 +11,30 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 internal sealed class RangeReader(Store store, Call call) : IDisposable
 {
+    /// <summary>The memory of the response to one operation of a transaction, without its keys.</summary>
+    private const int OperationBytes = 128;
+
     private static readonly RangeRequest _everything = new();
 
     private readonly KvViews _views = new(store.Server.StateMachine);
-    private long _reservedBytes;
+    private ReadScope? _scope;
+    private long _heldBytes;
+    private bool _isLong;
     private bool _hasWritten;
-    private CancellationTokenRegistration? _onStateEnd;
-    private ReaderBacklog? _backlog;
 
-    /// <summary>The memory that the result has in the node's account.</summary>
-    public long ReservedBytes => _reservedBytes;
-
-    /// <inheritdoc cref="Store.ExecuteAsync"/>
+    /// <inheritdoc cref="Store.AnswerAsync"/>
     public ValueTask<KvResult> ExecuteAsync(KvRequest request, bool isSerializable = false)
     {
         request = request with { Views = _views, IsOfEtcd = true };
         return !request.IsReadOnly ? WriteAsync(request)
             : isSerializable ? ReadSerializableAsync(request)
-            : store.ExecuteAsync(request, call.Cancellation);
+            : store.AnswerAsync(request, call);
     }
 
     private async ValueTask<KvResult> ReadSerializableAsync(KvRequest request)
     {
         await store.CatchUpAsync();
-        return await store.ExecuteAsync(request, call.Cancellation, isSerializable: true);
+        return await store.AnswerAsync(request, call, isSerializable: true);
     }
 
     private async ValueTask<KvResult> WriteAsync(KvRequest request)
@@ -42,7 +42,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         KvResult result;
         try
         {
-            result = await store.ExecuteAsync(request, call.Cancellation);
+            result = await store.AnswerAsync(request, call);
         }
         catch (EtcdException) when (_views.Result is not null || store.Server.StateMachine.IsApplying(_views))
         {
@@ -74,21 +74,21 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <param name="page">The page.</param>
     /// <param name="limit">The most keys; 0: all.</param>
     /// <param name="withValues">Whether the caller needs the values.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    public async IAsyncEnumerable<IReadOnlyList<KvItem>> ReadAsync(
-        KvPage page, long limit = 0, bool withValues = true,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<IReadOnlyList<KvItem>> ReadAsync(KvPage page, long limit = 0, bool withValues = true)
     {
         yield return page.Items;
         var view = page.Rest;
         var left = Math.Min(page.Count, limit > 0 ? limit : long.MaxValue) - page.Items.Count;
         while (left > 0 && view is not null)
         {
+            _scope ??= store.Server.Reads.Open(call);
             // The keys that the call has collected must make room for a snapshot, too.
-            _onStateEnd ??= call.FailOn(StateEnded, view.StateEnds);
-            RequireSmallBacklog();
+            _scope.OnStateEnd(() => call.Cancel(StateEnded()), view.StateEnds);
+            // The code "unavailable" does not deny that a write was applied.
+            if (_scope.WhyTooSlow() is { } problem)
+                throw EtcdException.Of(GrpcStatus.Unavailable, problem);
             var most = (int)Math.Min(left, store.Server.Limits.MaxScanItems);
-            var items = await store.ReadStateAsync(() => view.Read(most, withValues), cancellationToken)
+            var items = await store.ReadStateAsync(() => view.Read(most, withValues), call)
                 ?? throw StateEnded();
             left -= items.Count;
             yield return items;
@@ -100,7 +100,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     {
         var response = new RangeResponse { Header = store.Header(result.Revision), Count = result.Page!.Count };
         (var keys, response.More) = await SelectAsync(request, result.Page);
-        await SendAsync(response, response.Kvs, RangeResponse.KvsFieldNumber, keys);
+        await SendAsync(new ListResponse(response, response.Kvs, RangeResponse.KvsFieldNumber, keys));
     }
 
     /// <summary>Sends the response to a range in parts, each about as long as the longest request.</summary>
@@ -141,53 +141,45 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
 
         response.PrevKvs.Clear();
         var (keys, _) = await SelectAsync(_everything, page);
-        await SendAsync(response, response.PrevKvs, DeleteRangeResponse.PrevKvsFieldNumber, keys);
+        await SendAsync(new ListResponse(response, response.PrevKvs, DeleteRangeResponse.PrevKvsFieldNumber, keys));
     }
 
     /// <summary>Sends the response to a transaction.</summary>
     public async Task SendAsync(TxnRequest request, TxnResponse response, KvResult result)
     {
+        Hold(FirstPagesOf(result), isLong: false);
         await CompleteAsync(request, response, result);
         _views.Dispose();
         call.Write(response);
-        if (_reservedBytes > 0)
-            await call.FlushAsync();
     }
 
-    /// <summary>Frees the views and the memory.</summary>
+    /// <summary>Frees the views. The memory stays with the call until its response is sent.</summary>
     public void Dispose()
     {
-        _onStateEnd?.Unregister();
+        _scope?.Dispose();
         _views.Dispose();
-        store.Memory.Change(_reservedBytes, 0);
-        _reservedBytes = 0;
     }
 
     /// <summary>A page that ends at the limit of its range counts, too, which costs only a wait.</summary>
     private static bool IsPartial(KvResult result) =>
         result.Page?.Next is not null || result.Results?.Any(IsPartial) == true;
 
+    /// <summary>The memory of the messages that a transaction's result becomes.</summary>
+    private static long FirstPagesOf(KvResult result) =>
+        result.Results is { } parts ? parts.Sum(part => OperationBytes + FirstPagesOf(part))
+        : result.Page?.Items.Sum(item => RangeSelection.BytesOf(item, isMessage: true)) ?? 0;
+
     /// <summary>Clients retry after "leader changed", which is safe only for a read.</summary>
     private EtcdException StateEnded() => _hasWritten ? Failures.TimedOut() : Failures.LeaderChanged();
 
-    /// <summary>The code "unavailable" does not deny that a write was applied.</summary>
-    private void RequireSmallBacklog()
-    {
-        _backlog ??= new ReaderBacklog(store.Server.StateMachine);
-        if (_backlog.WhyTooLarge() is { } problem)
-            throw EtcdException.Of(GrpcStatus.Unavailable, problem);
-    }
-
-    private async ValueTask SendAsync(
-        Google.Protobuf.IMessage response, ICollection<Protocol.KeyValue> list, int field,
-        IEnumerable<Protocol.KeyValue> keys)
+    private ValueTask SendAsync(ListResponse list)
     {
         // A slow client must not keep the history from shrinking.
         _views.Dispose();
-        if (_reservedBytes > 0)
-            await call.WriteListAsync(response, list, field, keys);
-        else
-            call.Write(response, list, keys);
+        if (_isLong || _heldBytes > MemoryAccount.SmallBytes)
+            return call.WriteListAsync(list);
+        call.Write(list.ToMessage());
+        return default;
     }
 
     /// <summary>Replaces the keys of each range of which the result has only a part.</summary>
@@ -211,7 +203,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
             answer.ResponseRange?.More = more;
             var list = answer.ResponseRange?.Kvs ?? answer.ResponseDeleteRange.PrevKvs;
             list.Clear();
-            await store.ForEachAsync(keys, list.Add, call.Cancellation);
+            await store.ForEachAsync(keys, list.Add, call);
         }
     }
 
@@ -224,37 +216,35 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         if (page.Rest is not { } view)
         {
             selection.Add(page.Items);
-            if (selection.Bytes > MemoryAccount.SmallBytes && !_hasWritten)
-                Reserve(0, selection.Bytes, isOnePage: true);
+            Hold(selection.Bytes, isLong: false);
             return selection.Finish();
         }
 
-        long reserved = 0;
+        var otherRanges = _heldBytes;
         var limit = RangeSelection.KeysToRead(request);
-        await foreach (var items in ReadAsync(page, limit, RangeSelection.NeedsValues(request), call.Cancellation))
+        await foreach (var items in ReadAsync(page, limit, RangeSelection.NeedsValues(request)))
         {
             selection.Add(items);
-            Reserve(reserved, reserved = selection.Bytes);
+            Hold(otherRanges + selection.Bytes, isLong: true);
             if (selection.IsComplete)
                 break;
         }
 
         view.Dispose();
-        await store.ForEachAsync(Enumerable.Range(0, selection.Unsorted), _ => selection.SortNext(), call.Cancellation);
+        await store.ForEachAsync(Enumerable.Range(0, selection.Unsorted), _ => selection.SortNext(), call);
         return selection.Finish();
     }
 
-    private void Reserve(long from, long to, bool isOnePage = false)
+    /// <summary>Tells the call the memory of all that its response has so far.</summary>
+    private void Hold(long bytes, bool isLong)
     {
-        try
-        {
-            store.Memory.Change(from, to, isOnePage);
-            _reservedBytes += to - from;
-        }
-        catch (EtcdException) when (_hasWritten)
-        {
-            throw EtcdException.Of(
-                GrpcStatus.Unknown, "the request was applied, but this member has no memory for its response");
-        }
+        _isLong |= isLong;
+        _heldBytes = bytes;
+        if (call.Hold(bytes, _isLong) is not { } refusal)
+            return;
+        throw _hasWritten
+            ? EtcdException.Of(
+                GrpcStatus.Unknown, "the request was applied, but this member has no memory for its response")
+            : refusal;
     }
 }

@@ -46,6 +46,10 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
 
     public static bool NeedsValues(RangeRequest request) => !request.KeysOnly || request.SortTarget == SortTarget.Value;
 
+    /// <summary>The approximate memory of a key in a response.</summary>
+    public static long BytesOf(KvItem item, bool isMessage) => (isMessage ? MessageBytes : ItemBytes) + item.Key.Length
+        + (item.Value.IsEmpty ? 0 : ArrayBytes + item.Value.Length);
+
     /// <summary>Adds the next keys of the range.</summary>
     public void Add(IReadOnlyList<KvItem> items)
     {
@@ -83,8 +87,7 @@ internal sealed class RangeSelection(RangeRequest request, bool keepsMessages = 
     private static int LimitOf(RangeRequest request) =>
         request.Limit is > 0 and < int.MaxValue ? (int)request.Limit : int.MaxValue - 1;
 
-    private long BytesOf(KvItem item) => (keepsMessages ? MessageBytes : ItemBytes) + item.Key.Length
-        + (item.Value.IsEmpty ? 0 : ArrayBytes + item.Value.Length);
+    private long BytesOf(KvItem item) => BytesOf(item, keepsMessages);
 
     /// <summary>The order that must be made here: the store returns keys in ascending order.</summary>
     private static SortOrder Order(RangeRequest request) => request switch

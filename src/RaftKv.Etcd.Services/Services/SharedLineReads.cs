@@ -40,7 +40,7 @@ internal sealed class SharedLineReads(Store store)
             {
                 var places = await line.ReadForAsync(callers.ConvertAll(caller => caller.Ticket));
                 await store.ForEachAsync(
-                    callers, caller => caller.TrySetResult(places.Of(caller.Ticket)), CancellationToken.None);
+                    callers, caller => caller.TrySetResult(places.Of(caller.Ticket)), call: null);
             }
 #pragma warning disable CA1031 // The exception is passed on to the callers.
             catch (Exception failure)

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -25,7 +26,6 @@ internal sealed class Store
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
         Identity = new ClusterIdentity(node.ClusterId, server);
-        Memory = new RangeMemory(limits.MaxRangeMemoryBytes, server.Node.Memory, server.Evictor);
         Reads = new LocalReads(server, limits.RequestTimeout, member);
         Clerk = Clerk.InNode(
             platform,
@@ -62,9 +62,6 @@ internal sealed class Store
 
     /// <summary>How long this member waits for the answer of another one: as long as a health check does.</summary>
     public TimeSpan AttemptTimeout => Server.Node.Health.LongestWait;
-
-    /// <summary>The memory of large ranges.</summary>
-    public RangeMemory Memory { get; }
 
     /// <summary>The reads, and the read barrier.</summary>
     public LocalReads Reads { get; }
@@ -142,14 +139,18 @@ internal sealed class Store
     }
 
     /// <summary>Sorts or converts the items of a result, as many in each turn of the loop as it has room for.</summary>
-    public async ValueTask ForEachAsync<T>(IEnumerable<T> items, Action<T> step, CancellationToken cancellationToken)
+    /// <param name="items">The items.</param>
+    /// <param name="step">Handles one item.</param>
+    /// <param name="call">The call; <see langword="null"/> for work that several calls share.</param>
+    public async ValueTask ForEachAsync<T>(IEnumerable<T> items, Action<T> step, Call? call)
     {
         const int StepWork = 6;
         var share = Server.Turns.LongReads;
+        var cancellationToken = call?.Cancellation ?? CancellationToken.None;
         foreach (var item in items)
         {
             if (!share.HasRoom)
-                await share.WaitUnlessCancelledAsync(queue: null, cancellationToken);
+                await share.WaitUnlessCancelledAsync(call?.Connection, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
             step(item);
             share.Spend(StepWork);
@@ -158,26 +159,25 @@ internal sealed class Store
 
     /// <summary>Waits until a share has room, and the state is that of an applied entry. Then read at once.</summary>
     /// <exception cref="EtcdException">The node has stopped.</exception>
-    public async ValueTask WaitForRoomAsync(TurnShare share, CancellationToken cancellationToken)
+    public async ValueTask NextSliceAsync(TurnShare share, Call call)
     {
-        var isReady = await Server.Reader.WaitForRoomAsync(share, cancellationToken: cancellationToken);
-        cancellationToken.ThrowIfCancellationRequested();
+        var isReady = await Server.Reads.NextSliceAsync(share, call, queue: null, call.Cancellation);
+        call.Cancellation.ThrowIfCancellationRequested();
         if (!isReady)
             throw EtcdException.Stopped();
     }
 
     /// <summary>Reads a slice of this member's state, once it has history and is that of an applied entry.</summary>
     /// <param name="read">Reads until the slice is over.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="call">The call.</param>
     /// <param name="share">The share of the turn that pays; <see langword="null"/>: that of long reads.</param>
     /// <exception cref="EtcdException">The node has stopped.</exception>
-    public async ValueTask<T> ReadStateAsync<T>(
-        Func<T> read, CancellationToken cancellationToken, TurnShare? share = null)
+    public async ValueTask<T> ReadStateAsync<T>(Func<T> read, Call call, TurnShare? share = null)
     {
         share ??= Server.Turns.LongReads;
         if (!Server.StateMachine.HasHistory)
-            await WaitUntilAsync(() => Server.StateMachine.HasHistory, cancellationToken);
-        await WaitForRoomAsync(share, cancellationToken);
+            await WaitUntilAsync(() => Server.StateMachine.HasHistory, call.Cancellation);
+        await NextSliceAsync(share, call);
         try
         {
             using var slice = share.BeginSlice();
@@ -213,20 +213,38 @@ internal sealed class Store
         }
     }
 
-    /// <summary>Executes a request.</summary>
+    /// <summary>Executes a request whose result is small, or is not for the client.</summary>
+    /// <exception cref="EtcdException">See <see cref="AskAsync"/>.</exception>
+    public ValueTask<KvResult> ExecuteAsync(KvRequest request, CancellationToken cancellationToken)
+    {
+        request = OfEtcd(request);
+        return LocalReads.Includes(request)
+            ? Reads.ReadAsync(request, ReadConsistency.ReadIndex, call: null, cancellationToken)
+            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Executes a request whose result goes to the client. It waits for room for that result first.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="call">The call.</param>
     /// <param name="isSerializable">Whether a read may show an earlier state.</param>
     /// <exception cref="EtcdException">See <see cref="AskAsync"/>.</exception>
-    public ValueTask<KvResult> ExecuteAsync(
-        KvRequest request, CancellationToken cancellationToken, bool isSerializable = false)
+    public ValueTask<KvResult> AnswerAsync(KvRequest request, Call call, bool isSerializable = false)
     {
-        if (!request.IsOfEtcd)
-            request = request with { IsOfEtcd = true };
-        if (!LocalReads.Includes(request))
-            return AskAsync(Clerk.ExecuteAsync(request, cancellationToken), cancellationToken);
-        var consistency = isSerializable ? ReadConsistency.Stale : ReadConsistency.ReadIndex;
-        return Reads.ReadAsync(request, consistency, cancellationToken);
+        if (LocalReads.Includes(request))
+        {
+            var consistency = isSerializable ? ReadConsistency.Stale : ReadConsistency.ReadIndex;
+            return Reads.ReadAsync(OfEtcd(request), consistency, call, call.Cancellation);
+        }
+
+        return request.MayFind ? ReserveAndWriteAsync(request, call) : ExecuteAsync(request, call.Cancellation);
+    }
+
+    private static KvRequest OfEtcd(KvRequest request) => request.IsOfEtcd ? request : request with { IsOfEtcd = true };
+
+    private async ValueTask<KvResult> ReserveAndWriteAsync(KvRequest request, Call call)
+    {
+        await call.ReserveAsync(AnswerSize.Of(request, Server.StateMachine, Server.Limits));
+        return await ExecuteAsync(request, call.Cancellation);
     }
 
     /// <summary>Keeps writes from waiting for a leader that hangs and has been replaced.</summary>

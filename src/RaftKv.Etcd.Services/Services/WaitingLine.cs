@@ -111,14 +111,14 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(NameOf(name), lease);
 
     /// <summary>Waits on this member's state, which has reached the revision. So an idle wait costs nothing.</summary>
-    private async Task WaitForChangeAsync(KvKey[] keys, long revision, CancellationToken cancellationToken)
+    private async Task WaitForChangeAsync(KvKey[] keys, long revision, Call call)
     {
         var server = store.Server;
         var changed = new Signal();
-        var waits = await store.ReadStateAsync(Subscribe, cancellationToken, server.Turns.Watches);
+        var waits = await store.ReadStateAsync(Subscribe, call, server.Turns.Watches);
         try
         {
-            await changed.WaitAsync(cancellationToken);
+            await changed.WaitAsync(call.Cancellation);
         }
         finally
         {
@@ -144,7 +144,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         {
             CountsEveryKey = true,
             ReadShared = isPatient ? ticket => _reads.ReadAsync(NameOf(name), ticket, call) : null,
-            WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call.Cancellation),
+            WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call),
         };
 
         async ValueTask<KvResult> ReadAsync(KvRequest request)

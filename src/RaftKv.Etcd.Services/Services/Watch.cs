@@ -29,7 +29,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>See <see cref="MemoryOf"/>.</summary>
     public long MemoryBytes { get; } = MemoryOf(request);
 
-    /// <summary>The approximate memory of the events in the next response, as objects and encoded.</summary>
+    /// <summary>The approximate memory of the events in the next response.</summary>
     public long UnsentBytes { get; private set; }
 
     public KvScan Range => reader.Range;
@@ -79,7 +79,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
             _unsent[^1].Events.Add(converted);
             _bytes += more;
             var content = (long)change.Key.Length + converted.Kv.Value.Length + (converted.PrevKv?.Value.Length ?? 0);
-            UnsentBytes += KvEvent.ObjectsBytes + (2 * content);
+            UnsentBytes += KvEvent.ObjectsBytes + content;
         }
 
         return UnsentBytes - before;

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -7,18 +8,16 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts)
+internal sealed class WatchService(Store store, CallAccess access, ExitQueue events, WatchCounts counts)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
-
-    private readonly EventMemory _events = new(store);
 
     public IEnumerable<Method> Methods =>
     [
         Method.Stream("/etcdserverpb.Watch/Watch", "watch", WatchRequest.Parser, async call =>
         {
             await using var watches = new WatchSet(
-                store, _events, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
+                store, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
             using var onChangedUsers = access.OnChange(watches.CheckPermissionsSoon);
             counts.Streams++;
             try
@@ -29,7 +28,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
             {
                 counts.Streams--;
             }
-        }),
+        }) with { SendsEvents = true },
     ];
 
     /// <summary>Reads the requests. Their end does not end the watches.</summary>
@@ -47,24 +46,21 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
 
     private async Task SendAsync(Call call, WatchSet watches)
     {
-        while (true)
+        while (await watches.WaitAsync(call.Cancellation) && await call.TryReserveAsync(AnswerSize.OfEvents))
         {
-            await watches.WaitAsync(call.Cancellation);
-            await _events.WaitForRoomAsync(call.Cancellation);
-            var sending = await store.ReadStateAsync(
-                () => SendNextAsync(call, watches), call.Cancellation, store.Server.Turns.Watches);
-            await sending;
+            var hasResponses = await store.ReadStateAsync(
+                () => WriteNext(call, watches), call, store.Server.Turns.Watches);
+            if (hasResponses && !await call.TryFlushAsync())
+                return;
         }
     }
 
     /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
-    private Task SendNextAsync(Call call, WatchSet watches)
+    private bool WriteNext(Call call, WatchSet watches)
     {
-        if (call.IsEnding)
-            return Task.CompletedTask;
-        var responses = watches.Take();
-        responses.ForEach(call.Write);
-        return responses.Count > 0 ? _events.FlushAsync(call, watches.TakenBytes) : Task.CompletedTask;
+        var responses = call.IsEnding ? [] : watches.Take(events.AllowanceOf(call.Reserved));
+        call.Write(responses, responses.Count > 0 ? watches.TakenBytes : 0);
+        return responses.Count > 0;
     }
 
     private static string? Denial(Call call, WatchCreateRequest request)

@@ -2,6 +2,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
@@ -12,11 +13,14 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 /// <remarks>Nothing is read until the caller asks for more, so a slow client holds one turn only.</remarks>
 internal sealed class WatchSet(
-    Store store, EventMemory eventMemory, WatchCounts counts, Func<WatchCreateRequest, string?> whyDenied,
+    Store store, WatchCounts counts, Func<WatchCreateRequest, string?> whyDenied,
     Func<KvScan, bool> mayRead) : IAsyncDisposable
 {
     /// <summary>The work of a request or a response, without its events.</summary>
     private const int MessageWork = 12;
+
+    /// <summary>The memory of a response and its header, without its events.</summary>
+    private const int ResponseBytes = 160;
 
     private readonly MemoryHold _memory = new(store.Server.Node.Memory, MemoryUse.Watches);
 
@@ -43,7 +47,7 @@ internal sealed class WatchSet(
     private long _leastProgress;
     private WaitingWatches.Waiting? _progressWait;
 
-    /// <summary>The approximate memory of the events that <see cref="Take"/> has returned last.</summary>
+    /// <summary>The approximate memory of the responses that <see cref="Take"/> has returned last.</summary>
     public long TakenBytes { get; private set; }
 
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
@@ -53,12 +57,13 @@ internal sealed class WatchSet(
         _requests.AddAsync(request, cancellationToken);
 
     /// <summary>Waits until <see cref="Take"/> may have responses. Call it once at a time.</summary>
-    public async ValueTask WaitAsync(CancellationToken cancellationToken)
+    /// <returns>False if the token is cancelled.</returns>
+    public async ValueTask<bool> WaitAsync(CancellationToken cancellationToken)
     {
         // Work from the last turn must wait for the next one.
         if (_behind.Count > 0)
             await Task.Yield();
-        await _requests.Added.WaitAsync(cancellationToken);
+        return await _requests.Added.TryWaitAsync(cancellationToken);
     }
 
     /// <summary>Words a failure as the reason of a cancelled watch, as etcd does.</summary>
@@ -100,7 +105,8 @@ internal sealed class WatchSet(
     private void Signal() => _requests.Added.Set();
 
     /// <summary>Makes the responses of one slice, if any. The state must be that of an applied entry.</summary>
-    public List<WatchResponse> Take()
+    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: it reads none.</param>
+    public List<WatchResponse> Take(long mostBytes)
     {
         TakenBytes = 0;
         while (_requests.Count > 0 && !Turns.IsSliceOver)
@@ -116,13 +122,13 @@ internal sealed class WatchSet(
             _leastProgress = store.Answered;
         }
 
-        var bytesLeft = eventMemory.HasRoom ? eventMemory.BytesPerTurn : 0;
+        var bytesLeft = mostBytes;
         while (bytesLeft > 0 && _behind.TryDequeue(out var watch))
         {
             Turns.Add(MessageWork);
             CancelIfDenied(watch);
             if (!watch.HasEnded)
-                bytesLeft -= Read(watch);
+                bytesLeft -= Read(watch, mostBytes);
             if (Turns.IsSliceOver)
                 break;
         }
@@ -133,6 +139,7 @@ internal sealed class WatchSet(
             Signal();
         // An idle stream must not keep its last events in memory.
         var responses = _responses;
+        TakenBytes += ResponseBytes * responses.Count;
         _responses = [];
         return responses;
     }
@@ -178,7 +185,11 @@ internal sealed class WatchSet(
             ? "mvcc: duplicate watch ID provided on the WatchStream"
             : null);
         if (problem is null && !_memory.TryResize(_memory.Bytes + Watch.MemoryOf(request)))
+        {
+            Server.Node.Rpc.RefusalCounts.Add(RefusalCause.WatchMemory);
             problem = "etcdserver: too many requests";
+        }
+
         if (problem is not null)
         {
             Send(-1, new WatchResponse { Created = true, Canceled = true, CancelReason = problem });
@@ -208,7 +219,7 @@ internal sealed class WatchSet(
     }
 
     /// <returns>The bytes of the changes.</returns>
-    private long Read(Watch watch)
+    private long Read(Watch watch, long mostBytes)
     {
         var reader = watch.Reader;
         if (reader.Refusal is not null)
@@ -218,7 +229,7 @@ internal sealed class WatchSet(
         }
 
         var changes = new List<KvEvent>();
-        var bytes = reader.Read(changes, eventMemory.BytesPerTurn);
+        var bytes = reader.Read(changes, mostBytes);
         var header = store.Header(reader.Next - 1);
         var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
         var hasRoom = !reader.IsWithinRevision || _unsent.TryResize(unsent);

@@ -32,19 +32,24 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
     private async Task SendAsync(Call call)
     {
         await call.ReadAsync(Protocol.SnapshotRequest.Parser);
+        call.Cancellation.ThrowIfCancellationRequested();
         call.Access?.RequireRoot();
         // After a linearizable read, this member has all acknowledged writes. A member without a leader sends what it
         // has, as in etcd: that is how the data of a cluster without a majority is saved.
         var isCurrent = call.RequiresLeader || store.Server.Replica.Raft.ExpectsLeader;
         if (isCurrent)
             await store.Reads.PassBarrierAsync(call.Cancellation);
-        var (keys, users, stateEnds) = await store.ReadStateAsync(Open, call.Cancellation);
+        var (keys, users, stateEnds) = await store.ReadStateAsync(Open, call);
+        using var scope = store.Server.Reads.Open(call);
         // Clients retry after "leader changed".
-        using var onStateEnd = call.FailOn(Failures.LeaderChanged, stateEnds);
+        scope.OnStateEnd(() => call.Cancel(Failures.LeaderChanged()), stateEnds);
         using var export = new SnapshotExport(keys, users, store.Limits);
-        store.Memory.Change(0, keys.MemoryBytes);
+        // The chunk that is being filled, and the one that is being sent.
+        var chunkBytes = 2 * PagesPerResponse * store.Limits.SnapshotPageBytes;
+        if (call.Hold(keys.MemoryBytes + chunkBytes, isLong: true) is { } refusal)
+            throw refusal;
         var machine = store.Server.StateMachine;
-        var backlog = new ReaderBacklog(machine);
+        scope.BeginBacklog();
         machine.Applied += LimitBacklog;
         try
         {
@@ -53,7 +58,6 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         finally
         {
             machine.Applied -= LimitBacklog;
-            store.Memory.Change(keys.MemoryBytes, 0);
         }
 
         if (isCurrent)
@@ -65,7 +69,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         // and the client would not learn the reason.
         void LimitBacklog(Consensus.LogIndex index, KvCommand command, KvResult result)
         {
-            if (backlog.WhyTooLarge() is not { } problem)
+            if (scope.WhyTooSlow() is not { } problem)
                 return;
             machine.Applied -= LimitBacklog;
             export.Abort(EtcdException.Of(GrpcStatus.ResourceExhausted, $"{problem}; {AdviceForSlowClient}"));
@@ -91,7 +95,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         var (chunk, used, sent) = (new byte[PagesPerResponse * store.Limits.SnapshotPageBytes], 0, 0L);
         while (!export.IsComplete)
         {
-            await store.ReadStateAsync(export.Step, call.Cancellation);
+            await store.ReadStateAsync(export.Step, call);
             while (export.Output.TryDequeue(out var pages))
             {
                 for (int at = 0, bytes; at < pages.Length; at += bytes)

@@ -59,7 +59,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
         var share = store.Server.Turns.Reads;
         foreach (var id in leases)
         {
-            await store.WaitForRoomAsync(share, call.Cancellation);
+            await store.NextSliceAsync(share, call);
             using var slice = share.BeginSlice();
             store.Server.Turns.Add(1);
             if (!access.MayUseLease(request, id, store.Server.StateMachine.State.Leases))

@@ -22,6 +22,10 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
     private const int ProbeSeconds = 10;
     private const int Probes = 3;
 
+    /// <summary>Linux's <c>TCP_NOTSENT_LOWAT</c>, and the unsent bytes that it allows a socket.</summary>
+    private const int UnsentOption = 25;
+    private const int UnsentBytes = 128 * 1024;
+
     /// <summary>
     /// Kestrel reads so much of a request before its call can count or refuse it. By default that is a megabyte, with
     /// which a burst on a few hundred connections would fill a small heap.
@@ -51,7 +55,7 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
             file.Delete();
     }
 
-    private static void KeepAlive(Socket socket)
+    private static void Configure(Socket socket)
     {
         try
         {
@@ -59,6 +63,9 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            // Otherwise a socket takes megabytes at once, and then nothing until a slow client seems stalled.
+            if (OperatingSystem.IsLinux())
+                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentOption, BitConverter.GetBytes(UnsentBytes));
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
@@ -75,7 +82,7 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
             if (await sockets.AcceptAsync(cancellationToken) is not { } connection)
                 return null;
             if (connection.Features.Get<IConnectionSocketFeature>() is { } feature)
-                KeepAlive(feature.Socket);
+                Configure(feature.Socket);
             admit(connection);
             return connection;
         }

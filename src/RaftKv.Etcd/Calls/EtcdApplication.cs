@@ -81,12 +81,22 @@ internal sealed class EtcdApplication(
         HttpCall call = isGrpc
             ? new GrpcCall(context, request.Headers, aborted) { MaxRequestBytes = maxRequestBytes }
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
+        var use = method is { Waits: true } ? MemoryUse.Watches : MemoryUse.Requests;
         call.Traffic = Metrics?.Traffic;
         if (!ReferenceEquals(method, health))
-            call.Memory = new MemoryHold(services.Memory, isStream ? MemoryUse.Watches : MemoryUse.Requests);
-        return method is not null && Connections.Refusal(context, method) is { } refusal
-            ? RefuseAsync(call, refusal)
-            : RunAsync(method, call, request.Path);
+            call.Memory = new MemoryHold(services.Memory, use);
+        if (method is null)
+            return RunAsync(method, call, request.Path);
+        if (Connections.Refusal(context, method) is { } refusal)
+            return RefuseAsync(call, refusal);
+        // A call that waits for a lock or an event holds no share of its connection.
+        if (!method.Waits && call.Memory is not null && call.Connection?.TryAdmit(call) == false)
+        {
+            Metrics?.Begin(method).End(GrpcStatus.ResourceExhausted);
+            return RefuseAsync(call, EtcdException.TooManyRequests());
+        }
+
+        return RunAsync(method, call, request.Path);
     }
 
     private static async Task RefuseAsync(HttpCall call, EtcdException refusal)

@@ -20,9 +20,6 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
     /// <summary>etcd has another error for a request that exceeds its limit by more than this.</summary>
     private const int OverheadBytes = 512 * 1024;
 
-    /// <summary>A longer message is encoded part by part, so the connection's buffer never holds all of it.</summary>
-    private const int WholeBytes = 1024 * 1024;
-
     /// <summary>A shorter request has too few messages to be worth counting.</summary>
     private const int CountedBytes = 4 * 1024;
 
@@ -173,9 +170,10 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         return true;
     }
 
+    /// <summary>Encodes a long message part by part, so that the connection's buffer never holds all of it.</summary>
     private async ValueTask WriteFieldsAsync(IMessage message, int bytes, CancellationToken cancellationToken)
     {
-        if (bytes <= WholeBytes)
+        if (bytes <= ChunkBytes)
         {
             message.WriteTo(this);
             return;
@@ -183,7 +181,23 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
         MessageParts.Without(message).WriteTo(this);
         foreach (var (field, part) in MessageParts.Of(message))
-            await WritePartAsync(field, part, cancellationToken);
+        {
+            if (part is ByteString text)
+                await WriteBytesAsync(field, text.Memory, cancellationToken);
+            else
+                await WritePartAsync(field, (IMessage)part, cancellationToken);
+        }
+    }
+
+    private async ValueTask WriteBytesAsync(int field, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    {
+        WriteVarint(WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited));
+        WriteVarint((uint)bytes.Length);
+        for (var at = 0; at < bytes.Length; at += ChunkBytes)
+        {
+            BuffersExtensions.Write(this, bytes.Span.Slice(at, Math.Min(ChunkBytes, bytes.Length - at)));
+            await FlushChunkAsync(cancellationToken);
+        }
     }
 
     private async ValueTask WritePartAsync(int field, IMessage part, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Etcd.Exit;
 
 namespace RaftKv.Etcd.Calls;
 
@@ -11,9 +12,16 @@ namespace RaftKv.Etcd.Calls;
 /// <param name="pool">Leads to the thread pool.</param>
 internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : Call
 {
-    private readonly Queue<IMessage> _requests = new(1);
-    private readonly List<IMessage> _responses = new(1);
+    // Most calls have one request and one response, and need no collection.
+    private IMessage? _request;
+    private IMessage? _response;
+    private Queue<IMessage>? _requests;
+    private List<IMessage>? _earlierResponses;
     private bool _isRead;
+
+    public override ClientConnection Connection => field ??= http.Connection ?? new ClientConnection();
+
+    public override int Progress => http.Flushes;
 
     public override string? Token { get; } = http.Token;
 
@@ -31,7 +39,7 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     {
         if (!method.IsStream)
         {
-            await http.ReadAsync(method.Parser, _requests, most: 1, http.Cancellation);
+            _request = await http.ReadAsync(method.Parser, further: null, http.Cancellation);
             _isRead = true;
         }
 
@@ -46,7 +54,9 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             await loop;
             try
             {
-                failure = await services.RunAsync(method.Path, this);
+                failure = await (method.Waits
+                    ? RunWaitingAsync(method, services)
+                    : services.RunAsync(method.Path, this));
             }
             finally
             {
@@ -54,20 +64,30 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             }
         }
 
-        for (var i = 0; i < _responses.Count; i++)
-            await http.WriteAsync(_responses[i], http.Cancellation);
+        for (var i = 0; i < _earlierResponses?.Count; i++)
+            await http.WriteAsync(_earlierResponses[i], http.Cancellation);
+        if (_response is not null)
+            await http.WriteAsync(_response, http.Cancellation);
+        _response = null;
         return failure;
     }
 
-    public override void Write(IMessage response) => _responses.Add(response);
-
-    public override ValueTask FlushAsync()
+    protected override void Add(IMessage response)
     {
-        IMessage[] responses = [.. _responses];
-        _responses.Clear();
-        return OnPoolAsync(LongEncoding.IsNeededFor(responses) ? LongEncoding.Aside(SendAsync) : SendAsync);
+        if (_response is not null)
+            (_earlierResponses ??= []).Add(_response);
+        _response = response;
+    }
 
-        async Task SendAsync()
+    protected override ValueTask<bool> SendAsync()
+    {
+        var earlier = _earlierResponses ?? Enumerable.Empty<IMessage>();
+        IMessage[] responses = _response is null ? [] : [.. earlier, _response];
+        _response = null;
+        _earlierResponses = null;
+        return OnPoolAsync(LongEncoding.IsNeededFor(responses) ? LongEncoding.Aside(WriteAllAsync) : WriteAllAsync);
+
+        async Task WriteAllAsync()
         {
             foreach (var response in responses)
             {
@@ -79,20 +99,60 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         }
     }
 
-    public override ValueTask WriteListAsync(
-        IMessage response, ICollection<Protocol.KeyValue> list, int field, IEnumerable<Protocol.KeyValue> keys)
+    protected override ValueTask<bool> SendAsync(ListResponse list)
     {
-        return OnPoolAsync(LongEncoding.IsNeededForList(keys) ? LongEncoding.Aside(SendAsync) : SendAsync);
+        return OnPoolAsync(LongEncoding.IsNeededForList(list.Keys) ? LongEncoding.Aside(WriteAllAsync) : WriteAllAsync);
 
-        Task SendAsync() => http.WriteListAsync(response, field, keys, Cancellation);
+        async Task WriteAllAsync()
+        {
+            await http.WriteListAsync(list.Response, list.Field, list.Keys, Cancellation);
+            await http.FlushAsync(Cancellation);
+        }
     }
 
-    protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
+    /// <summary>A response of one chunk needs no wait, and its connection tells when it has left.</summary>
+    protected override bool TrySendAfterEnd(Reservation reservation)
     {
-        const int MostAtOnce = 256;
-        if (_requests.Count == 0 && !_isRead)
-            await OnPoolAsync(() => http.ReadAsync(parser, _requests, MostAtOnce, Cancellation));
-        return _requests.TryDequeue(out var request) ? request : null;
+        if (http is not GrpcCall { Connection.IsHttp2: true } || reservation.Bytes > 2 * HttpCall.ChunkBytes)
+            return false;
+        http.Sent = () => loop.Post(reservation.Dispose);
+        return true;
+    }
+
+    protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
+    {
+        var request = _request;
+        _request = null;
+        return request is not null || _isRead || _requests?.TryDequeue(out request) == true
+            ? new ValueTask<IMessage?>(request)
+            : ReceiveOnPoolAsync(parser);
+    }
+
+    private async Task<EtcdException?> RunWaitingAsync(Method method, EtcdServices services)
+    {
+        var inputEnded = http.Connection?.AddWaiting() ?? CancellationToken.None;
+        try
+        {
+            using var onEnd = inputEnded.UnsafeRegister(static call => ((HandedCall)call!).OnEnd(), this);
+            return await services.RunAsync(method.Path, this);
+        }
+        finally
+        {
+            http.Connection?.RemoveWaiting();
+        }
+    }
+
+    private async ValueTask<IMessage?> ReceiveOnPoolAsync(MessageParser parser)
+    {
+        IMessage? request = null;
+        var further = _requests ??= [];
+        return await OnPoolAsync(ReadAsync) && !Cancellation.IsCancellationRequested ? request : null;
+
+        async Task ReadAsync()
+        {
+            using var onCancel = Cancellation.UnsafeRegister(static http => ((HttpCall)http!).CancelRead(), http);
+            request = await http.ReadAsync(parser, further, CancellationToken.None);
+        }
     }
 
     private void OnEnd()
@@ -101,24 +161,22 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         loop.Post(() => CancelSoon(reason));
     }
 
-    private async ValueTask OnPoolAsync(Func<Task> transfer)
+    /// <returns>False if the client has left, or the call was cancelled.</returns>
+    private async ValueTask<bool> OnPoolAsync(Func<Task> transfer)
     {
         await pool;
-        try
+        var running = transfer();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await loop;
+        if (!running.IsCanceled && running.Exception?.InnerException is not (IOException or OperationCanceledException))
         {
-            await transfer();
-            return;
-        }
-        catch (Exception ended) when (ended is IOException or OperationCanceledException)
-        {
-            // The transfers of all streams fail together when their connection drops.
-        }
-        finally
-        {
-            await loop;
+            await running;
+            return true;
         }
 
-        await Endings!.WaitAsync();
-        throw new OperationCanceledException("The client has left, or the call was cancelled.");
+        // The transfers of all streams fail together when their connection drops, so each waits for its turn to end.
+        CancelSoon(http.Cancelled());
+        await new Signal().TryWaitAsync(Cancellation);
+        return false;
     }
 }

@@ -4,6 +4,7 @@ using System.Net;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using RaftKv.Etcd.Connections;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
@@ -13,10 +14,10 @@ namespace RaftKv.Etcd.Calls;
 internal abstract class HttpCall : IDisposable
 {
     /// <summary>The bytes of a long response that are sent at a time.</summary>
-    private const int ChunkBytes = 64 * 1024;
+    public const int ChunkBytes = 64 * 1024;
 
     /// <summary>The approximate memory of a call with a short request. So a full node ends no open stream.</summary>
-    private const int CallBytes = 8 * 1024;
+    public const int CallBytes = 8 * 1024;
 
     /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
     private const int CopiesOfRequest = 3;
@@ -40,6 +41,7 @@ internal abstract class HttpCall : IDisposable
         _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
         Writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         (_features, _aborted) = (features, aborted);
+        Connection = features.Get<PortConnection>();
         if (timeout is { } deadline)
             (_ending = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(deadline);
         Cancellation = _ending?.Token ?? aborted;
@@ -53,6 +55,24 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>The call's part in the account of the node; <see langword="null"/>: it is never refused.</summary>
     public MemoryHold? Memory { get; set; }
+
+    /// <summary>The connection; <see langword="null"/> for a call outside a server.</summary>
+    public PortConnection? Connection { get; }
+
+    /// <summary>Whether the call counts towards its connection's share.</summary>
+    public bool IsAdmitted { get; set; }
+
+    /// <summary>Whether the connection's memory covers the call, so that a short request is never refused.</summary>
+    public bool IsGuaranteed { get; set; }
+
+    /// <summary>The memory of the longest request.</summary>
+    public long MostRequestMemory => (long)CopiesOfRequest * MaxRequestBytes;
+
+    /// <summary>The number of flushes that the connection has taken.</summary>
+    public int Flushes { get; private set; }
+
+    /// <summary>Called on any thread when the call has ended, and the connection has taken its response.</summary>
+    public Action? Sent { private get; set; }
 
     /// <summary>Counts the bytes of the messages; <see langword="null"/> if the node has no metrics.</summary>
     public Metrics.ClientTraffic? Traffic { protected get; set; }
@@ -87,24 +107,40 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>Waits for a request, and reads those that have arrived with it, too.</summary>
     /// <param name="parser">The parser of the requests.</param>
-    /// <param name="requests">An empty queue for them. It stays empty when the client sends no more.</param>
-    /// <param name="most">The most requests to read.</param>
+    /// <param name="further">Gets the requests after the first; <see langword="null"/>: only one is read.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>The first request; <see langword="null"/> at their end, and after <see cref="CancelRead"/>.</returns>
     /// <exception cref="EtcdException">The first request is malformed or too large, or memory is short.</exception>
-    public async Task ReadAsync(
-        MessageParser parser, Queue<IMessage> requests, int most, CancellationToken cancellationToken)
+    public async ValueTask<IMessage?> ReadAsync(
+        MessageParser parser, Queue<IMessage>? further, CancellationToken cancellationToken)
     {
         Reserve(requestBytes: 0);
         try
         {
-            ReadResult read;
-            do
-                Decode(read = await _reader.ReadAsync(cancellationToken), parser, requests, most);
-            while (requests.Count == 0 && !read.IsCompleted);
+            while (true)
+            {
+                var read = await _reader.ReadAsync(cancellationToken);
+                var first = Decode(read, parser, further);
+                if (first is not null || read.IsCompleted || read.IsCanceled)
+                    return first;
+            }
         }
         catch (BadHttpRequestException malformed)
         {
             throw new EtcdException(GrpcStatus.InvalidArgument, $"the request is malformed: {malformed.Message}");
+        }
+    }
+
+    /// <summary>Ends the present read without an exception.</summary>
+    public void CancelRead()
+    {
+        try
+        {
+            _reader.CancelPendingRead();
+        }
+        catch (Exception aborted) when (aborted is IOException or OperationCanceledException)
+        {
+            // The client has left, which ends the read, too.
         }
     }
 
@@ -125,6 +161,7 @@ internal abstract class HttpCall : IDisposable
         var flushed = await Writer.FlushAsync(cancellationToken);
         if (flushed.IsCompleted)
             throw new OperationCanceledException("The client has left.");
+        Flushes++;
     }
 
     /// <summary>Like <see cref="FlushAsync"/>, but only if the unsent bytes fill a chunk.</summary>
@@ -139,11 +176,22 @@ internal abstract class HttpCall : IDisposable
     /// <param name="failure">Why it failed; <see langword="null"/> if it succeeded.</param>
     public abstract ValueTask EndAsync(EtcdException? failure);
 
-    /// <summary>Releases the memory, and the timer of the deadline.</summary>
+    /// <summary>Ends the call. It stays counted for as long as Kestrel keeps its stream.</summary>
     public void Dispose()
     {
-        Memory?.Dispose();
         _ending?.Dispose();
+        Memory?.Resize(CallBytes);
+        if (Connection is null)
+            Release();
+        else
+            Connection.ReleaseWhenSent(this, Writer);
+    }
+
+    /// <summary>Releases the memory of a call that has ended.</summary>
+    public void Release()
+    {
+        Memory?.Dispose();
+        Sent?.Invoke();
     }
 
     /// <summary>The failure that a client sees when its call was cancelled.</summary>
@@ -169,36 +217,54 @@ internal abstract class HttpCall : IDisposable
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "too many operations in txn request");
         var bytes = (MessageBytes * messages) + textBytes;
         if (bytes > CallBytes && Memory?.TryResize(Memory.Bytes + bytes) == false)
-            throw EtcdException.TooManyRequests();
+            throw Refuse();
     }
 
     private void Reserve(long requestBytes)
     {
-        if (Memory?.TryResize(Math.Max(CallBytes, CopiesOfRequest * requestBytes)) == false)
-            throw EtcdException.TooManyRequests();
+        var bytes = Math.Max(CallBytes, CopiesOfRequest * requestBytes);
+        if (IsGuaranteed && bytes == CallBytes)
+            Memory?.Resize(bytes);
+        else if (Memory?.TryResize(bytes) == false)
+            throw Refuse();
     }
 
-    private void Decode(in ReadResult read, MessageParser parser, Queue<IMessage> requests, int most)
+    private EtcdException Refuse()
     {
+        var cause = Memory!.Use == MemoryUse.Watches ? RefusalCause.WatchMemory : RefusalCause.RequestMemory;
+        Connection?.Refusals.Add(cause);
+        return EtcdException.TooManyRequests();
+    }
+
+    private IMessage? Decode(in ReadResult read, MessageParser parser, Queue<IMessage>? further)
+    {
+        const int MostFurther = 255;
         var rest = read.Buffer;
+        IMessage? first = null;
         try
         {
             Reserve(rest.Length);
-            while (requests.Count < most && TryParse(parser, rest, read.IsCompleted, out var length) is { } request)
+            while ((first is null || further?.Count < MostFurther)
+                && TryParse(parser, rest, read.IsCompleted, out var length) is { } request)
             {
-                requests.Enqueue(request);
+                if (first is null)
+                    first = request;
+                else
+                    further!.Enqueue(request);
                 Traffic?.AddReceived(length);
                 rest = rest.Slice(length);
             }
         }
-        catch (EtcdException) when (requests.Count > 0)
+        catch (EtcdException) when (first is not null)
         {
             // The requests before the bad one run first. The next read finds it again.
         }
         finally
         {
             // Also after a failure: the connection's next call must not find a read in progress.
-            _reader.AdvanceTo(rest.Start, requests.Count > 0 ? rest.Start : rest.End);
+            _reader.AdvanceTo(rest.Start, first is null ? rest.End : rest.Start);
         }
+
+        return first;
     }
 }

@@ -28,6 +28,11 @@ internal static class HttpVersions
         });
     }
 
+    /// <summary>Whether a connection speaks HTTP/2, after its handshake or its recognition.</summary>
+    public static bool IsHttp2(ConnectionContext connection) =>
+        connection.Features.Get<ITlsApplicationProtocolFeature>() is { } negotiated
+        && negotiated.ApplicationProtocol.Span.SequenceEqual("h2"u8);
+
     /// <summary>Looks at the first bytes of a connection and leaves them there.</summary>
     private static async Task<bool> BeginsAsync(ConnectionContext connection, byte[] expected)
     {

@@ -12,8 +12,7 @@ namespace RaftKv.Etcd.Calls;
 /// <summary>
 /// A call by JSON. A call with one response gets it as the body; a stream gets one object a line, each flushed at once.
 /// </summary>
-internal sealed class JsonCall(IFeatureCollection features, bool isStream, CancellationToken aborted)
-    : HttpCall(features, timeout: null, aborted)
+internal sealed class JsonCall : HttpCall
 {
     /// <summary>The parser holds a request as UTF-16: whole, and each string in a builder and as a token.</summary>
     private const int TextBytesPerByte = 6;
@@ -21,8 +20,29 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private static readonly JsonParser _parser = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
     private static readonly JsonWriterOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private readonly IHeaderDictionary _headers = features.GetRequiredFeature<IHttpRequestFeature>().Headers;
-    private readonly IHttpResponseFeature _response = features.GetRequiredFeature<IHttpResponseFeature>();
+    private readonly IHeaderDictionary _headers;
+    private readonly IHttpResponseFeature _response;
+    private readonly IHttpRequestLifetimeFeature? _lifetime;
+    private readonly bool _isStream;
+
+    // Kestrel ends a chunk of HTTP/1.1 with each buffer. So a stream frames its objects itself, and needs no buffer for
+    // a whole one.
+    private readonly bool _framesChunks;
+    private bool _isInsideObject;
+
+    public JsonCall(IFeatureCollection features, bool isStream, CancellationToken aborted)
+        : base(features, timeout: null, aborted)
+    {
+        var request = features.GetRequiredFeature<IHttpRequestFeature>();
+        _headers = request.Headers;
+        _response = features.GetRequiredFeature<IHttpResponseFeature>();
+        _lifetime = features.Get<IHttpRequestLifetimeFeature>();
+        _isStream = isStream;
+        _framesChunks = isStream && HttpProtocol.IsHttp11(request.Protocol);
+        _response.Headers.ContentType = "application/json";
+        if (_framesChunks)
+            _response.Headers.TransferEncoding = "chunked";
+    }
 
     public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
 
@@ -30,21 +50,15 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
 
     public override async ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken)
     {
-        if (!_response.HasStarted)
-            _response.Headers.ContentType = "application/json";
-        if (isStream)
-            WriteChunk(JsonText.PiecesOf(response).Prepend("{\"result\":").Append("}\n"));
-        else
-            await WritePiecesAsync(response, cancellationToken);
+        var pieces = JsonText.PiecesOf(response);
+        await WriteObjectAsync(_isStream ? pieces.Prepend("{\"result\":").Append("}\n") : pieces, cancellationToken);
     }
 
     public override async Task WriteListAsync(
         IMessage response, int field, IEnumerable<IMessage> items, CancellationToken cancellationToken)
     {
-        _response.Headers.ContentType = "application/json";
-        Write($"{JsonText.Format(response)[..^1]},\"{response.Descriptor.Fields[field].Name}\":");
-        await WritePiecesAsync(items, cancellationToken);
-        Write("}");
+        var start = $"{JsonText.Format(response)[..^1]},\"{response.Descriptor.Fields[field].Name}\":";
+        await WriteObjectAsync(JsonText.PiecesOf(items).Prepend(start).Append("}"), cancellationToken);
     }
 
     /// <summary>Clients such as etcd3gw read each chunk of HTTP as one object.</summary>
@@ -52,38 +66,22 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
 
     public override async ValueTask EndAsync(EtcdException? failure)
     {
-        if (failure is null)
+        // A client must not take half an object for a whole response.
+        if (_isInsideObject)
+        {
+            _lifetime?.Abort();
             return;
-        if (!_response.HasStarted)
-        {
-            _response.StatusCode = HttpStatusOf(failure);
-            _response.Headers.ContentType = "application/json";
         }
 
-        using (var json = new Utf8JsonWriter(Writer, _plain))
+        if (failure is not null)
         {
-            json.WriteStartObject();
-            if (isStream)
-            {
-                json.WriteStartObject("error");
-                json.WriteNumber("grpc_code", (int)failure.Status);
-                json.WriteNumber("http_code", HttpStatusOf(failure));
-                json.WriteString("message", failure.Message);
-                json.WriteString("http_status", ReasonPhrases.GetReasonPhrase(HttpStatusOf(failure)));
-                json.WriteEndObject();
-            }
-            else
-            {
-                json.WriteString("error", failure.Message);
-                json.WriteString("message", failure.Message);
-                json.WriteNumber("code", (int)failure.Status);
-            }
-
-            json.WriteEndObject();
+            if (!_response.HasStarted)
+                _response.StatusCode = HttpStatusOf(failure);
+            await WriteObjectAsync([TextOf(failure)], CancellationToken.None);
         }
 
-        Write("\n");
-        await Writer.FlushAsync(CancellationToken.None);
+        if (_framesChunks)
+            Writer.Write("0\r\n\r\n"u8);
     }
 
     protected override IMessage? TryParse(
@@ -95,7 +93,7 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
             throw EtcdException.TooLarge();
         if (length == 0)
             // An empty body is an empty request, but it does not continue a stream.
-            return isComplete && !isStream ? parser.ParseFrom(ByteString.Empty) : null;
+            return isComplete && !_isStream ? parser.ParseFrom(ByteString.Empty) : null;
         ReserveDecoding(CountObjects(buffer.Slice(0, length)), TextBytesPerByte * length);
         var request = Parse(parser, buffer.Slice(0, length));
         return request.CalculateSize() <= MaxRequestBytes ? request : throw EtcdException.TooLarge();
@@ -182,24 +180,48 @@ internal sealed class JsonCall(IFeatureCollection features, bool isStream, Cance
     private static EtcdException Malformed(string detail) =>
         new(GrpcStatus.InvalidArgument, $"the request is malformed: {detail}");
 
-    private async ValueTask WritePiecesAsync(object value, CancellationToken cancellationToken)
+    private string TextOf(EtcdException failure)
     {
-        foreach (var piece in JsonText.PiecesOf(value))
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text, _plain))
+        {
+            json.WriteStartObject();
+            if (_isStream)
+            {
+                json.WriteStartObject("error");
+                json.WriteNumber("grpc_code", (int)failure.Status);
+                json.WriteNumber("http_code", HttpStatusOf(failure));
+                json.WriteString("message", failure.Message);
+                json.WriteString("http_status", ReasonPhrases.GetReasonPhrase(HttpStatusOf(failure)));
+                json.WriteEndObject();
+            }
+            else
+            {
+                json.WriteString("error", failure.Message);
+                json.WriteString("message", failure.Message);
+                json.WriteNumber("code", (int)failure.Status);
+            }
+
+            json.WriteEndObject();
+        }
+
+        return $"{Encoding.UTF8.GetString(text.WrittenSpan)}\n";
+    }
+
+    private async ValueTask WriteObjectAsync(IEnumerable<string> pieces, CancellationToken cancellationToken)
+    {
+        _isInsideObject = true;
+        if (_framesChunks)
+            Encoding.UTF8.GetBytes($"{pieces.Sum(piece => (long)Encoding.UTF8.GetByteCount(piece)):x}\r\n", Writer);
+        foreach (var piece in pieces)
         {
             Write(piece);
             await FlushChunkAsync(cancellationToken);
         }
-    }
 
-    /// <summary>Kestrel ends a chunk of HTTP with each buffer, so an object of a stream needs a single one.</summary>
-    private void WriteChunk(IEnumerable<string> pieces)
-    {
-        var bytes = pieces.Sum(Encoding.UTF8.GetByteCount);
-        var free = Writer.GetSpan(bytes);
-        foreach (var piece in pieces)
-            free = free[Encoding.UTF8.GetBytes(piece, free)..];
-        Writer.Advance(bytes);
-        Traffic?.AddSent(bytes);
+        if (_framesChunks)
+            Writer.Write("\r\n"u8);
+        _isInsideObject = false;
     }
 
     private void Write(string text)

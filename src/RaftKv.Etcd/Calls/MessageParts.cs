@@ -12,19 +12,18 @@ internal static class MessageParts
     /// <summary>The parser refuses deeper messages.</summary>
     private const int MaxDepth = 100;
 
-    /// <summary>The messages directly inside one, with the numbers of their fields.</summary>
-    public static IEnumerable<(int Field, IMessage Part)> Of(IMessage message) =>
-        from field in message.Descriptor.Fields.InFieldNumberOrder()
-        where field.FieldType == FieldType.Message
-        let value = field.Accessor.GetValue(message)
-        from part in (value as IList ?? new[] { value }).OfType<IMessage>()
-        select (field.FieldNumber, part);
+    /// <summary>The messages and byte strings directly inside a message, with the numbers of their fields.</summary>
+    public static IEnumerable<(int Field, object Part)> Of(IMessage message) =>
+        from each in FieldsOf(message)
+        where IsPart(each.Field)
+        from part in (each.Value as IList ?? new[] { each.Value }).Cast<object>()
+        select (each.Field.FieldNumber, part);
 
-    /// <summary>A copy of a message without the messages inside it.</summary>
+    /// <summary>A copy of a message without its parts.</summary>
     public static IMessage Without(IMessage message)
     {
         var copy = message.Descriptor.Parser.ParseFrom(ByteString.Empty);
-        foreach (var (field, value) in FieldsOf(message).Where(each => each.Field.FieldType != FieldType.Message))
+        foreach (var (field, value) in FieldsOf(message).Where(each => !IsPart(each.Field)))
         {
             if (value is not IList items)
             {
@@ -80,6 +79,8 @@ internal static class MessageParts
 
         return count;
     }
+
+    private static bool IsPart(FieldDescriptor field) => field.FieldType is FieldType.Message or FieldType.Bytes;
 
     private static ulong ReadVarint(ref SequenceReader<byte> reader)
     {

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
@@ -48,9 +49,11 @@ internal sealed class MemberApi(Site site)
 
         public override bool RequiresLeader => false;
 
-        public override void Write(IMessage response) => Response = response;
+        public override ClientConnection Connection { get; } = new();
 
-        public override ValueTask FlushAsync() => ValueTask.CompletedTask;
+        protected override void Add(IMessage response) => Response = response;
+
+        protected override ValueTask<bool> SendAsync() => new(true);
 
         protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser) => new(request);
     }

@@ -21,7 +21,6 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
     private const int TurnsPerLook = 97;
 
     private static readonly Type _longRead = FrameOf(typeof(KvReader), nameof(KvReader.FinishAsync));
-    private static readonly Type _sendingEvents = FrameOf(typeof(EventMemory), nameof(EventMemory.FlushAsync));
 
     private int _turns;
     private bool _isStopped;
@@ -53,7 +52,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         var waitingReads = servers.Select(server => server.Replica.PendingReads);
         var lines = first.Node.Rpc.Accepted.All.Select(connection => connection.Line);
         var calls = new LivingCalls([.. machine.OpenCalls, .. waitingReads, .. lines, first.Turns.LongReads]);
-        var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls);
+        var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls, machine);
         if (machine.Node?.Options.KeyValue.ValueMemory is { NeedsEvictor: true } values)
             found ??= $"{values.Bytes} bytes of values, some of which have no room or no store";
         foreach (var server in servers)
@@ -62,7 +61,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
             found ??= BacklogCheck.ExcessOf(server.StateMachine);
         }
 
-        var slots = servers.Sum(server => server.Reader.LongReads);
+        var slots = servers.Sum(server => server.Reads.LongReads);
         if (slots != 0)
             found ??= Excess(slots, "slots for long reads", calls.Inside(_longRead), "reads that have paused");
         if (found is not null)
@@ -124,7 +123,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
             Excess(held.Count(each => !calls.Own(each)), things, hasOwner: false, "a call that could release them");
     }
 
-    private string? InAccount(MemoryAccount account, LivingCalls calls)
+    private string? InAccount(MemoryAccount account, LivingCalls calls, Machine machine)
     {
         var events = account.BytesOf(MemoryUse.Events) - (configuration.Etcd?.EventsOfOthers(account) ?? 0);
         if (events == 0 && account.BytesOf(MemoryUse.Watches) == 0 && account.BytesOf(MemoryUse.Answers) == 0)
@@ -132,11 +131,12 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         var streams = calls.All<Dictionary<long, Watch>>();
         var watches = streams.SelectMany(byId => byId.Values).Sum(watch => watch.MemoryBytes);
         var answers = calls.All<MemoryHold>().Where(hold => hold.Use == MemoryUse.Answers).Sum(hold => hold.Bytes)
-            + calls.All<RangeReader>().Sum(reader => reader.ReservedBytes)
-            + calls.All<KvRevisionReader>().Sum(reader => reader.MemoryBytes);
+            + ReservedFor(MemoryUse.Answers);
         return Difference(account.BytesOf(MemoryUse.Watches), "bytes for watches", watches, "its streams")
             ?? Difference(account.BytesOf(MemoryUse.Answers), "bytes for answers", answers, "its calls")
-            ?? Excess(events, "bytes for events", calls.Inside(_sendingEvents) > 0, "a stream that sends");
+            ?? Difference(events, "bytes for events", ReservedFor(MemoryUse.Events), "its streams");
+
+        long ReservedFor(MemoryUse use) => machine.Reservations.Where(each => each.Use == use).Sum(each => each.Bytes);
     }
 
     /// <summary>All posted turns have run, except those of long reads that the seed delays.</summary>

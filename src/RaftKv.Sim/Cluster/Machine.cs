@@ -112,6 +112,9 @@ internal sealed class Machine
     /// <summary>The work of those services on each open call.</summary>
     public IEnumerable<Task> OpenCalls { get; set; } = [];
 
+    /// <summary>The memory that those calls hold for their responses.</summary>
+    public IEnumerable<RaftKv.Etcd.Exit.Reservation> Reservations { get; set; } = [];
+
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
 

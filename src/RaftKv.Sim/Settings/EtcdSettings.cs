@@ -203,5 +203,7 @@ internal sealed record EtcdSettings
         RenewalsAtATime = Pick(choose, "renewals", 256, 1, 2),
         ProgressInterval = electionTimeout * Pick(choose, "progress interval", 1, 2, 4) / 2,
         RequestTimeout = electionTimeout * Pick(choose, "request time-out", 2, 5),
+        SmallAnswerBytes = Pick(choose, "small answer", 4096, 0, 64),
+        MaxAnswerMemoryBytes = Pick(choose, "answer memory", 0, 0, 100, 4000),
     };
 }

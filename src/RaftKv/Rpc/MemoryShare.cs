@@ -23,4 +23,6 @@ internal sealed class MemoryShare(long maxBytes)
     public MemoryAccount? Account { get; set; }
 
     public bool IsExceeded => Bytes > maxBytes;
+
+    public bool IsFilling => Bytes > maxBytes / 4;
 }

@@ -1,3 +1,5 @@
+using RaftKv.KeyValue;
+
 namespace RaftKv.Rpc;
 
 /// <summary>
@@ -10,10 +12,9 @@ internal sealed class ReplyLine(RpcServerConnection connection, TimeProvider tim
     /// <summary>A connection does not report that it has sent something, so the line looks at this interval.</summary>
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(2);
 
-    private readonly Queue<TaskCompletionSource> _waiting = [];
+    private readonly LoopSemaphore _front = new(permits: 1);
     private TaskCompletionSource? _drained;
     private ITimer? _poll;
-    private bool _isTaken;
 
     /// <summary>Waits until the connection is not congested. Another waiter may congest it again at once.</summary>
     public Task DrainAsync()
@@ -28,32 +29,19 @@ internal sealed class ReplyLine(RpcServerConnection connection, TimeProvider tim
     /// <summary>Waits until all who entered earlier have left, and the peer has taken most of their replies.</summary>
     public async Task EnterAsync()
     {
-        if (_isTaken)
-        {
-            var front = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Enqueue(front);
-            await front.Task;
-        }
-
-        _isTaken = true;
+        if (_front.Acquire() is { } earlier)
+            await earlier;
         await DrainAsync();
     }
 
     /// <summary>Lets the next read go on, after the running callback of the loop.</summary>
-    public void Leave()
-    {
-        if (_waiting.TryDequeue(out var next))
-            next.SetResult();
-        else
-            _isTaken = false;
-    }
+    public void Leave() => _front.Release();
 
     /// <summary>Ends all waits. Call it when the connection has closed.</summary>
     public void Dispose()
     {
         EndPollIfDrained();
-        while (_waiting.Count > 0)
-            Leave();
+        _front.AdmitAll();
     }
 
     private void EndPollIfDrained()

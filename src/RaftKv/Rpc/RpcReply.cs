@@ -4,7 +4,7 @@ using RaftKv.Wire;
 namespace RaftKv.Rpc;
 
 /// <summary>Sends the response to one request. Drops it if the connection has closed.</summary>
-internal sealed class RpcReply
+internal sealed class RpcReply : IClientFlow
 {
     /// <summary>The memory of a waiting request beside its bytes: the command, and the methods that wait.</summary>
     private const int ObjectsBytes = 2048;
@@ -43,14 +43,13 @@ internal sealed class RpcReply
     /// <summary>Whether the request changes nothing. Then a response that is too large leaves no doubt.</summary>
     public bool IsRead { get; set; }
 
-    /// <summary>Whether a response would be dropped, because the client has disconnected.</summary>
+    /// <inheritdoc/>
     public bool IsUnwanted => _connection is not { IsClosed: false };
 
-    /// <summary>The queue in which the reads of this connection wait for a <see cref="TurnShare"/>.</summary>
-    public Queue<Action>? WaitingReads => _connection?.WaitingReads;
+    /// <inheritdoc/>
+    public object? Connection => _connection;
 
-    /// <summary>Call this before a read begins, and again after each wait. See <see cref="ReplyLine"/>.</summary>
-    /// <returns>The wait until the client has taken earlier replies; <see langword="null"/> if it has.</returns>
+    /// <inheritdoc/>
     public Task? Congestion() => _connection is { IsCongested: true } connection && !_isInLine
         ? connection.CountWhileAsync(connection.Line.DrainAsync(), _memoryBytes)
         : null;

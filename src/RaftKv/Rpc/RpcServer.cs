@@ -65,6 +65,9 @@ internal sealed class RpcServer : IDisposable
     /// <summary>Warns about clients and servers that had been admitted.</summary>
     internal ThrottledWarnings Closings { get; }
 
+    /// <summary>The refusals of all ports and groups of the node.</summary>
+    internal RefusalCounts RefusalCounts { get; } = new();
+
     internal FrameWriter Frames { get; }
 
     internal AcceptedConnections Accepted { get; }

@@ -10,12 +10,13 @@ namespace RaftKv.Rpc;
 /// </summary>
 internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 {
+    private const int FillingDivisor = 32;
+
     private readonly RpcServer _server;
     private readonly IConnection _connection;
     private readonly FrameReader _reader = new(Hello.MaxBodyBytes);
     private readonly ITimer _strangerTimer;
     private readonly CancellationTokenSource _closing = new();
-    private Queue<Action>? _waitingReads;
     private ReplyLine? _line;
     private MemoryShare? _share;
     private StallWatch _stalls;
@@ -74,14 +75,15 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Cancelled when the connection closes. Read it only before that.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>Reads that wait for a later turn, see <see cref="KeyValue.TurnShare"/>.</summary>
-    public Queue<Action> WaitingReads => _waitingReads ??= [];
-
     /// <summary>Where reads wait for the large replies before them.</summary>
     public ReplyLine Line => _line ??= new ReplyLine(this, _server.Platform.Time);
 
-    /// <summary>Whether so much is unsent that further reads must wait.</summary>
-    public bool IsCongested => !_closed && _connection.UnsentBytes > _server.Options.Sizes.UnsentReplyBytes;
+    /// <summary>
+    /// Whether so much is unsent that further reads must wait. While the connections' memory fills, they wait earlier,
+    /// so that many slow clients do not cost any of them its connection.
+    /// </summary>
+    public bool IsCongested => !_closed && _connection.UnsentBytes > _server.Options.Sizes.UnsentReplyBytes
+        / (_share is { IsFilling: true } ? FillingDivisor : 1);
 
     /// <summary>See <see cref="IConnection.RemoteAddress"/>.</summary>
     public string RemoteAddress => _connection.RemoteAddress;
@@ -299,8 +301,13 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _lastRequest = frame.Correlation;
         var reply = new RpcReply(this, frame.Correlation, frame.Body.Length);
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)
+        {
+            _server.RefusalCounts.Add(RefusalCause.ConnectionCalls);
             reply.Reject($"{_unanswered - 1} requests of this connection are in flight");
-        else if (_server.Find(frame.Route) is { } service)
+            return null;
+        }
+
+        if (_server.Find(frame.Route) is { } service)
             service.OnRequest(frame, reply);
         else
             reply.Reject($"{_server.Self.Node} does not run {frame.Route.Group}, or is still starting it");

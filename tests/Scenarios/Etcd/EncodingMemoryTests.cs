@@ -83,7 +83,7 @@ public sealed class EncodingMemoryTests
         using var call = NewCall(isJson, body, Stream.Null);
         call.Memory = new MemoryHold(account, MemoryUse.Requests);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        await call.ReadAsync(TxnRequest.Parser, [], most: 1, default);
+        await call.ReadAsync(TxnRequest.Parser, further: null, default);
         return (call.Memory.Bytes, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 

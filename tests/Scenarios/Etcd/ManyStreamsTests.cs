@@ -65,6 +65,36 @@ public sealed class ManyStreamsTests
 
     [Theory]
     [InlineData("/etcdserverpb.Watch/Watch")]
+    [InlineData("/etcdserverpb.Lease/LeaseKeepAlive")]
+    public void Idle_streams_end_without_an_exception(string path) => Run(async lab =>
+    {
+        var crossing = new Crossing(lab.Rig.Host.Post);
+        var idle = new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false);
+        var calls = Many(() => EncodingMemoryTests.NewCall(isJson: false, new Pipe(idle).Reader, Stream.Null, default));
+        var ends = calls.ConvertAll(
+            http => new HandedCall(http, crossing, crossing).RunAsync(lab.Etcd.Find(path)!, lab.Etcd));
+        await lab.Rig.SleepAsync(Rig.Moment);
+        var thread = Environment.CurrentManagedThreadId;
+        var thrown = 0;
+        AppDomain.CurrentDomain.FirstChanceException += Count;
+        try
+        {
+            lab.Etcd.Stop();
+            Assert.All(await Task.WhenAll(ends), end => Assert.Equal("etcdserver: server stopped", end?.Message));
+        }
+        finally
+        {
+            AppDomain.CurrentDomain.FirstChanceException -= Count;
+        }
+
+        Assert.Equal(0, thrown);
+
+        void Count(object? sender, EventArgs exception) =>
+            thrown += Environment.CurrentManagedThreadId == thread ? 1 : 0;
+    });
+
+    [Theory]
+    [InlineData("/etcdserverpb.Watch/Watch")]
     [InlineData("/v3electionpb.Election/Observe")]
     [InlineData("/v3lockpb.Lock/Lock")]
     public void A_call_whose_token_has_ended_gets_nothing_while_it_waits_for_its_end(string path) => Run(async lab =>

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
 using RaftKv.Sim;
@@ -74,14 +75,11 @@ public sealed class SnapshotCallTests
 
         public override bool RequiresLeader => false;
 
-        public override void Write(IMessage response) => Bytes.AddRange(((SnapshotResponse)response).Blob);
+        public override ClientConnection Connection { get; } = new();
 
-        public override ValueTask FlushAsync()
-        {
-            var room = new TaskCompletionSource();
-            Cancellation.Register(() => room.TrySetCanceled(Cancellation));
-            return reads ? default : new(room.Task);
-        }
+        protected override void Add(IMessage response) => Bytes.AddRange(((SnapshotResponse)response).Blob);
+
+        protected override ValueTask<bool> SendAsync() => reads ? new(true) : new Signal().TryWaitAsync(Cancellation);
 
         protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser) => new(new SnapshotRequest());
     }

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
@@ -255,16 +256,16 @@ public sealed class HeapAccountTests
 
         public override bool RequiresLeader => false;
 
-        public override void Write(IMessage response) => _unsent.Add(response);
+        public override ClientConnection Connection { get; } = new();
 
-        public override async ValueTask FlushAsync() => await new RaftKv.Etcd.Calls.Signal().WaitAsync(Cancellation);
+        protected override void Add(IMessage response) => _unsent.Add(response);
 
-        public override ValueTask WriteListAsync(
-            IMessage response, ICollection<RaftKv.Etcd.Protocol.KeyValue> list, int field,
-            IEnumerable<RaftKv.Etcd.Protocol.KeyValue> keys)
+        protected override ValueTask<bool> SendAsync() => new RaftKv.Etcd.Calls.Signal().TryWaitAsync(Cancellation);
+
+        protected override ValueTask<bool> SendAsync(ListResponse list)
         {
-            _unsent.Add(keys);
-            return FlushAsync();
+            _unsent.Add(list);
+            return SendAsync();
         }
 
         protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser) => new(request);

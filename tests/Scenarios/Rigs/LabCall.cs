@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Sim.Checks.Etcd;
 
 namespace RaftKv.Scenarios.Rigs;
@@ -13,8 +14,11 @@ internal sealed class LabCall : Call
     private readonly Login? _login;
 
     public LabCall(
-        EtcdServices member, IMessage request, Login? login, bool requiresLeader = false, string? path = null)
+        EtcdServices member, IMessage request, Login? login, bool requiresLeader = false, string? path = null,
+        ClientConnection? connection = null, bool isStalled = false)
     {
+        Connection = connection ?? new ClientConnection();
+        IsStalled = isStalled;
         _login = login;
         RequiresLeader = requiresLeader;
         Send(request);
@@ -36,6 +40,8 @@ internal sealed class LabCall : Call
 
     public override string? CertificateName => Token is null ? _login?.User : null;
 
+    public override ClientConnection Connection { get; }
+
     public override string Peer => "host:1";
 
     public override bool RequiresLeader { get; }
@@ -52,19 +58,22 @@ internal sealed class LabCall : Call
         _resumed.Set();
     }
 
-    public override void Write(IMessage response) => Responses.Add(response);
+    protected override void Add(IMessage response) => Responses.Add(response);
 
-    public override async ValueTask FlushAsync()
+    protected override async ValueTask<bool> SendAsync()
     {
         Flushes.Add(Responses.Count);
-        if (IsStalled)
-            await _resumed.WaitAsync(Cancellation);
+        return !IsStalled || await _resumed.TryWaitAsync(Cancellation);
     }
 
     protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
     {
         while (_requests.Count == 0)
-            await _requests.Added.WaitAsync(Cancellation);
+        {
+            if (!await _requests.Added.TryWaitAsync(Cancellation))
+                return null;
+        }
+
         return _requests.Take() is { } request ? parser.ParseFrom(request.ToByteArray()) : null;
     }
 }

@@ -107,7 +107,7 @@ public sealed class LargeReadTests
         Assert.InRange(_server!.Node.Memory.BytesOf(MemoryUse.Connections), 2_000_000, 3_000_000);
         _world.RunFor(2 * new RpcOptions().StallTimeout);
         Assert.Equal(0, _server.Node.Memory.BytesOf(MemoryUse.Connections));
-        Assert.Equal(0, _server.Reader.LongReads);
+        Assert.Equal(0, _server.Reads.LongReads);
     }
 
     private void LimitReplies(int bytesPerSecond)

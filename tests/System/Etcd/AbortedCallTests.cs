@@ -50,7 +50,7 @@ public sealed class AbortedCallTests
     /// <summary>Two long fields, with an action between them.</summary>
     private sealed class InterruptedResponse(Action interrupt) : IBufferMessage
     {
-        private readonly ByteString _field = ByteString.CopyFrom(new byte[100_000]);
+        private readonly ByteString _field = ByteString.CopyFrom(new byte[30_000]);
 
         public MessageDescriptor Descriptor => throw new NotSupportedException();
 

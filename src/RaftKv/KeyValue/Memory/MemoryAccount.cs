@@ -22,6 +22,7 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     private const int LeastValuesPercent = 2;
     private const int WhileEvictingPercent = 55;
     private const int BacklogPercent = 10;
+    private const int UnsentAnswersPercent = 40;
 
     /// <summary>Work for clients is refused when all uses but values would exceed these shares.</summary>
     private const int LargeWorkUpToPercent = 65;
@@ -47,6 +48,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
 
     /// <summary>The most memory of a <see cref="ReaderBacklog"/>.</summary>
     public long MostBacklogBytes => Share(BacklogPercent);
+
+    /// <summary>The most memory for the etcd API's answers of up to a page, until their clients take them.</summary>
+    public long MostUnsentAnswerBytes => Share(UnsentAnswersPercent);
 
     /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
     public bool IsHeapFull { get; set; }
@@ -93,15 +97,28 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <param name="isSmall">Whether the whole work has at most <see cref="SmallBytes"/>.</param>
     public bool TryAdd(MemoryUse use, long bytes, bool isSmall)
     {
-        // Large work leaves a quarter of its share to small work.
-        var share = isSmall ? ShareOf(use) : ShareOf(use) / 4 * 3;
-        var storeBytes = BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History);
-        var excess = Math.Clamp(storeBytes - Share(LargeStorePercent), 0, Share(MostExcessPercent));
-        var ceiling = Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent) + excess;
-        if (BytesOf(use) + bytes > share || UnmovableBytes + bytes > ceiling || (IsHeapFull && !isSmall))
+        if (bytes > RoomFor(use, isSmall))
             return false;
         Add(use, bytes);
         return true;
+    }
+
+    /// <summary>The most bytes that <see cref="TryAdd"/> would grant now. It may be negative.</summary>
+    public long RoomFor(MemoryUse use, bool isSmall)
+    {
+        // Large work leaves a quarter of its share to small work.
+        var share = isSmall ? ShareOf(use) : ShareOf(use) / 4 * 3;
+        return Math.Min(share - BytesOf(use), RoomForWork(isSmall));
+    }
+
+    /// <summary>The memory that is left for clients' work of any use. It may be negative.</summary>
+    public long RoomForWork(bool isSmall)
+    {
+        if (IsHeapFull && !isSmall)
+            return -1;
+        var storeBytes = BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History);
+        var excess = Math.Clamp(storeBytes - Share(LargeStorePercent), 0, Share(MostExcessPercent));
+        return Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent) + excess - UnmovableBytes;
     }
 
     private static long PercentOf(long limitBytes, int percent) =>

@@ -24,7 +24,7 @@ internal enum MemoryUse
     /// <summary>Calls of the etcd API that are in progress.</summary>
     Requests,
 
-    /// <summary>Large responses, while they are collected and sent.</summary>
+    /// <summary>Responses, from before they are built until their connections have taken them.</summary>
     Answers,
 
     /// <summary>Open streams and their watches.</summary>

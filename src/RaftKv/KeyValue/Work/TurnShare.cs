@@ -1,15 +1,19 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// The part of a <see cref="TurnBudget"/> for one kind of work. When it is used up, callers wait for a later turn. They
-/// wait in queues that take turns, so a connection with many requests does not hold up the others.
+/// The part of a <see cref="TurnBudget"/> for one kind of work. When it is used up, callers wait for a later turn.
+/// Their connections take turns, so one with many requests does not hold up the others.
 /// </summary>
 internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
 {
-    private readonly Queue<Queue<Action>> _queues = [];
-    private readonly Queue<Action> _commonQueue = [];
+    private readonly FairQueue<Action> _waiting = new();
+    private readonly Queue<Action> _express = [];
+    private bool _isExpressNext;
     private long _spent;
     private long _turn;
+
+    /// <summary>The owner of very short work. It gets every other slice, however many connections wait.</summary>
+    public static object Express { get; } = new();
 
     /// <summary>Schedules the next turn. The simulator lets time pass, so writes come between two slices.</summary>
     public Action<Action> PostTurn { get; set; } = postTurn;
@@ -18,7 +22,7 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
     public bool HasRoom => _spent < budget.SliceWork;
 
     /// <summary>The number of callers that wait for a later turn.</summary>
-    public int Waiting { get; private set; }
+    public int Waiting => _waiting.Count + _express.Count;
 
     public TurnBudget.Slice BeginSlice() => new(budget, this);
 
@@ -36,36 +40,31 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
 
     /// <summary>Runs an action as soon as there is room, which may be at once.</summary>
     /// <param name="action">The action.</param>
-    /// <param name="queue">The queue of the caller's connection; <see langword="null"/>: a common one.</param>
-    public void WhenRoom(Action action, Queue<Action>? queue = null)
+    /// <param name="owner">The caller's connection; <see langword="null"/>: a common queue.</param>
+    public void WhenRoom(Action action, object? owner = null)
     {
         if (HasRoom)
-        {
             action();
-            return;
-        }
-
-        queue ??= _commonQueue;
-        queue.Enqueue(action);
-        Waiting++;
-        if (queue.Count == 1)
-            _queues.Enqueue(queue);
+        else if (owner == Express)
+            _express.Enqueue(action);
+        else
+            _waiting.Enqueue(action, owner);
     }
 
     /// <summary>Like <see cref="WhenRoom"/>, for a caller on the loop that awaits the room.</summary>
-    public Task WaitAsync(Queue<Action>? queue = null)
+    public Task WaitAsync(object? owner = null)
     {
         var room = new TaskCompletionSource();
-        WhenRoom(room.SetResult, queue);
+        WhenRoom(room.SetResult, owner);
         return room.Task;
     }
 
     /// <summary>Ends early, and without an exception, if the token is cancelled on the loop.</summary>
-    public async Task WaitUnlessCancelledAsync(Queue<Action>? queue, CancellationToken cancellationToken)
+    public async Task WaitUnlessCancelledAsync(object? owner, CancellationToken cancellationToken)
     {
         var ended = new TaskCompletionSource();
         using var onCancel = cancellationToken.Register(End);
-        WhenRoom(End, queue);
+        WhenRoom(End, owner);
         await ended.Task;
 
         void End() => ended.TrySetResult();
@@ -74,13 +73,11 @@ internal sealed class TurnShare(TurnBudget budget, Action<Action> postTurn)
     private void Renew()
     {
         _spent = 0;
-        while (HasRoom && _queues.TryDequeue(out var queue))
+        while (HasRoom && Waiting > 0)
         {
-            var action = queue.Dequeue();
-            Waiting--;
-            if (queue.Count > 0)
-                _queues.Enqueue(queue);
-            action();
+            _isExpressNext = !_isExpressNext;
+            if (_isExpressNext ? _express.TryDequeue(out var action) : _waiting.TryDequeue(out action))
+                action();
         }
     }
 }

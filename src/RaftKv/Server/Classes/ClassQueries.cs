@@ -19,14 +19,20 @@ internal sealed class ClassQueries(KvServer server, Referral referral, TimeSpan 
     /// <summary>The most queries before commands get their turn again.</summary>
     private const int MaxBatch = 16;
 
+    /// <summary>A batch ends at this size of its results, because the next query's client may be congested.</summary>
+    private const int BatchBytes = 256 * 1024;
+
     /// <summary>Far less than the time-out of an attempt.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
 
     private static readonly KvReply _stillRuns = new(KvStatus.Busy, "the query still runs");
-    private static readonly KvReply _tooMany = new(KvStatus.Busy, "too many reads are waiting for this server");
 
     private readonly Dictionary<ClientId, Run> _kept = [];
-    private readonly List<Run> _queued = [];
+
+    // The runs without a result, and those of them that are ready for the worker.
+    private readonly LinkedList<Run> _open = [];
+    private readonly FairQueue<Run> _ready = new();
+    private bool _hasBatch;
 
     public ClassWaiters Waiters => field ??= new ClassWaiters(server, referral, pause, RunSharedAsync);
 
@@ -35,124 +41,189 @@ internal sealed class ClassQueries(KvServer server, Referral referral, TimeSpan 
     public async Task<KvReply> AnswerAsync(KvCommand command, RpcReply? client)
     {
         if (_kept.TryGetValue(command.ClientId, out var begun))
-            return await WaitAsync(begun);
-        if (await PassBarrierAsync(command.Consistency) is { } refusal)
+            return await WaitAsync(begun, client);
+        var gate = server.Reads;
+        if (gate.RefusalOf(await gate.PassBarrierAsync(command.Consistency)) is { } refusal)
             return refusal;
         if (command.Key == HostedVersion.Question.Key)
             return new KvReply(new KvResult(KvStatus.Ok, State.Version.Encode()));
         if ((server.Limits.Problem(command.Request) ?? State.WhyUnknown(command.Request)) is { } problem)
             return new KvReply(KvStatus.Rejected, problem);
-        if (_queued.Count >= MaxQueued || client is { IsUnwanted: true })
-            return _tooMany;
+        if (_open.Count >= MaxQueued || client is { IsUnwanted: true })
+            return gate.RefuseOverload();
         return command.Request.Time > TimeSpan.Zero
             ? await Waiters.WaitAsync(command.Request, client)
-            : await WaitAsync(Enqueue(command));
+            : await WaitAsync(Begin(command, client), client);
     }
 
     public void Dispose()
     {
         Waiters.Dispose();
-        foreach (var run in _queued.ToArray())
+        foreach (var run in _open.ToArray())
             End(run, referral.To(NodeId.None));
     }
 
     private Task<KvReply> RunSharedAsync(KvRequest query) =>
-        WaitAsync(Enqueue(new KvCommand(query, default, new RequestId(1), new RequestId(1))));
+        WaitAsync(Begin(new KvCommand(query, default, new RequestId(1), new RequestId(1)), client: null), client: null);
 
-    private Run Enqueue(KvCommand command)
+    private Run Begin(KvCommand command, IClientFlow? client)
     {
-        var run = new Run(command);
-        _queued.Add(run);
-        if (_queued.Count == 1)
-            RunBatchSoon();
+        var run = new Run(command) { Client = client };
+        run.Node = _open.AddLast(run);
+        Enqueue(run);
         return run;
     }
 
-    /// <returns>Why this server cannot answer; <see langword="null"/> if its state is recent enough.</returns>
-    private async Task<KvReply?> PassBarrierAsync(ReadConsistency consistency)
+    private void Enqueue(Run run)
     {
-        var replica = server.Replica;
-        var isStale = consistency == ReadConsistency.Stale;
-        // A cluster that began with a restore was never empty.
-        if (isStale && replica.Raft.IsBlank)
-            return referral.To(replica.Raft.Leader);
-        var outcome =
-            await (isStale ? replica.ReadStaleAsync() : replica.ReadAsync(consistency == ReadConsistency.Lease));
-        return outcome.Status switch
-        {
-            ReadStatus.Ready => null,
-            ReadStatus.Busy => _tooMany,
-            _ => referral.To(outcome.Leader),
-        };
+        _ready.Enqueue(run, run.Client?.Connection);
+        RunBatchSoon();
     }
 
-    private async Task<KvReply> WaitAsync(Run run)
+    private async void EnqueueAfter(Task congestion, Run run)
+    {
+        run.HasSlowClient = true;
+        await congestion;
+        Enqueue(run);
+    }
+
+    private async Task<KvReply> WaitAsync(Run run, IClientFlow? client)
     {
         var id = run.Command.ClientId;
+        run.Client = client;
         var reply = run.Reply;
         if (reply is null)
         {
             var attempt = new TaskCompletionSource<KvReply>();
             run.Attempt?.TrySetResult(_stillRuns);
             run.Attempt = attempt;
-            using var timer = server.Node.Time.CreateIdleTimer(() =>
-            {
-                if (id != default && (_kept.ContainsKey(id) || (_kept.Count < MaxKept && _kept.TryAdd(id, run))))
-                    attempt.TrySetResult(_stillRuns);
-            });
+            using var timer = server.Node.Time.CreateIdleTimer(() => Keep(run, attempt));
             timer.FireIn(_patience);
             reply = await attempt.Task;
         }
+        else
+        {
+            while (client?.Congestion() is { } congestion)
+                await congestion;
+        }
 
         if (!ReferenceEquals(reply, _stillRuns))
-            _kept.Remove(id);
+            Forget(id);
         return reply;
+    }
+
+    /// <summary>Tells the client to ask again, if there is room to keep the result for it.</summary>
+    private void Keep(Run run, TaskCompletionSource<KvReply> attempt)
+    {
+        var id = run.Command.ClientId;
+        if (id == default || run.HasSlowClient)
+            return;
+        if (_kept.ContainsKey(id) || (_kept.Count < MaxKept && _kept.TryAdd(id, run)))
+            attempt.TrySetResult(_stillRuns);
+    }
+
+    private void Forget(ClientId id)
+    {
+        if (_kept.Remove(id, out var run))
+            run.Result?.Dispose();
     }
 
     private async void RunBatchSoon()
     {
+        if (_hasBatch || _ready.Count == 0)
+            return;
+        _hasBatch = true;
         // The worker asks for the replica's turn after this call, and commands must get that turn first.
         await Task.Yield();
         await Task.Yield();
         if (server.Replica.IsStopped)
             return;
-        var batch = _queued.Take(MaxBatch).ToArray();
+        var batch = TakeBatch();
+        if (batch.Count == 0)
+        {
+            _hasBatch = false;
+            return;
+        }
+
         var state = State;
         var input = new CallInput(state.Commands);
         var revision = server.StateMachine.Revision;
-        state.Object.Worker.Add(
-            () => Array.ConvertAll(batch, run => state.Object.Instance.Run(run.Command.Request, input)),
-            outcomes =>
+        state.Object.Worker.Add(() => RunOnWorker(batch, state, input), outcomes =>
+        {
+            _hasBatch = false;
+            foreach (var run in batch.Skip(outcomes.Count))
+                Enqueue(run);
+            RunBatchSoon();
+            foreach (var (run, outcome) in batch.Zip(outcomes))
             {
-                _queued.RemoveRange(0, batch.Length);
-                if (_queued.Count > 0)
-                    RunBatchSoon();
-                foreach (var (run, outcome) in batch.Zip(outcomes))
-                {
-                    if (outcome.Failure is { } failure)
-                        state.Threw?.Invoke(run.Command.Request, failure);
-                    var isStale = run.Command.Consistency == ReadConsistency.Stale;
-                    End(run, new KvReply(outcome.Result with { Revision = revision, IsStale = isStale }));
-                }
-            });
+                if (outcome.Failure is { } failure)
+                    state.Threw?.Invoke(run.Command.Request, failure);
+                var isStale = run.Command.Consistency == ReadConsistency.Stale;
+                End(run, new KvReply(outcome.Result with { Revision = revision, IsStale = isStale }));
+            }
+        });
+    }
+
+    /// <summary>Takes the next queries. Those of a congested client wait without a result.</summary>
+    private List<Run> TakeBatch()
+    {
+        var batch = new List<Run>();
+        while (batch.Count < MaxBatch && _ready.TryDequeue(out var run))
+        {
+            if (run.Client?.Congestion() is { } congestion)
+                EnqueueAfter(congestion, run);
+            else
+                batch.Add(run);
+        }
+
+        return batch;
+    }
+
+    private static List<CallOutcome> RunOnWorker(List<Run> batch, ClassState state, CallInput input)
+    {
+        var outcomes = new List<CallOutcome>(batch.Count);
+        var bytes = 0L;
+        while (outcomes.Count < batch.Count && bytes < BatchBytes)
+        {
+            var outcome = state.Object.Instance.Run(batch[outcomes.Count].Command.Request, input);
+            bytes += outcome.Result.Value?.Length ?? 0;
+            outcomes.Add(outcome);
+        }
+
+        return outcomes;
     }
 
     private async void End(Run run, KvReply reply)
     {
+        if (run.Reply is not null)
+            return;
+        _open.Remove(run.Node!);
         run.Reply = reply;
         if (run.Attempt?.TrySetResult(reply) == true || server.Replica.IsStopped)
             return;
+        using var result = run.Result = new KeptResult(server.Reads);
+        run.Reply = result.Keep(reply);
         await Task.Delay(server.Replica.Raft.Options.MemberCallTimeout, server.Node.Time);
-        _kept.Remove(run.Command.ClientId);
+        Forget(run.Command.ClientId);
     }
 
     private sealed class Run(KvCommand command)
     {
         public KvCommand Command => command;
 
-        /// <summary>The client's latest attempt.</summary>
+        public LinkedListNode<Run>? Node { get; set; }
+
+        /// <summary>The client's latest attempt, and where its reply goes.</summary>
         public TaskCompletionSource<KvReply>? Attempt { get; set; }
 
+        public IClientFlow? Client { get; set; }
+
+        /// <summary>Whether the run has waited for its client, who would not take a kept result either.</summary>
+        public bool HasSlowClient { get; set; }
+
         public KvReply? Reply { get; set; }
+
+        /// <summary>Counts the reply while it waits for a retry.</summary>
+        public KeptResult? Result { get; set; }
     }
 }

@@ -53,7 +53,7 @@ internal sealed class ClassWaiters : IDisposable
         {
             if (Count >= MaxTopics)
                 return new KvReply(KvStatus.Busy, $"{MaxTopics} different queries are waiting at this server");
-            _topics.Add(key, topic = new Topic(key, request));
+            _topics.Add(key, topic = new Topic(key, request, new KeptResult(_server.Reads)));
         }
 
         var waiter = new Waiter(_changes) { Known = request.Revision };
@@ -67,7 +67,11 @@ internal sealed class ClassWaiters : IDisposable
         deadline.FireIn(Deadline.Bounded(request.Time));
         Offer(topic, waiter);
         Refresh(topic);
-        var reply = await waiter.Answer.Task;
+        var referral = await waiter.Answer.Task;
+        // Each reply is a copy of the shared result. A slow client holds none, and gets the latest when it reads again.
+        while (referral is null && client?.Congestion() is { } congestion)
+            await congestion;
+        var reply = referral ?? topic.Latest!.Value.Reply;
         topic.Waiters.Remove(place);
         Refresh(topic);
         return reply;
@@ -77,8 +81,8 @@ internal sealed class ClassWaiters : IDisposable
 
     private static void Offer(Topic topic, Waiter waiter)
     {
-        if (topic.Latest is var (changes, reply, hash) && changes >= waiter.Changes && hash != waiter.Known)
-            waiter.Answer.TrySetResult(reply);
+        if (topic.Latest is var (changes, _, hash) && changes >= waiter.Changes && hash != waiter.Known)
+            waiter.Answer.TrySetResult(null);
     }
 
     private void Refer(Waiter waiter) => waiter.Answer.TrySetResult(_referral.To(NodeId.None));
@@ -106,7 +110,7 @@ internal sealed class ClassWaiters : IDisposable
         while (topic.Waiters.Count > 0 && topic.Latest?.Changes != _changes && !_server.Replica.IsStopped)
         {
             var changes = _changes;
-            var reply = await _run(topic.Request);
+            var reply = topic.Result.Keep(await _run(topic.Request));
             topic.Latest = (changes, reply, WaitingQuery.HashOf(reply.Result));
             foreach (var waiter in topic.Waiters.ToArray())
                 Offer(topic, waiter);
@@ -115,11 +119,13 @@ internal sealed class ClassWaiters : IDisposable
         }
 
         topic.IsRefreshed = false;
-        if (topic.Waiters.Count == 0)
-            _topics.Remove(topic.Key);
+        if (topic.Waiters.Count > 0)
+            return;
+        _topics.Remove(topic.Key);
+        topic.Result.Dispose();
     }
 
-    private sealed record Topic((KvKey, KvKey) Key, KvRequest Request)
+    private sealed record Topic((KvKey, KvKey) Key, KvRequest Request, KeptResult Result)
     {
         public LinkedList<Waiter> Waiters { get; } = [];
 
@@ -133,6 +139,7 @@ internal sealed class ClassWaiters : IDisposable
         /// <summary>The hash of the result that the client has; 0: it takes any.</summary>
         public long Known { get; set; }
 
-        public TaskCompletionSource<KvReply> Answer { get; } = new();
+        /// <summary>A referral, or <see langword="null"/> for the latest result of the topic.</summary>
+        public TaskCompletionSource<KvReply?> Answer { get; } = new();
     }
 }

@@ -62,7 +62,7 @@ internal sealed class DiskReclaimer : IDisposable
     {
         DeletedValues? values = null;
         var stateEnds = CancellationToken.None;
-        while (await _server.Reader.WaitForRoomAsync(_server.Turns.LongReads, cancellationToken: stateEnds))
+        while (await _server.Reads.NextSliceAsync(_server.Turns.LongReads, cancellationToken: stateEnds))
         {
             cancellationToken.ThrowIfCancellationRequested();
             stateEnds = _server.StateMachine.StateEnds;

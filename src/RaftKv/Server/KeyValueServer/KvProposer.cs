@@ -1,12 +1,15 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
 /// <summary>Completes a command with what only the leader knows, and puts it into the log.</summary>
 internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral referral)
 {
+    private RefusalCounts Refusals => server.Node.Rpc.RefusalCounts;
+
     /// <summary>Proposes a command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
@@ -14,9 +17,9 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral ref
         command = server.Class?.Leader.Stamp(command) ?? command;
         var memoryCost = server.Memory.CostOf(command.Request);
         if (memoryCost > 0 && server.Node.Heap.FullVoterOf(server.Replica.Raft) is { } full)
-            return new KvReply(KvStatus.Busy, $"the heap of {full.Name} is nearly full; see its log");
+            return Refusals.Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
         if (space.Admit(command, memoryCost) is not { } admitted)
-            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
+            return Refusals.Busy(RefusalCause.WriteQueue, "the writes in progress may fill the memory");
         var bytes = KvCommandCodec.Encode(admitted);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (KvProblem.IfAbove(server.Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
@@ -24,6 +27,8 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, Referral ref
         server.Memory.PendingBytes += memoryCost;
         var outcome = await server.Replica.ProposeCheckedAsync(bytes, command.Trace);
         server.Memory.PendingBytes -= memoryCost;
+        if (outcome.Status == ProposalStatus.Busy)
+            Refusals.Add(RefusalCause.WriteQueue);
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(referral);
         if (outcome.Result.Status == default)

@@ -37,7 +37,8 @@ public sealed class KvServer : IDisposable
         replica.Applier.Share = Turns.Applying;
         Memory = new MemoryGuard(this, options);
         Evictor = options.ValueMemory is { } values ? new ValueEvictor(this, values) : null;
-        Reader = new KvReader(this, _referral);
+        Reads = new ReadGate(replica, machine, node.Memory, node.Rpc.RefusalCounts, _referral);
+        Reader = new KvReader(this, Reads, _referral);
         _proposer = new KvProposer(this, new SpaceGuard(this, Memory, HistoryCounts), _referral);
         replica.LogMemory = new MemoryHold(node.Memory, MemoryUse.Log);
         Chores = new LeaderChores(this, options, electionTimeout / 3);
@@ -84,6 +85,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Limits the work in each turn of the node's loop.</summary>
     internal TurnBudget Turns => StateMachine.Turns;
+
+    /// <summary>Admits all reads of the state.</summary>
+    internal ReadGate Reads { get; }
 
     /// <summary>Answers the requests that do not enter the log.</summary>
     internal KvReader Reader { get; }
@@ -195,11 +199,14 @@ public sealed class KvServer : IDisposable
         Node.Rpc.Register(new Route(ServiceId.KeyValue, group), new KvService(this));
 
     /// <summary>Executes a command like one from a Clerk, for a caller on the server's own loop.</summary>
-    public async ValueTask<KvReply> ExecuteAsync(KvCommand command)
+    public ValueTask<KvReply> ExecuteAsync(KvCommand command) => ExecuteInNodeAsync(command, reader: null);
+
+    /// <summary>Executes a command of a caller in the node. With a client, it must be a read of keys.</summary>
+    internal async ValueTask<KvReply> ExecuteInNodeAsync(KvCommand command, IClientFlow? reader)
     {
         try
         {
-            var answer = await ExecuteAsync(command, null);
+            var answer = await (reader is null ? ExecuteAsync(command, null) : Reader.ReadAsync(command, reader));
             NoteAnswer(command.Operation, answer);
             return answer;
         }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
@@ -139,6 +140,11 @@ public sealed class KvServerMeter : IDisposable
                 Labelled(machine.RepeatedWrites, "found", "applied"),
             ],
             description: "Requests that a client has retried, by the state of the first attempt.");
+        var refusals = _server.Node.Rpc.RefusalCounts;
+        Meter.CreateObservableCounter(
+            "raftkv_refusals_total",
+            () => LabelNames<RefusalCause>.All.Select(cause => Labelled(refusals[cause.Value], "cause", cause.Label)),
+            description: "Calls that this node has refused or ended to protect itself, by cause.");
         Gauge("raftkv_connections", "Open connections of clients and other nodes.", () => _server.ConnectionCount);
         Gauge("raftkv_sessions", "Open client sessions.", () => machine.SessionCount);
         Gauge("raftkv_keys", "Keys in the store.", () => machine.KeyCount);

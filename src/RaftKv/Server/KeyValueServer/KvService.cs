@@ -107,7 +107,7 @@ internal sealed class KvService(KvServer server) : IRpcService
         var share = server.Turns.LongReads;
         foreach (var lease in leases)
         {
-            if (!await server.Reader.WaitForRoomAsync(share) || caller.IsUnwanted)
+            if (!await server.Reads.NextSliceAsync(share, caller) || caller.IsUnwanted)
                 return new KvReply(KvStatus.Busy, "the server has stopped, or the client has disconnected");
             using var slice = share.BeginSlice();
             server.Turns.Add(1);

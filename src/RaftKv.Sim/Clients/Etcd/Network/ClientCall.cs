@@ -43,6 +43,9 @@ internal sealed class ClientCall
 
     public Exchange Exchange { get; }
 
+    /// <summary>The index of the client's host.</summary>
+    public int Host => _loop.Index;
+
     /// <summary>Called for each response when it arrives.</summary>
     public required Action<IMessage> Received { private get; init; }
 

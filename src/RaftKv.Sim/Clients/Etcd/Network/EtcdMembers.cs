@@ -1,8 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
@@ -76,14 +78,20 @@ internal sealed class EtcdMembers
         var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
         var backlog = new BacklogCheck(port.Server.StateMachine, _cluster.Situations);
-        var call = new ServedCall(client, port.Loop, _settings.Window)
+        if (!port.Connections.TryGetValue(client.Host, out var connection))
+            port.Connections[client.Host] = connection = new ClientConnection();
+        var call = new ServedCall(client, port.Loop, connection, _settings.Window)
         {
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);
                 exchange.WasUpgraded = port.Server.Versions.AreRecorded == wasUpgraded ? wasUpgraded : null;
             },
-            Writing = response => RequireCurrent(exchange, response, port.Server, revision),
+            Writing = response =>
+            {
+                RequireCurrent(exchange, response, port.Server, revision);
+                RequireCounted(port);
+            },
             Failing = failure => backlog.Judge(exchange, failure.Message),
         };
         call.Receive(request);
@@ -137,6 +145,20 @@ internal sealed class EtcdMembers
             _run.Fail("a read sees what was committed before it", $"{call} reads at revision {shown} of {revision}");
     }
 
+    /// <summary>A member's account must have every large response that waits for its client.</summary>
+    private void RequireCounted(Port port)
+    {
+        var untaken = _calls.Select(served => served.Call)
+            .Where(call => call.Loop == port.Loop && call is { HasEnded: false, IsEnding: false })
+            .Where(call => call.UntakenBytes > _settings.Limits.SmallAnswerBytes)
+            .Sum(call => (long)call.UntakenBytes);
+        var account = port.Server.Node.Memory;
+        var counted = account.BytesOf(MemoryUse.Answers) + account.BytesOf(MemoryUse.Events)
+            - _settings.EventsOfOthers(account);
+        if (counted < untaken)
+            _run.Fail("every response is counted", $"{untaken} bytes wait for clients, and the account has {counted}");
+    }
+
     private static void RequireNoPort(string address)
     {
         if (address.Contains(':', StringComparison.Ordinal))
@@ -169,6 +191,10 @@ internal sealed class EtcdMembers
             from served in _calls
             where served.Call.Loop == platform.Loop && !served.Call.HasEnded
             select served.Call.Work;
+        _cluster.Machines[host].Reservations =
+            from served in _calls
+            where served.Call.Loop == platform.Loop && !served.Call.HasEnded && served.Call.Reserved is not null
+            select served.Call.Reserved;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
@@ -222,6 +248,9 @@ internal sealed class EtcdMembers
     private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop)
     {
         public int Snapshots { get; set; }
+
+        /// <summary>The connection of each client, by the index of its host.</summary>
+        public Dictionary<int, ClientConnection> Connections { get; } = [];
 
         public TimeSpan NextStall { get; set; }
     }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
@@ -10,8 +11,9 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// <summary>The server's end of a call. It takes the place of Kestrel.</summary>
 /// <param name="client">The other end.</param>
 /// <param name="loop">The loop of the server.</param>
+/// <param name="connection">What all calls of the client to this server share.</param>
 /// <param name="window">The number of responses that the client may leave unread before the server must wait.</param>
-internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : Call
+internal sealed class ServedCall(ClientCall client, SimLoop loop, ClientConnection connection, int window) : Call
 {
     private readonly Queue<byte[]?> _requests = [];
     private readonly List<IMessage> _responses = [];
@@ -22,6 +24,11 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
     public ClientCall Client => client;
 
     public SimLoop Loop => loop;
+
+    public override ClientConnection Connection => connection;
+
+    /// <summary>The size of the longest response that the server has made and the connection has not taken.</summary>
+    public int UntakenBytes { get; private set; }
 
     public bool HasEnded { get; private set; }
 
@@ -79,8 +86,9 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
         null);
 
     /// <summary>Keeps a copy, because the server may use the memory of a response again.</summary>
-    public override void Write(IMessage response)
+    protected override void Add(IMessage response)
     {
+        UntakenBytes = Math.Max(UntakenBytes, response.CalculateSize());
         Writing(response);
         if (response is not RangeStreamResponse { RangeResponse: var part })
         {
@@ -94,27 +102,22 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, int window) : 
             _responses.Add(_range);
     }
 
-    public override async ValueTask FlushAsync()
+    protected override async ValueTask<bool> SendAsync()
     {
         Sending();
         _responses.ForEach(client.Answer);
         _unread += _responses.Count;
         _responses.Clear();
-        while (_unread >= window)
-            await WaitAsync();
-        Cancellation.ThrowIfCancellationRequested();
+        while (_unread >= window && !Cancellation.IsCancellationRequested)
+            await _changed.WaitAsync();
+        UntakenBytes = 0;
+        return !Cancellation.IsCancellationRequested;
     }
 
     protected override async ValueTask<IMessage?> ReceiveAsync(MessageParser parser)
     {
-        while (_requests.Count == 0)
-            await WaitAsync();
-        return _requests.Dequeue() is { } bytes ? parser.ParseFrom(bytes) : null;
-    }
-
-    private Task WaitAsync()
-    {
-        Cancellation.ThrowIfCancellationRequested();
-        return _changed.WaitAsync();
+        while (_requests.Count == 0 && !Cancellation.IsCancellationRequested)
+            await _changed.WaitAsync();
+        return _requests.TryDequeue(out var bytes) && bytes is not null ? parser.ParseFrom(bytes) : null;
     }
 }

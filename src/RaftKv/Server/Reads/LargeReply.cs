@@ -20,16 +20,16 @@ internal static class LargeReply
         var mostBytes = server.Node.Options.Rpc.MaxBodyBytes;
         // A result shares its leases and their keys with the store.
         var resultBytes = answer.Result.Leases is null ? KvEvent.ObjectsBytes * ItemsOf(answer.Result) : 0;
-        using var memory = new MemoryHold(server.Node.Memory, MemoryUse.Answers);
-        if (caller.IsRead && memory.TryResize(resultBytes) && caller.EnterLine() is { } front)
+        using var scope = server.Reads.Open(caller);
+        if (caller.IsRead && scope.TryReserve(resultBytes) && caller.EnterLine() is { } front)
             await front;
         var encoder = new ReplyEncoder();
         foreach (var bytes in encoder.Steps(answer))
         {
             if (encoder.Body.Length > mostBytes || caller.IsUnwanted)
                 break;
-            if (!share.HasRoom && memory.TryResize(resultBytes + encoder.Capacity))
-                await share.WaitAsync();
+            if (!share.HasRoom && scope.TryReserve(resultBytes + encoder.Capacity))
+                await share.WaitAsync(caller.Connection);
             using var slice = share.BeginSlice();
             server.Turns.Add(ItemWork + Math.Min(WorkMeter.OfBytes(bytes), server.Turns.SliceWork));
         }

@@ -3,10 +3,9 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>Collects the reply to a Clerk's watch, a slice at a time. It has whole revisions only.</summary>
-internal sealed class EventPage(KvServer server, KvEventReader reader) : IDisposable
+internal sealed class EventPage(KvServer server, KvEventReader reader, ReadScope scope)
 {
     private readonly List<KvEvent> _changes = [];
-    private readonly MemoryHold _memory = new(server.Node.Memory, MemoryUse.Answers);
     private long _bytes;
 
     /// <summary>Reads further changes.</summary>
@@ -26,7 +25,7 @@ internal sealed class EventPage(KvServer server, KvEventReader reader) : IDispos
         var mostBytes = server.Node.Options.Rpc.MaxBodyBytes;
         if (_bytes > mostBytes)
             return Rejected($"the result exceeds MaxBodyBytes: one revision has more than {mostBytes} bytes");
-        return _memory.TryResize(memory) ? null : new KvReply(KvStatus.Busy, "other large replies fill the memory");
+        return scope.ReserveOrRefuse(memory);
     }
 
     /// <summary>Frees the changes that were read. The next slice begins with them again.</summary>
@@ -36,13 +35,11 @@ internal sealed class EventPage(KvServer server, KvEventReader reader) : IDispos
         _changes.Clear();
         _changes.TrimExcess();
         _bytes = 0;
-        _memory.Resize(0);
+        scope.TryReserve(0);
     }
 
     public KvReply ToReply() =>
         new(KvResult.Applied(server.StateMachine.Revision) with { Events = new KvEvents(_changes, reader.Next - 1) });
-
-    public void Dispose() => _memory.Dispose();
 
     private static KvReply Rejected(string reason) => new(KvResult.Rejected(reason));
 }

@@ -1,0 +1,224 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.KeyValue;
+using RaftKv.Platform;
+
+namespace RaftKv.Etcd.Exit;
+
+/// <summary>
+/// Admits the responses of one use, answers or events, so that those which their clients have not taken fit into the
+/// memory. A call without room waits here before its response is built. Connections take turns.
+/// </summary>
+/// <remarks>
+/// A connection that holds nothing may use the whole limit. One that holds something gets more only within its share
+/// and the first half of the limit. So slow clients leave room for the first answer of every other connection.
+/// </remarks>
+internal sealed class ExitQueue : IDisposable
+{
+    /// <summary>A connection's share is this part of the limit.</summary>
+    private const int Shares = 8;
+
+    /// <summary>A share has room for so many answers of any size, so that one long list blocks no other call.</summary>
+    private const int AnswersPerShare = 4;
+
+    /// <summary>The most answers of an unknown size that are built at the same time.</summary>
+    private const int MostUnknown = 4;
+
+    private readonly NodePlatform _platform;
+    private readonly long _limit;
+    private readonly StallMonitor _stalls;
+    private readonly LinkedList<Reservation> _holders = [];
+
+    // The connections with waiters. The one that was served last comes last.
+    private readonly LinkedList<ConnectionShare> _waiting = [];
+    private int _waiters;
+    private int _unknown;
+    private bool _admitsSoon;
+
+    public ExitQueue(MemoryUse use, ExitMemory memory, NodePlatform platform, TimeSpan stallTimeout, EtcdLimits limits)
+    {
+        Use = use;
+        Memory = memory;
+        SmallBytes = limits.SmallAnswerBytes;
+        _platform = platform;
+        _limit = memory.LimitOf(use);
+        _stalls = new StallMonitor(this, platform.Time, stallTimeout, limits.RequestTimeout);
+    }
+
+    public MemoryUse Use { get; }
+
+    public ExitMemory Memory { get; }
+
+    /// <inheritdoc cref="EtcdLimits.SmallAnswerBytes"/>
+    public int SmallBytes { get; }
+
+    /// <summary>The most that one call counts towards its connection's share.</summary>
+    public long MostWeight => 1 + (_limit / Shares / AnswersPerShare);
+
+    public long Now => _platform.Time.GetTimestamp();
+
+    /// <summary>The calls that hold a reservation.</summary>
+    public IEnumerable<Reservation> Holders => _holders;
+
+    /// <summary>The connections with calls that wait.</summary>
+    public IReadOnlyCollection<ConnectionShare> Waiting => _waiting;
+
+    /// <summary>Whether even a connection that holds nothing must wait.</summary>
+    public bool IsFull => Used >= _limit || !Memory.NodeHasRoom(1);
+
+    private long Used => Memory.BytesOf(Use);
+
+    /// <summary>Whether an answer needs no reservation.</summary>
+    public bool IsSmall(AnswerSize size) => Use == MemoryUse.Answers && size.Most <= SmallBytes && !size.IsUnknown;
+
+    /// <summary>Grants a reservation as soon as there is room.</summary>
+    /// <returns>False if the call was cancelled first, which is also how a refusal ends it.</returns>
+    public ValueTask<bool> AdmitAsync(Reservation reservation, AnswerSize size)
+    {
+        if (reservation.Share.Waiters.Count == 0 && TryAdmit(reservation, size))
+            return new ValueTask<bool>(true);
+        return WaitAsync(new ExitWaiter(reservation, size));
+    }
+
+    /// <summary>
+    /// The bytes of changes that an admitted stream may read now. It is 0 if other streams have taken the room since.
+    /// The more streams wait, the less each takes.
+    /// </summary>
+    public long AllowanceOf(Reservation? stream) =>
+        stream is not null && IsWithinLimits(stream) ? 1 + (MostWeight / (_waiters + 1)) : 0;
+
+    /// <summary>Decides whether an answer of one page may be larger than its estimate.</summary>
+    public EtcdException? RefusalOfGrowth(Reservation reservation, long growth) =>
+        Used - reservation.Bytes < _limit && Memory.NodeHasRoom(growth) ? null : Memory.Refuse();
+
+    /// <summary>Decides whether a stream may send a response that it has built without a reservation.</summary>
+    public EtcdException? RefusalOfUnreserved(Reservation reservation, long bytes)
+    {
+        var limit = reservation.Share.Holders == 0 ? _limit : _limit / 2;
+        var isShort = bytes <= EtcdLimits.Default.SmallAnswerBytes;
+        return isShort || (Used < limit && Memory.NodeHasRoom(bytes)) ? null : Memory.Refuse();
+    }
+
+    /// <summary>Records that a reservation has changed, and passes on the room that it has freed.</summary>
+    public void OnChange(Reservation reservation, bool isHeld, bool wasUnknown, bool hasShrunk)
+    {
+        var hasEnded = reservation.IsHeld && !isHeld;
+        if (hasEnded)
+        {
+            _holders.Remove(reservation.Node);
+            reservation.Share.Holders--;
+        }
+        else if (isHeld && !reservation.IsHeld)
+        {
+            _holders.AddLast(reservation.Node);
+            reservation.Share.Holders++;
+        }
+
+        _unknown += (reservation.IsUnknown ? 1 : 0) - (wasUnknown ? 1 : 0);
+        if (hasShrunk || hasEnded || wasUnknown)
+            AdmitSoon();
+    }
+
+    /// <summary>Admits the waiters that have room, one of each connection in each round.</summary>
+    public void AdmitWaiters()
+    {
+        _admitsSoon = false;
+        // A connection that is served moves to the end, so this loop meets it again.
+        var next = _waiting.First;
+        while (next is { } node)
+        {
+            next = node.Next;
+            var isServed = TryServe(node.Value);
+            if (!isServed && node.Value.Waiters.Count > 0)
+                continue;
+            _waiting.Remove(node);
+            if (node.Value.Waiters.Count == 0)
+                continue;
+            _waiting.AddLast(node);
+            next ??= node;
+        }
+    }
+
+    public void Dispose() => _stalls.Dispose();
+
+    private async ValueTask<bool> WaitAsync(ExitWaiter waiter)
+    {
+        var share = waiter.Reservation.Share;
+        if (share.Waiters.Count == 0)
+        {
+            share.AdmittedAt = Now;
+            _waiting.AddLast(share);
+        }
+
+        share.Waiters.Enqueue(waiter);
+        _waiters++;
+        _stalls.Start();
+        if (_holders.Count == 0)
+            AdmitSoon();
+        using var onCancel = waiter.Reservation.Call.Cancellation.Register(() =>
+        {
+            waiter.TrySetResult(false);
+            AdmitSoon();
+        });
+        return await waiter.Task;
+    }
+
+    private void AdmitSoon()
+    {
+        if (_admitsSoon || _waiting.Count == 0)
+            return;
+        _admitsSoon = true;
+        _platform.Loop.Post(static queue => ((ExitQueue)queue!).AdmitWaiters(), this);
+    }
+
+    /// <summary>Removes a connection's first waiter, if it is gone, has room, or will never have any.</summary>
+    private bool TryServe(ConnectionShare share)
+    {
+        var waiter = share.Waiters.Peek();
+        if (!waiter.IsGone)
+        {
+            if (TryAdmit(waiter.Reservation, waiter.Size))
+                waiter.SetResult(true);
+            else if (_holders.Count == 0 && Use == MemoryUse.Answers && !Memory.NodeHasRoom(waiter.Size.Least))
+                waiter.Reservation.Call.CancelSoon(Memory.Refuse());
+            else
+                return false;
+            share.AdmittedAt = Now;
+        }
+
+        share.Waiters.Dequeue();
+        _waiters--;
+        return true;
+    }
+
+    private bool TryAdmit(Reservation reservation, AnswerSize size)
+    {
+        if (size.IsUnknown && _unknown >= MostUnknown)
+            return false;
+        var isWithinLimits = IsWithinLimits(reservation);
+        if (isWithinLimits && Memory.NodeHasRoom(size.Most))
+        {
+            reservation.Admit(size.Most, size.IsUnknown);
+            return true;
+        }
+
+        // A connection's only answer may be smaller than its estimate. And watches go on, one at a time, in a node
+        // that has no room at all.
+        var isAlone = Use == MemoryUse.Events && _holders.Count == 0;
+        var hasRoom = size.Least == 0 || (isWithinLimits && (isAlone || Memory.NodeHasRoom(size.Least)));
+        if (reservation.Share.Holders > 0 || !hasRoom)
+            return false;
+        reservation.Admit(size.Least, size.IsUnknown);
+        return true;
+    }
+
+    /// <summary>Whether the other calls leave room for a call, in its connection's share and in the queue.</summary>
+    private bool IsWithinLimits(Reservation reservation)
+    {
+        var share = reservation.Share;
+        var used = Used - reservation.Bytes;
+        var otherHolders = share.Holders - (reservation.IsHeld ? 1 : 0);
+        return otherHolders == 0
+            ? used < _limit
+            : used < _limit / 2 && share.Weight - reservation.Weight < _limit / Shares;
+    }
+}

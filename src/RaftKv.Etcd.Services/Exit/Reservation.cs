@@ -1,0 +1,157 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Etcd.Exit;
+
+/// <summary>
+/// The memory of one call's responses. It begins as an estimate, becomes the real size when they are built, and ends
+/// when the connection has taken them. A stream uses it again for each flush.
+/// </summary>
+internal sealed class Reservation : IDisposable
+{
+    /// <summary>A connection copies about so much of a response at a time.</summary>
+    private const int CopiedBytes = 64 * 1024;
+
+    private readonly ExitQueue _queue;
+
+    // The estimate, what the call holds until its end, and what it has written for the next flush.
+    private long _estimate;
+    private long _built;
+    private long _unsent;
+    private bool _isLong;
+    private bool _hasSent;
+    private int _progress;
+
+    public Reservation(ExitQueue queue, Call call)
+    {
+        _queue = queue;
+        Call = call;
+        Share = call.Connection.ShareOf(queue.Use);
+        Node = new LinkedListNode<Reservation>(this);
+    }
+
+    public Call Call { get; }
+
+    public ConnectionShare Share { get; }
+
+    public MemoryUse Use => _queue.Use;
+
+    /// <summary>Its place among the holders of the queue.</summary>
+    public LinkedListNode<Reservation> Node { get; }
+
+    /// <summary>Whether the call has been admitted, or has a response.</summary>
+    public bool IsHeld => Node.List is not null;
+
+    /// <summary>The memory in the node's account.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The part of <see cref="Bytes"/> that counts as a long answer: all of it, or none.</summary>
+    public long LongBytes { get; private set; }
+
+    /// <summary>The part of <see cref="Bytes"/> that counts towards the connection's share.</summary>
+    public long Weight { get; private set; }
+
+    /// <summary>Whether the call builds an answer of an <see cref="AnswerSize.IsUnknown"/> size.</summary>
+    public bool IsUnknown { get; private set; }
+
+    /// <summary>Whether the call has told the size of its response.</summary>
+    public bool IsMeasured => _built > 0;
+
+    /// <summary>Whether the call has a response that is counted and not sent.</summary>
+    public bool HasUnsent => (_unsent > 0 || (IsMeasured && !_hasSent)) && Bytes > _queue.SmallBytes;
+
+    /// <summary>When the client last took a part of the response; <see langword="null"/> between flushes.</summary>
+    public long? TookAt { get; private set; }
+
+    /// <summary>Takes the room that the queue has granted.</summary>
+    public void Admit(long bytes, bool isUnknown)
+    {
+        _estimate = bytes;
+        Update(isHeld: true, isUnknown);
+    }
+
+    /// <inheritdoc cref="Call.Hold"/>
+    public EtcdException? Hold(long bytes, bool isLong)
+    {
+        var growth = WithCopy(bytes) - Bytes;
+        var refusal = isLong ? _queue.Memory.RefusalOfLong(LongBytes, bytes, growth)
+            : bytes > Math.Max(_estimate, MemoryAccount.SmallBytes) + CopiedBytes ? _queue.RefusalOfGrowth(this, growth)
+            : null;
+        if (refusal is not null)
+            return refusal;
+        _estimate = 0;
+        _built = bytes;
+        _isLong = isLong;
+        Update(isHeld: bytes > 0);
+        return null;
+    }
+
+    /// <summary>Counts a response that the next flush sends.</summary>
+    /// <exception cref="EtcdException">The response may be refused, and there is no room for it.</exception>
+    public void AddUnsent(long bytes, bool mayRefuse)
+    {
+        if (mayRefuse && _queue.RefusalOfUnreserved(this, bytes) is { } refusal)
+            throw refusal;
+        _estimate = 0;
+        _unsent += bytes;
+        Update(isHeld: _unsent + _built > 0);
+    }
+
+    public void BeginSending()
+    {
+        _progress = Call.Progress;
+        TookAt = _queue.Now;
+    }
+
+    /// <summary>Notes whether the client has taken anything since the last look.</summary>
+    public void LookAtProgress(long now)
+    {
+        if (TookAt is null || _progress == Call.Progress)
+            return;
+        _progress = Call.Progress;
+        TookAt = now;
+        Share.TookAt = now;
+    }
+
+    /// <summary>Releases the responses of a flush.</summary>
+    public void EndSending()
+    {
+        NoteTaken();
+        _hasSent = true;
+        _unsent = 0;
+        Update(isHeld: IsMeasured);
+    }
+
+    /// <summary>Releases everything.</summary>
+    public void Dispose()
+    {
+        NoteTaken();
+        _estimate = _built = _unsent = 0;
+        Update(isHeld: false);
+    }
+
+    private static long WithCopy(long bytes) => bytes + Math.Min(bytes, CopiedBytes);
+
+    private void NoteTaken()
+    {
+        if (TookAt is not null && !Call.IsEnding)
+            Share.TookAt = _queue.Now;
+        TookAt = null;
+    }
+
+    private void Update(bool isHeld, bool isUnknown = false)
+    {
+        var bytes = isHeld ? WithCopy(_estimate + _built + _unsent) : 0;
+        var longBytes = _isLong ? bytes : 0;
+        var weight = Math.Min(bytes, _queue.MostWeight);
+        _queue.Memory.Add(Use, bytes - Bytes, longBytes - LongBytes);
+        Share.Weight += weight - Weight;
+        var hasShrunk = bytes < Bytes;
+        Bytes = bytes;
+        LongBytes = longBytes;
+        Weight = weight;
+        var wasUnknown = IsUnknown;
+        IsUnknown = isUnknown;
+        _queue.OnChange(this, isHeld, wasUnknown, hasShrunk);
+    }
+}

@@ -1,0 +1,103 @@
+using RaftKv.Etcd.Calls;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Etcd.Exit;
+
+/// <summary>
+/// Bounds the waits of an <see cref="ExitQueue"/>. While calls wait, it ends those whose clients have stopped reading,
+/// and refuses the waiters of a connection that gets no room. While none waits, a client may pause as long as it likes.
+/// </summary>
+internal sealed class StallMonitor : IDisposable
+{
+    private const int LooksPerTimeout = 4;
+
+    /// <summary>A waiter outlasts the stalled calls before it, and the calls that got their room.</summary>
+    private const int TimeoutsOfWaiter = 3;
+
+    private readonly ExitQueue _queue;
+    private readonly TimeProvider _time;
+    private readonly TimeSpan _stallTimeout;
+    private readonly TimeSpan _shortTimeout;
+    private readonly TimeSpan _waiterTimeout;
+    private readonly ITimer _timer;
+    private bool _isArmed;
+
+    public StallMonitor(ExitQueue queue, TimeProvider time, TimeSpan stallTimeout, TimeSpan requestTimeout)
+    {
+        _queue = queue;
+        _time = time;
+        _stallTimeout = stallTimeout;
+        _shortTimeout = requestTimeout / 5 < stallTimeout ? requestTimeout / 5 : stallTimeout;
+        _waiterTimeout = requestTimeout + (TimeoutsOfWaiter * stallTimeout);
+        _timer = time.CreateIdleTimer(Look);
+    }
+
+    /// <summary>Looks regularly, until no call waits.</summary>
+    public void Start()
+    {
+        if (_isArmed)
+            return;
+        _isArmed = true;
+        _timer.FireIn(_shortTimeout / LooksPerTimeout);
+    }
+
+    /// <summary>Stops for good, and ends the calls that wait.</summary>
+    public void Dispose()
+    {
+        _isArmed = true;
+        _timer.Dispose();
+        foreach (var waiter in _queue.Waiting.SelectMany(share => share.Waiters).ToList())
+            waiter.Reservation.Call.CancelSoon(EtcdException.Stopped());
+    }
+
+    private void Look()
+    {
+        _isArmed = false;
+        // Other uses free memory without telling the queue.
+        _queue.AdmitWaiters();
+        if (_queue.Waiting.Count == 0)
+            return;
+        EndStalledCalls();
+        if (_queue.Use == MemoryUse.Answers)
+            RefuseOverdueWaiters();
+        Start();
+    }
+
+    private void EndStalledCalls()
+    {
+        var now = _time.GetTimestamp();
+        foreach (var holder in _queue.Holders)
+            holder.LookAtProgress(now);
+        // A watch resumes without losing a change, so it gives way sooner if it holds up other connections.
+        var timeout = _queue is { Use: MemoryUse.Events, IsFull: true } ? _shortTimeout : _stallTimeout;
+        var isBlockingOthers = _queue.Waiting.Any(share => share.Holders == 0);
+        var stalled = _queue.Holders
+            .Where(holder => isBlockingOthers || holder.Share.Waiters.Count > 0)
+            .Where(holder => holder.TookAt is { } tookAt
+                && _time.GetElapsedTime(Math.Max(tookAt, holder.Share.TookAt), now) >= timeout);
+        foreach (var call in stalled.Select(holder => holder.Call).ToList())
+            End(call);
+    }
+
+    /// <summary>The code "unavailable" does not deny that a write was applied.</summary>
+    private void End(Call call)
+    {
+        call.Connection.CloseIfStalled();
+        if (call.IsEnding)
+            return;
+        _queue.Memory.Refusals.Add(RefusalCause.StalledClient);
+        var unread = _queue.Use == MemoryUse.Events ? "watches" : "answers";
+        call.CancelSoon(EtcdException.Of(GrpcStatus.Unavailable, $"the client does not read its {unread}"));
+    }
+
+    private void RefuseOverdueWaiters()
+    {
+        var overdue = _queue.Waiting
+            .Where(share => _time.GetElapsedTime(Math.Max(share.AdmittedAt, share.TookAt)) >= _waiterTimeout)
+            .SelectMany(share => share.Waiters)
+            .Where(waiter => !waiter.IsGone);
+        foreach (var waiter in overdue.ToList())
+            waiter.Reservation.Call.CancelSoon(_queue.Memory.Refuse());
+    }
+}

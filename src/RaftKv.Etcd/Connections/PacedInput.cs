@@ -1,0 +1,82 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+
+namespace RaftKv.Etcd.Connections;
+
+/// <summary>
+/// The input of an HTTP/2 connection. Kestrel makes a stream of several kilobytes from a request of 40 bytes, before
+/// its call can be counted or refused. So Kestrel gets the input in slices, and none while the refusals pile up.
+/// </summary>
+internal sealed class PacedInput(PipeReader inner, PortConnection connection) : PipeReader
+{
+    /// <summary>About a hundred short requests.</summary>
+    private const int SliceBytes = 4 * 1024;
+
+    /// <summary>The slice after one that had no whole frame.</summary>
+    private const int FrameBytes = 16 * 1024;
+
+    private ReadOnlySequence<byte> _slice;
+    private long _unconsumedBytes;
+    private bool _hasConsumed = true;
+    private bool _hasMore;
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        // The calls of the last slice are in the queue of the thread pool. They begin first.
+        if (_hasMore && _hasConsumed)
+            await Task.Yield();
+        while (connection.IsBackedUp)
+        {
+            connection.CloseIfStalled();
+            await Task.Delay(PortConnection.PollInterval, cancellationToken);
+        }
+
+        var read = default(ReadResult);
+        var hasFailed = true;
+        try
+        {
+            read = Slice(await inner.ReadAsync(cancellationToken));
+            hasFailed = false;
+            return read;
+        }
+        finally
+        {
+            if (hasFailed || read.IsCompleted)
+                await connection.EndWaitingCallsAsync();
+        }
+    }
+
+    public override bool TryRead(out ReadResult result)
+    {
+        if (!inner.TryRead(out result))
+            return false;
+        result = Slice(result);
+        return true;
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        _unconsumedBytes = _slice.Slice(consumed).Length;
+        _hasConsumed = _unconsumedBytes < _slice.Length;
+        _slice = default;
+        inner.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => inner.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => inner.Complete(exception);
+
+    public override ValueTask CompleteAsync(Exception? exception = null) => inner.CompleteAsync(exception);
+
+    private ReadResult Slice(in ReadResult read)
+    {
+        var mostBytes = _unconsumedBytes + (_hasConsumed ? SliceBytes : FrameBytes);
+        _hasMore = read.Buffer.Length > mostBytes;
+        _slice = _hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
+        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !_hasMore);
+    }
+}

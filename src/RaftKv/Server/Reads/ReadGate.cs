@@ -1,0 +1,100 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Admits the reads of one store: those of Clerks, of the etcd API and of a class. A read passes the barrier, and waits
+/// here before each slice. If it holds anything from one turn to the next, it opens a <see cref="ReadScope"/>.
+/// </summary>
+internal sealed class ReadGate(
+    Replica<KvResult> replica, KvStateMachine machine, MemoryAccount memory, RefusalCounts refusals, Referral referral)
+{
+    // A paused read holds up to a page of memory, so only a few may exist. The others wait without their pages.
+    private readonly LoopSemaphore _permits = new(machine.Sizes.PausedReads);
+
+    // A transaction can pass over all keys many times, so transactions get only half of the permits.
+    private readonly LoopSemaphore _transactionPermits = new((machine.Sizes.PausedReads + 1) / 2);
+
+    /// <summary>The number of reads that have a permit for their later slices.</summary>
+    public int LongReads => _permits.Taken;
+
+    /// <summary>Whether so many reads wait that further ones are refused.</summary>
+    public bool IsOverloaded =>
+        machine.Turns.Reads.Waiting + _permits.Waiting + _transactionPermits.Waiting >= machine.Sizes.WaitingReplies;
+
+    /// <summary>Opens the scope of one read.</summary>
+    public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);
+
+    /// <summary>Waits until the state is recent enough. Pass the outcome to <see cref="RefusalOf"/>.</summary>
+    public Task<ReadOutcome> PassBarrierAsync(ReadConsistency consistency)
+    {
+        if (consistency != ReadConsistency.Stale)
+            return replica.ReadAsync(byLease: consistency == ReadConsistency.Lease);
+        // A cluster that began with a restore was never empty.
+        return replica.Raft.IsBlank
+            ? Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, replica.Raft.Leader))
+            : replica.ReadStaleAsync();
+    }
+
+    /// <summary>Why this server cannot answer; <see langword="null"/> if the read has passed the barrier.</summary>
+    public KvReply? RefusalOf(ReadOutcome barrier) => barrier.Status switch
+    {
+        ReadStatus.Ready => null,
+        ReadStatus.Busy => RefuseOverload(),
+        _ => referral.To(barrier.Leader),
+    };
+
+    /// <summary>Counts and words the refusal of a read for which the queues have no room.</summary>
+    public KvReply RefuseOverload() =>
+        refusals.Busy(RefusalCause.ReadQueue, "too many reads are waiting for this server");
+
+    /// <summary>
+    /// Waits until the state is that of an applied entry, the client has taken its earlier replies, and the share has
+    /// room. Then read at once.
+    /// </summary>
+    /// <param name="share">The share of the turn that pays.</param>
+    /// <param name="client">The client; <see langword="null"/> for the server's own work.</param>
+    /// <param name="queue">The read's owner in the share's queue; <see langword="null"/>: its connection.</param>
+    /// <param name="cancellationToken">Ends the wait without an exception. It must be cancelled on the loop.</param>
+    /// <returns>False if the server has stopped, or if the caller has cancelled the wait.</returns>
+    public async ValueTask<bool> NextSliceAsync(
+        TurnShare share, IClientFlow? client = null, object? queue = null,
+        CancellationToken cancellationToken = default)
+    {
+        while (!replica.IsStopped && !cancellationToken.IsCancellationRequested)
+        {
+            if (!replica.Snapshots.IsStateWhole)
+                await WaitForStateAsync(cancellationToken);
+            else if (client?.Congestion() is { } congestion)
+                await congestion;
+            else if (share.HasRoom)
+                return true;
+            else if (cancellationToken.CanBeCanceled)
+                await share.WaitUnlessCancelledAsync(queue ?? client?.Connection, cancellationToken);
+            else
+                await share.WaitAsync(queue ?? client?.Connection);
+        }
+
+        return false;
+    }
+
+    /// <summary>The semaphores that a paused request needs, in the order in which it acquires them.</summary>
+    public LoopSemaphore[] PermitsFor(KvRequest request) =>
+        request.Transaction is null ? [_permits] : [_transactionPermits, _permits];
+
+    private async Task WaitForStateAsync(CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource();
+        using var onCancel = cancellationToken.Register(() => ended.TrySetResult());
+        EndWhenWhole();
+        await ended.Task;
+
+        async void EndWhenWhole()
+        {
+            await replica.ReadStaleAsync();
+            ended.TrySetResult();
+        }
+    }
+}
