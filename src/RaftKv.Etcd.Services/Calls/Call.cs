@@ -42,6 +42,9 @@ internal abstract class Call : IClientFlow
     /// <summary>The memory of the call's responses; <see langword="null"/> if it has needed none.</summary>
     public Reservation? Reserved => _reservation;
 
+    /// <inheritdoc cref="ExitQueue.HasAmpleRoom"/>
+    public bool HasAmpleRoom => Exit!.HasAmpleRoom(Connection);
+
     /// <summary>Changes whenever the client has taken a part of a response.</summary>
     public virtual int Progress => 0;
 
@@ -195,7 +198,7 @@ internal abstract class Call : IClientFlow
     /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
     public async ValueTask WriteListAsync(ListResponse list)
     {
-        if (!await SendCountedAsync(list))
+        if (!await (_reservation is { IsHeld: true } ? SendCountedAsync(list) : SendAsync(list)))
             throw new OperationCanceledException(Cancellation);
     }
 

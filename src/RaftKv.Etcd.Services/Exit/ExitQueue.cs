@@ -25,6 +25,7 @@ internal sealed class ExitQueue : IDisposable
 
     private readonly NodePlatform _platform;
     private readonly long _limit;
+    private readonly int _valueBytes;
     private readonly StallMonitor _stalls;
     private readonly LinkedList<Reservation> _holders = [];
 
@@ -41,6 +42,7 @@ internal sealed class ExitQueue : IDisposable
         SmallBytes = limits.SmallAnswerBytes;
         _platform = platform;
         _limit = memory.LimitOf(use);
+        _valueBytes = limits.MaxRequestBytes;
         _stalls = new StallMonitor(this, platform.Time, stallTimeout, limits.RequestTimeout);
     }
 
@@ -69,6 +71,10 @@ internal sealed class ExitQueue : IDisposable
 
     /// <summary>Whether an answer needs no reservation.</summary>
     public bool IsSmall(AnswerSize size) => Use == MemoryUse.Answers && size.Most <= SmallBytes && !size.IsUnknown;
+
+    /// <summary>Whether a connection's next answer would be admitted at once, whichever value it has.</summary>
+    public bool HasAmpleRoom(ClientConnection connection) =>
+        connection.ShareOf(Use).Holders == 0 && _waiters == 0 && Used < _limit && Memory.NodeHasRoom(_valueBytes);
 
     /// <summary>Grants a reservation as soon as there is room.</summary>
     /// <returns>False if the call was cancelled first, which is also how a refusal ends it.</returns>

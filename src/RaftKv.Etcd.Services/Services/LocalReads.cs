@@ -41,7 +41,7 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         using var span = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
         if (consistency != ReadConsistency.Stale)
             await PassBarrierAsync(cancellationToken);
-        if (call is not null)
+        if (call is not null && !IsImmediateGet(request, call))
             await call.ReserveAsync(AnswerSize.Of(request, server.StateMachine, server.Limits));
         var command = new KvCommand(request, default, _one, _one) { Consistency = ReadConsistency.Stale };
         var reply = await RetryAsync(command, call, cancellationToken) ?? throw Unanswered();
@@ -70,6 +70,10 @@ internal sealed class LocalReads(KvServer server, TimeSpan timeout, MemberState 
         _isDisposed = true;
         _calls.Dispose();
     }
+
+    /// <summary>Such a get is read and counted in this step, so an estimate would only look its key up twice.</summary>
+    private bool IsImmediateGet(KvRequest request, Call call) => request.Range is { Single: not null, Revision: 0 }
+        && call.HasAmpleRoom && server.Turns.Reads.HasRoom && server.Replica.Snapshots.IsStateWhole;
 
     private EtcdException Unanswered() => _isDisposed ? EtcdException.Stopped()
         : member.HasLeader ? Failures.TimedOut()

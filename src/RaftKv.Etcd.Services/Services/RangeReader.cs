@@ -176,7 +176,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     {
         // A slow client must not keep the history from shrinking.
         _views.Dispose();
-        if (_isLong || _heldBytes > MemoryAccount.SmallBytes)
+        if (_heldBytes > (_isLong ? 0 : MemoryAccount.SmallBytes))
             return call.WriteListAsync(list);
         call.Write(list.ToMessage());
         return default;

@@ -166,7 +166,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     {
         await pool;
         var running = transfer();
-        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await loop;
         if (!running.IsCanceled && running.Exception?.InnerException is not (IOException or OperationCanceledException))
         {

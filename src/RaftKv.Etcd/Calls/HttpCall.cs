@@ -42,6 +42,7 @@ internal abstract class HttpCall : IDisposable
         Writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         (_features, _aborted) = (features, aborted);
         Connection = features.Get<PortConnection>();
+        Connection?.CountCall();
         if (timeout is { } deadline)
             (_ending = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(deadline);
         Cancellation = _ending?.Token ?? aborted;

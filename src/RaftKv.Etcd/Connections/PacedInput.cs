@@ -13,20 +13,17 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
     /// <summary>About a hundred short requests.</summary>
     private const int SliceBytes = 4 * 1024;
 
-    /// <summary>The slice after one that had no whole frame.</summary>
-    private const int FrameBytes = 16 * 1024;
+    /// <summary>Slices grow up to this while they begin no call, so that a long request takes few.</summary>
+    private const int MostSliceBytes = 64 * 1024;
 
     private ReadOnlySequence<byte> _slice;
     private long _unconsumedBytes;
-    private bool _hasConsumed = true;
-    private bool _hasMore;
+    private int _sliceBytes = SliceBytes;
+    private int _calls;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        // The calls of the last slice are in the queue of the thread pool. They begin first.
-        if (_hasMore && _hasConsumed)
-            await Task.Yield();
         while (connection.IsBackedUp)
         {
             connection.CloseIfStalled();
@@ -61,7 +58,6 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _unconsumedBytes = _slice.Slice(consumed).Length;
-        _hasConsumed = _unconsumedBytes < _slice.Length;
         _slice = default;
         inner.AdvanceTo(consumed, examined);
     }
@@ -74,9 +70,14 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
 
     private ReadResult Slice(in ReadResult read)
     {
-        var mostBytes = _unconsumedBytes + (_hasConsumed ? SliceBytes : FrameBytes);
-        _hasMore = read.Buffer.Length > mostBytes;
-        _slice = _hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
-        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !_hasMore);
+        if (_calls != connection.Calls)
+            _sliceBytes = SliceBytes;
+        _calls = connection.Calls;
+        var mostBytes = _unconsumedBytes + _sliceBytes;
+        var hasMore = read.Buffer.Length > mostBytes;
+        _slice = hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
+        if (hasMore)
+            _sliceBytes = Math.Min(2 * _sliceBytes, MostSliceBytes);
+        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !hasMore);
     }
 }

@@ -37,12 +37,16 @@ internal sealed class PortConnection(
     private int _unsentUnadmitted;
     private int _admitted;
     private int _waiting;
+    private int _calls;
     private int _isClosing;
 
     /// <summary>The interval of the few waits that only a connection in trouble has.</summary>
     public static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(5);
 
     public RefusalCounts Refusals => refusals;
+
+    /// <summary>The number of calls that have begun. It may wrap around.</summary>
+    public int Calls => Volatile.Read(ref _calls);
 
     /// <summary>Whether Kestrel can keep many streams of this connection after their calls.</summary>
     public bool IsHttp2 => _output is not null;
@@ -55,8 +59,12 @@ internal sealed class PortConnection(
     {
         context.Features.Set(this);
         var transport = context.Transport;
+        var closed = context.ConnectionClosed;
+        using var ended = new CancellationTokenSource();
         if (HttpVersions.IsHttp2(context))
         {
+            // Kestrel must learn of the end from the input, after EndWaitingCallsAsync.
+            context.ConnectionClosed = ended.Token;
             _output = new MonitoredOutput(transport.Output);
             context.Transport = new Transport(new PacedInput(transport.Input, this), _output);
             context.Features.Set<IMemoryPoolFeature>(blocks);
@@ -69,9 +77,13 @@ internal sealed class PortConnection(
         finally
         {
             context.Transport = transport;
+            context.ConnectionClosed = closed;
             ReleaseUnsent();
+            await ended.CancelAsync();
         }
     }
+
+    public void CountCall() => Interlocked.Increment(ref _calls);
 
     /// <summary>Decides whether a call fits into the connection's share of the calls in progress.</summary>
     /// <remarks>A connection with many calls leaves room for another one's longest request.</remarks>

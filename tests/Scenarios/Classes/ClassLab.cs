@@ -9,9 +9,9 @@ using Xunit;
 namespace RaftKv.Scenarios.Classes;
 
 /// <summary>A <see cref="LabCluster"/> of three servers that host a class.</summary>
-internal sealed class ClassLab(Rig rig)
+internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 {
-    public LabCluster Cluster { get; } = new(rig, 3);
+    public LabCluster Cluster { get; } = new(rig, 3) { HasOwnHosts = hasOwnHosts };
 
     public Rig Rig => rig;
 
@@ -26,9 +26,10 @@ internal sealed class ClassLab(Rig rig)
 
     public Clerk Clerk => field ??= Cluster.NewClerk();
 
-    public static void Run<T>(Func<ClassLab, Task> test, Action<ClassLab>? prepare = null) => Rig.Run(async rig =>
+    public static void Run<T>(
+        Func<ClassLab, Task> test, Action<ClassLab>? prepare = null, bool hasOwnHosts = false) => Rig.Run(async rig =>
     {
-        var lab = new ClassLab(rig);
+        var lab = new ClassLab(rig, hasOwnHosts);
         prepare?.Invoke(lab);
         lab.Install<T>();
         await lab.Cluster.StartAsync();

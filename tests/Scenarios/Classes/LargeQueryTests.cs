@@ -32,7 +32,13 @@ public sealed class LargeQueryTests
             Assert.InRange(mostBytes, TextBytes, 4_000_000);
             await lab.RestAsync();
             Assert.Equal(0, memory.BytesOf(MemoryUse.Answers));
-        });
+        }, lab => lab.Serving = new() { RunAside = RunLaterAsync }, hasOwnHosts: true);
+
+    private static async Task RunLaterAsync(Action job)
+    {
+        await Task.Yield();
+        job();
+    }
 
     [ClassVersion(1)]
     private sealed class Texts

@@ -25,7 +25,7 @@ public sealed class LongEncodingTests
         var call = new HandedCall(http, pool, pool);
 
         if (kind == "list")
-            await call.WriteListAsync(range, range.Kvs, RangeResponse.KvsFieldNumber, keys);
+            await call.WriteListAsync(new ListResponse(range, range.Kvs, RangeResponse.KvsFieldNumber, keys));
         else if (kind == "watch")
             call.Write(new WatchResponse { Events = { keys.Select(key => new Event { Kv = key }) } });
         else

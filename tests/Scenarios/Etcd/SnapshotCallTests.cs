@@ -79,7 +79,8 @@ public sealed class SnapshotCallTests
 
         protected override void Add(IMessage response) => Bytes.AddRange(((SnapshotResponse)response).Blob);
 
-        protected override ValueTask<bool> SendAsync() => reads ? new(true) : new Signal().TryWaitAsync(Cancellation);
+        protected override ValueTask<bool> SendAsync() =>
+            reads ? new(true) : new RaftKv.Etcd.Calls.Signal().TryWaitAsync(Cancellation);
 
         protected override ValueTask<IMessage?> ReceiveAsync(MessageParser parser) => new(new SnapshotRequest());
     }

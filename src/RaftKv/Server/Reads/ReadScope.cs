@@ -39,6 +39,9 @@ internal sealed class ReadScope(
             Abandon();
             await permit;
         }
+
+        if (Paused is not null)
+            BeginBacklog();
     }
 
     /// <inheritdoc cref="ReadGate.NextSliceAsync"/>
