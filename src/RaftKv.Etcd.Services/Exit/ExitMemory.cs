@@ -42,14 +42,19 @@ internal sealed class ExitMemory(
             evictor?.Schedule();
     }
 
-    /// <summary>Decides whether a long answer may grow. One alone may take all that the node can spare.</summary>
-    /// <param name="from">Its memory as a long answer so far.</param>
+    /// <summary>
+    /// Decides whether a long answer may grow. One alone may take all that the node can spare. A connection's further
+    /// ones leave a quarter of the limit to other connections.
+    /// </summary>
+    /// <param name="answer">The answer.</param>
     /// <param name="to">Its memory from now on.</param>
     /// <param name="growth">The memory that the account does not have yet.</param>
-    public EtcdException? RefusalOfLong(long from, long to, long growth)
+    public EtcdException? RefusalOfLong(Reservation answer, long to, long growth)
     {
-        var others = _longBytes - from;
-        if (to > from && others > 0 && to > limits.MaxRangeMemoryBytes - others)
+        var others = _longBytes - answer.LongBytes;
+        var isFirstOfConnection = answer.Share.LongBytes == answer.LongBytes;
+        var limit = isFirstOfConnection ? limits.MaxRangeMemoryBytes : limits.MaxRangeMemoryBytes / 4 * 3;
+        if (to > answer.LongBytes && others > 0 && to > limit - others)
             return Refuse();
         if (growth <= 0 || growth <= account.RoomForWork(isSmall: false))
             return null;

@@ -104,6 +104,9 @@ internal sealed class ExitQueue : IDisposable
         return isShort || (Used < limit && Memory.NodeHasRoom(bytes)) ? null : Memory.Refuse();
     }
 
+    /// <inheritdoc cref="StallMonitor.OnRefusal"/>
+    public void OnRefusal() => _stalls.OnRefusal();
+
     /// <summary>Records that a reservation has changed, and passes on the room that it has freed.</summary>
     public void OnChange(Reservation reservation, bool isHeld, bool wasUnknown, bool hasShrunk)
     {

@@ -74,11 +74,15 @@ internal sealed class Reservation : IDisposable
     public EtcdException? Hold(long bytes, bool isLong)
     {
         var growth = WithCopy(bytes) - Bytes;
-        var refusal = isLong ? _queue.Memory.RefusalOfLong(LongBytes, bytes, growth)
+        var refusal = isLong ? _queue.Memory.RefusalOfLong(this, bytes, growth)
             : bytes > Math.Max(_estimate, MemoryAccount.SmallBytes) + CopiedBytes ? _queue.RefusalOfGrowth(this, growth)
             : null;
         if (refusal is not null)
+        {
+            _queue.OnRefusal();
             return refusal;
+        }
+
         _estimate = 0;
         _built = bytes;
         _isLong = isLong;
@@ -91,7 +95,11 @@ internal sealed class Reservation : IDisposable
     public void AddUnsent(long bytes, bool mayRefuse)
     {
         if (mayRefuse && _queue.RefusalOfUnreserved(this, bytes) is { } refusal)
+        {
+            _queue.OnRefusal();
             throw refusal;
+        }
+
         _estimate = 0;
         _unsent += bytes;
         Update(isHeld: _unsent + _built > 0);
@@ -145,6 +153,7 @@ internal sealed class Reservation : IDisposable
         var longBytes = _isLong ? bytes : 0;
         var weight = Math.Min(bytes, _queue.MostWeight);
         _queue.Memory.Add(Use, bytes - Bytes, longBytes - LongBytes);
+        Share.LongBytes += longBytes - LongBytes;
         Share.Weight += weight - Weight;
         var hasShrunk = bytes < Bytes;
         Bytes = bytes;

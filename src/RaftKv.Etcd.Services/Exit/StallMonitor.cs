@@ -22,6 +22,7 @@ internal sealed class StallMonitor : IDisposable
     private readonly TimeSpan _waiterTimeout;
     private readonly ITimer _timer;
     private bool _isArmed;
+    private bool _hasRefused;
 
     public StallMonitor(ExitQueue queue, TimeProvider time, TimeSpan stallTimeout, TimeSpan requestTimeout)
     {
@@ -42,6 +43,13 @@ internal sealed class StallMonitor : IDisposable
         _timer.FireIn(_shortTimeout / LooksPerTimeout);
     }
 
+    /// <summary>Counts a refused answer like one that waits, so that its retry finds the stalled calls gone.</summary>
+    public void OnRefusal()
+    {
+        _hasRefused = true;
+        Start();
+    }
+
     /// <summary>Stops for good, and ends the calls that wait.</summary>
     public void Dispose()
     {
@@ -56,9 +64,10 @@ internal sealed class StallMonitor : IDisposable
         _isArmed = false;
         // Other uses free memory without telling the queue.
         _queue.AdmitWaiters();
-        if (_queue.Waiting.Count == 0)
+        if (_queue.Waiting.Count == 0 && !_hasRefused)
             return;
         EndStalledCalls();
+        _hasRefused = false;
         if (_queue.Use == MemoryUse.Answers)
             RefuseOverdueWaiters();
         Start();
@@ -71,7 +80,7 @@ internal sealed class StallMonitor : IDisposable
             holder.LookAtProgress(now);
         // A watch resumes without losing a change, so it gives way sooner if it holds up other connections.
         var timeout = _queue is { Use: MemoryUse.Events, IsFull: true } ? _shortTimeout : _stallTimeout;
-        var isBlockingOthers = _queue.Waiting.Any(share => share.Holders == 0);
+        var isBlockingOthers = _hasRefused || _queue.Waiting.Any(share => share.Holders == 0);
         var stalled = _queue.Holders
             .Where(holder => isBlockingOthers || holder.Share.Waiters.Count > 0)
             .Where(holder => holder.TookAt is { } tookAt

@@ -69,7 +69,7 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
-            // The client has already left. An exception would end Kestrel's accept loop.
+            // The client has left, or the system lacks an option. An exception would end Kestrel's accept loop.
         }
     }
 

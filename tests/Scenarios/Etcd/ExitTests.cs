@@ -75,6 +75,22 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void A_stalled_list_gives_way_to_the_retry_of_one_that_was_refused() => Run(async member =>
+    {
+        await member.FillAsync("list", keys: 40, ValueBytes);
+        var stalled = Begin(member, Below("list"), new ClientConnection(), count: 1, isStalled: true)[0];
+        await member.Rig.SleepAsync(_stallTimeout);
+        var account = member.Services.Memory;
+        account.Add(MemoryUse.Connections, account.RoomForWork(isSmall: false) - (20 * ValueBytes));
+
+        Assert.Equal("etcdserver: too many requests", (await member.Begin(Below("list")).End)?.Message);
+        await member.Rig.SleepAsync(10 * Rig.Moment);
+
+        Assert.True(stalled.End.IsCompleted);
+        Assert.Null(await member.Begin(Below("list")).End);
+    });
+
+    [Fact]
     public void A_paused_client_keeps_its_call_while_nothing_waits_for_the_memory() => Run(async member =>
     {
         var call = Begin(member, _get, new ClientConnection(), count: 1, isStalled: true)[0];

@@ -34,6 +34,9 @@ internal sealed class KvService(KvServer server) : IRpcService
     {
         var request = command.Request;
         reply.IsRead = request.IsReadOnly;
+        // A write that may return values waits for its client first, because they take memory once it is applied.
+        while (request.MayFind && reply.Congestion() is { } congestion)
+            await congestion;
         var answer = RefusalOf(request, reply);
         if (answer is null)
         {
