@@ -152,14 +152,14 @@ internal abstract class Call : IClientFlow
         _reservation is null && !isLong && bytes <= Exit!.SmallBytes ? null : Reservation.Hold(bytes, isLong);
 
     /// <summary>Adds a response. <see cref="FlushAsync"/> or the end of the call sends it.</summary>
-    /// <exception cref="EtcdException">A stream has not reserved a large response, and there is no room.</exception>
+    /// <exception cref="EtcdException">A stream has not reserved enough for a response, and there is no room.</exception>
     public void Write(IMessage response)
     {
         if (Exit is not null && _reservation is not { IsMeasured: true })
         {
             var bytes = AnswerSize.MemoryOf(response);
             if (bytes > Exit.SmallBytes || _reservation is { IsHeld: true })
-                Reservation.AddUnsent(bytes, mayRefuse: IsStream && _reservation is not { IsHeld: true });
+                Reservation.AddUnsent(bytes, mayRefuse: IsStream);
         }
 
         Add(response);

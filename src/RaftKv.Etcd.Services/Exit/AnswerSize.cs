@@ -22,7 +22,7 @@ internal readonly record struct AnswerSize(long Least, long Most, bool IsUnknown
     /// <summary>The most keys that an estimate looks up. It runs outside any slice.</summary>
     private const int MostLookups = 8;
 
-    public static AnswerSize Unknown => new(0, MemoryAccount.SmallBytes, IsUnknown: true);
+    public static AnswerSize Unknown => new(MemoryAccount.SmallBytes, MemoryAccount.SmallBytes, IsUnknown: true);
 
     /// <summary>The next responses of a stream of watches. See <see cref="ExitQueue.AllowanceOf"/>.</summary>
     public static AnswerSize OfEvents => new(1, 16 * 1024);
@@ -75,9 +75,17 @@ internal readonly record struct AnswerSize(long Least, long Most, bool IsUnknown
 
     private static AnswerSize Of(IReadOnlyList<KvRequest> parts, KvStateMachine machine, ref int lookups)
     {
-        var bytes = 0L;
+        var sum = 0L;
+        var largest = 0L;
         for (var i = 0; i < parts.Count && lookups <= MostLookups; i++)
-            bytes += Of(parts[i], machine, ref lookups).Most;
+        {
+            var part = Of(parts[i], machine, ref lookups).Most;
+            sum += part;
+            largest = Math.Max(largest, part);
+        }
+
+        // The result has only the first values. The call reads the rest as a long answer.
+        var bytes = Math.Min(sum, largest + machine.Sizes.ResultBytes);
         return new AnswerSize(bytes, bytes);
     }
 }

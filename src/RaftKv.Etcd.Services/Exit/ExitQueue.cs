@@ -23,6 +23,9 @@ internal sealed class ExitQueue : IDisposable
     /// <summary>The most answers of an unknown size that are built at the same time.</summary>
     private const int MostUnknown = 4;
 
+    /// <summary>A stream's response up to this size is never refused. The memory of the stream covers it.</summary>
+    private const int ShortBytes = 8 * 1024;
+
     private readonly NodePlatform _platform;
     private readonly long _limit;
     private readonly int _valueBytes;
@@ -99,9 +102,10 @@ internal sealed class ExitQueue : IDisposable
     /// <summary>Decides whether a stream may send a response that it has built without a reservation.</summary>
     public EtcdException? RefusalOfUnreserved(Reservation reservation, long bytes)
     {
-        var limit = reservation.Share.Holders == 0 ? _limit : _limit / 2;
-        var isShort = bytes <= EtcdLimits.Default.SmallAnswerBytes;
-        return isShort || (Used < limit && Memory.NodeHasRoom(bytes)) ? null : Memory.Refuse();
+        var limit = OtherHolders(reservation) == 0 ? _limit : _limit / 2;
+        var isShort = bytes <= ShortBytes;
+        var hasRoom = Used - reservation.Bytes < limit && Memory.NodeHasRoom(bytes);
+        return isShort || hasRoom ? null : Memory.Refuse();
     }
 
     /// <inheritdoc cref="StallMonitor.OnRefusal"/>
@@ -148,6 +152,9 @@ internal sealed class ExitQueue : IDisposable
     }
 
     public void Dispose() => _stalls.Dispose();
+
+    private static int OtherHolders(Reservation reservation) =>
+        reservation.Share.Holders - (reservation.IsHeld ? 1 : 0);
 
     private async ValueTask<bool> WaitAsync(ExitWaiter waiter)
     {
@@ -225,8 +232,7 @@ internal sealed class ExitQueue : IDisposable
     {
         var share = reservation.Share;
         var used = Used - reservation.Bytes;
-        var otherHolders = share.Holders - (reservation.IsHeld ? 1 : 0);
-        return otherHolders == 0
+        return OtherHolders(reservation) == 0
             ? used < _limit
             : used < _limit / 2 && share.Weight - reservation.Weight < _limit / Shares;
     }

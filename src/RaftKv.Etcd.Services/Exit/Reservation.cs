@@ -94,7 +94,7 @@ internal sealed class Reservation : IDisposable
     /// <exception cref="EtcdException">The response may be refused, and there is no room for it.</exception>
     public void AddUnsent(long bytes, bool mayRefuse)
     {
-        if (mayRefuse && _queue.RefusalOfUnreserved(this, bytes) is { } refusal)
+        if (mayRefuse && bytes > _estimate && _queue.RefusalOfUnreserved(this, bytes) is { } refusal)
         {
             _queue.OnRefusal();
             throw refusal;

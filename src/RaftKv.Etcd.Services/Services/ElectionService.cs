@@ -87,29 +87,57 @@ internal sealed class ElectionService(Store store, WaitingLine line, CallAccess 
             return;
         if (call.Access is { } caller)
             WaitingLine.PermitReading(caller, request.Name);
-        KvItem? told = null;
+        (KvKey Key, long ModRevision)? told = null;
         while (true)
         {
-            var (leader, revision) = await line.FirstAsync(request.Name, call, isPatient: true);
-            if (leader is { } present && (present.Key, present.ModRevision) != (told?.Key, told?.ModRevision))
-                await TellAsync(present, revision);
-            await foreach (var change in line.ChangesAsync(request.Name, leader?.Key, revision + 1, call))
+            var (leader, revision) = await FirstAsync(request.Name, call);
+            if (leader is not null && (leader.Item.Key, leader.Item.ModRevision) != told && !await TellAsync(leader))
+                continue;
+            await foreach (var change in line.ChangesAsync(request.Name, leader?.Item.Key, revision + 1, call))
             {
-                if (leader is null || change.IsDelete)
+                if (leader is null || change.IsDelete || !await TellAsync(change))
                     break;
-                await TellAsync(change.Item, change.Revision);
             }
         }
 
-        ValueTask TellAsync(KvItem kv, long at)
+        // Returns false if a compaction has removed the value.
+        async ValueTask<bool> TellAsync(ObservedKey key)
         {
+            if (await WithValueAsync(key, call) is not { } item)
+                return false;
             if (call.IsEnding)
-                return default;
+                return true;
             if (!access.MayStillRead(WaitingLine.RangeOf(request.Name), call))
                 throw Access.Denied();
-            told = kv;
-            return call.WriteAsync(
-                new LeaderResponse { Header = store.Header(at), Kv = RangeConversion.ToKeyValue(kv) });
+            told = (item.Key, item.ModRevision);
+            await call.WriteAsync(
+                new LeaderResponse { Header = store.Header(key.Revision), Kv = RangeConversion.ToKeyValue(item) });
+            return true;
+        }
+    }
+
+    private async Task<(ObservedKey? Leader, long Revision)> FirstAsync(ByteString name, Call call)
+    {
+        var (first, revision) = await line.FirstAsync(name, call, isPatient: true);
+        return (first is { } item ? ObservedKey.Of(item, revision, store.Limits) : null, revision);
+    }
+
+    /// <summary>Reads a long value again, from this member, when there is room to send it.</summary>
+    /// <returns><see langword="null"/> if its revision is compacted.</returns>
+    private async ValueTask<KvItem?> WithValueAsync(ObservedKey key, Call call)
+    {
+        if (key.HasValue)
+            return key.Item;
+        await store.ReachAsync(key.Revision, call.Cancellation);
+        var read = KvRequest.Scan(KvScan.Of(key.Item.Key) with { Revision = key.Revision });
+        try
+        {
+            return (await store.AnswerAsync(read, call, isSerializable: true)).Page!.Items[0];
+        }
+        catch (EtcdException refusal) when (refusal.Reason == KvReason.Compacted)
+        {
+            call.Reserved?.Dispose();
+            return null;
         }
     }
 

@@ -89,17 +89,23 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     }
 
     /// <summary>Reports the changes of one key of a name, or of all, until a compaction has removed some.</summary>
-    public async IAsyncEnumerable<KvEvent> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
+    public async IAsyncEnumerable<ObservedKey> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
     {
         var line = LineOf(name, call, isPatient: true);
         var range = key is null ? line.Range : KvScan.Of(key);
-        while (await store.AskAsync(
-            new ValueTask<KvEvents?>(line.ReadEventsAsync(range, from, TimeSpan.MaxValue)), call.Cancellation)
-            is { } events)
+        while (await ReadAsync() is { } changes)
         {
-            foreach (var change in events.Changes)
+            foreach (var change in changes)
                 yield return change;
+        }
+
+        async Task<ObservedKey[]?> ReadAsync()
+        {
+            var reading = line.ReadEventsAsync(range, from, TimeSpan.MaxValue);
+            if (await store.AskAsync(new ValueTask<KvEvents?>(reading), call.Cancellation) is not { } events)
+                return null;
             from = events.Revision + 1;
+            return [.. events.Changes.Select(change => ObservedKey.Of(change, store.Limits))];
         }
     }
 

@@ -19,6 +19,9 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The approximate memory of a call with a short request. So a full node ends no open stream.</summary>
     public const int CallBytes = 8 * 1024;
 
+    /// <summary>The same for a call that waits, with the state of its service and of its two sides.</summary>
+    private const int WaitingCallBytes = 16 * 1024;
+
     /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
     private const int CopiesOfRequest = 3;
 
@@ -181,7 +184,7 @@ internal abstract class HttpCall : IDisposable
     public void Dispose()
     {
         _ending?.Dispose();
-        Memory?.Resize(CallBytes);
+        Memory?.Resize(CallBytes + Block.Bytes);
         if (Connection is null)
             Release();
         else
@@ -223,7 +226,8 @@ internal abstract class HttpCall : IDisposable
 
     private void Reserve(long requestBytes)
     {
-        var bytes = Math.Max(CallBytes, CopiesOfRequest * requestBytes);
+        var leastBytes = Memory?.Use == MemoryUse.Watches ? WaitingCallBytes : CallBytes;
+        var bytes = Math.Max(leastBytes, CopiesOfRequest * requestBytes);
         if (IsGuaranteed && bytes == CallBytes)
             Memory?.Resize(bytes);
         else if (Memory?.TryResize(bytes) == false)

@@ -49,6 +49,25 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void Many_observers_of_a_long_value_wait_for_room_and_all_get_it() => Run(async member =>
+    {
+        var connection = new ClientConnection();
+        var observers = Enumerable.Range(0, Calls).Select(_ => new LabCall(
+            member.Services, new LeaderRequest { Name = Bytes("big") }, login: null,
+            path: "/v3electionpb.Election/Observe", connection: connection, isStalled: true)).ToList();
+        await member.Rig.SleepAsync(10 * Rig.Moment);
+        Assert.InRange(observers.Sum(call => call.Responses.Count), 1, Calls / 10);
+
+        observers.ForEach(call => call.Resume());
+        await member.Rig.SleepAsync(10 * Rig.Moment);
+
+        Assert.All(
+            observers,
+            call => Assert.Equal(ValueBytes, ((LeaderResponse)Assert.Single(call.Responses)).Kv.Value.Length));
+        Assert.Equal(0, AnswerBytes(member));
+    });
+
+    [Fact]
     public void Many_paused_connections_leave_room_for_another_one() => Run(async member =>
     {
         for (var connections = 0; connections < 15; connections++)

@@ -17,7 +17,6 @@ namespace RaftKv.Scenarios.Etcd;
 public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     private const int Calls = 50;
-    private const int CallBytes = 8 * 1024;
 
     [Theory]
     [InlineData(true)]
@@ -36,7 +35,7 @@ public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
 
         await Eventually.HoldsAsync("the calls have ended", async () =>
             await MetricAsync("grpc_server_handled_total", "grpc_method=\"Range\"") >= before + Calls);
-        Assert.Equal(Calls * CallBytes, await RequestBytesAsync());
+        Assert.InRange(await RequestBytesAsync(), Calls * 8_000, Calls * 16_000);
         if (reads)
             await socket.SendAsync(StreamWindow(bytes: 65_535));
         else
