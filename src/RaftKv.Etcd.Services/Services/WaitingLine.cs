@@ -90,17 +90,23 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     }
 
     /// <summary>Reports the changes of one key of a name, or of all, until a compaction has removed some.</summary>
-    public async IAsyncEnumerable<KvEvent> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
+    public async IAsyncEnumerable<ObservedKey> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
     {
         var line = LineOf(name, call, isPatient: true);
         var range = key is null ? line.Range : KvScan.Of(key);
-        while (await store.AskAsync(
-            new ValueTask<KvEvents?>(line.ReadEventsAsync(range, from, TimeSpan.MaxValue)), call.Cancellation)
-            is { } events)
+        while (await ReadAsync() is { } changes)
         {
-            foreach (var change in events.Changes)
+            foreach (var change in changes)
                 yield return change;
+        }
+
+        async Task<ObservedKey[]?> ReadAsync()
+        {
+            var reading = line.ReadEventsAsync(range, from, TimeSpan.MaxValue);
+            if (await store.AskAsync(new ValueTask<KvEvents?>(reading), call.Cancellation) is not { } events)
+                return null;
             from = events.Revision + 1;
+            return [.. events.Changes.Select(change => ObservedKey.Of(change, store.Limits))];
         }
     }
 
@@ -112,14 +118,14 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
     private static KvKey KeyOf(ByteString name, long lease) => LockLine.KeyOf(NameOf(name), lease);
 
     /// <summary>Waits on this member's state, which has reached the revision. So an idle wait costs nothing.</summary>
-    private async Task WaitForChangeAsync(KvKey[] keys, long revision, CancellationToken cancellationToken)
+    private async Task WaitForChangeAsync(KvKey[] keys, long revision, Call call)
     {
         var server = store.Server;
         var changed = new Signal();
-        var waits = await store.ReadStateAsync(Subscribe, cancellationToken, server.Turns.Watches);
+        var waits = await store.ReadStateAsync(Subscribe, call, server.Turns.Watches);
         try
         {
-            await changed.WaitAsync(cancellationToken);
+            await changed.WaitAsync(call.Cancellation);
         }
         finally
         {
@@ -145,7 +151,7 @@ internal sealed class WaitingLine(Store store, LeaseService leases, CallAccess a
         {
             CountsEveryKey = true,
             ReadShared = isPatient ? ticket => _reads.ReadAsync(NameOf(name), ticket, call) : null,
-            WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call.Cancellation),
+            WaitForChange = (keys, revision) => WaitForChangeAsync(keys, revision, call),
         };
 
         async ValueTask<KvResult> ReadAsync(KvRequest request)

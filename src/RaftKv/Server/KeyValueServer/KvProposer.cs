@@ -1,27 +1,28 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
 /// <summary>Completes a command with what only the leader knows, and puts it into the log.</summary>
 internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMonitor lag, Referral referral)
 {
-    private static readonly KvReply _lagging = new(KvStatus.Busy, "the leader is still applying earlier writes");
+    private RefusalCounts Refusals => server.Node.Rpc.RefusalCounts;
 
     /// <summary>Proposes a command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
         // A renewal counts from its place in the log. If it had to wait, its lease or session could end first.
         if (lag.IsLagging && command.Operation is not (KvOperation.KeepLease or KvOperation.KeepAlive))
-            return _lagging;
+            return Refusals.Busy(RefusalCause.ApplyLag, "the leader is still applying earlier writes");
         command = server.Gates.WithCaller(Stamp(command));
         command = server.Class?.Leader.Stamp(command) ?? command;
         var memoryCost = server.Memory.CostOf(command.Request);
         if (memoryCost > 0 && server.Node.Heap.FullVoterOf(server.Replica.Raft) is { } full)
-            return new KvReply(KvStatus.Busy, $"the heap of {full.Name} is nearly full; see its log");
+            return Refusals.Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
         if (space.Admit(command, memoryCost) is not { } admitted)
-            return new KvReply(KvStatus.Busy, "the writes in progress may fill the memory");
+            return Refusals.Busy(RefusalCause.WriteQueue, "the writes in progress may fill the memory");
         var bytes = KvCommandCodec.Encode(admitted);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (KvProblem.IfAbove(server.Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
@@ -29,6 +30,8 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMoni
         server.Memory.PendingBytes += memoryCost;
         var outcome = await server.Replica.ProposeCheckedAsync(bytes, command.Trace);
         server.Memory.PendingBytes -= memoryCost;
+        if (outcome.Status == ProposalStatus.Busy)
+            Refusals.Add(RefusalCause.WriteQueue);
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(referral);
         if (outcome.Result.Status == default)

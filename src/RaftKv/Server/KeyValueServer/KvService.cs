@@ -34,6 +34,9 @@ internal sealed class KvService(KvServer server) : IRpcService
     {
         var request = command.Request;
         reply.IsRead = request.IsReadOnly;
+        // A write that may return values waits for its client first, because they take memory once it is applied.
+        while (request.MayFind && reply.Congestion() is { } congestion)
+            await congestion;
         var answer = RefusalOf(request, reply);
         if (answer is null)
         {
@@ -107,7 +110,7 @@ internal sealed class KvService(KvServer server) : IRpcService
         var share = server.Turns.LongReads;
         foreach (var lease in leases)
         {
-            if (!await server.Reader.WaitForRoomAsync(share) || caller.IsUnwanted)
+            if (!await server.Reads.NextSliceAsync(share, caller) || caller.IsUnwanted)
                 return new KvReply(KvStatus.Busy, "the server has stopped, or the client has disconnected");
             using var slice = share.BeginSlice();
             server.Turns.Add(1);
