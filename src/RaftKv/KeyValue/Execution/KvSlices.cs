@@ -50,17 +50,17 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
     /// <summary>Keeps the present readable for a read that has paused, and also the past if it needs that.</summary>
     public void Freeze(bool withPast)
     {
-        _frozen = new Frozen(Position, Revision, OldestRevision, withPast ? state.History.Start : Position);
-        state.Pin(this, _frozen.Pin);
+        var pin = state.Pin(this, withPast ? state.History.Start : Position);
+        _frozen = new Frozen(Position, Revision, OldestRevision, pin);
     }
 
     /// <summary>Lets the history forget what the read needed.</summary>
     public void Release()
     {
         if (_frozen is not null)
-            state.Unpin(this, _frozen.Pin);
+            state.Unpin(_frozen.Pin);
         _frozen = null;
     }
 
-    private sealed record Frozen(long Position, long Revision, long OldestRevision, long Pin);
+    private sealed record Frozen(long Position, long Revision, long OldestRevision, HistoryPin Pin);
 }

@@ -32,9 +32,6 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private long _firstChange = long.MaxValue;
     private long _firstInCut = long.MaxValue;
 
-    // The first records that open views need.
-    private readonly List<(object Owner, long Position)> _pins = [];
-
     public KvState(KvOptions options)
         : this(options, new WorkMeter(options.Sizes))
     {
@@ -301,18 +298,19 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     }
 
     /// <summary>The open views and readers, each with the first record that it needs.</summary>
-    public IReadOnlyList<(object Owner, long Position)> Pins => _pins;
+    public HistoryPins Pins { get; } = [];
 
     /// <summary>Keeps the records from one on, even after a compaction.</summary>
-    public void Pin(object owner, long position)
+    public HistoryPin Pin(object owner, long position)
     {
-        _pins.Add((owner, position));
+        var pin = Pins.Add(owner, position);
         MarkChanges(_firstChange);
+        return pin;
     }
 
-    public void Unpin(object owner, long position)
+    public void Unpin(HistoryPin pin)
     {
-        _pins.Remove((owner, position));
+        Pins.Remove(pin);
         MarkChanges(_firstChange);
     }
 
@@ -374,9 +372,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private void MarkChanges(long first)
     {
         _firstChange = first;
-        History.Kept = Math.Min(first, _firstInCut);
-        foreach (var pin in _pins)
-            History.Kept = Math.Min(History.Kept, pin.Position);
+        History.Kept = Math.Min(Math.Min(first, _firstInCut), Pins.FirstPosition);
         if (History.CanDrop)
             RecordsReleased?.Invoke();
     }

@@ -21,7 +21,7 @@ internal sealed class DeletedValues(KvState state)
     public bool Step()
     {
         var history = state.History;
-        _end = state.Pins.Select(pin => pin.Position).Append(_end).Min();
+        _end = Math.Min(_end, state.Pins.FirstPosition);
         if (state.IsClosed || _end <= history.Start)
             return false;
         var (block, first, next) = history.CloseBlockBefore(_end);

@@ -18,6 +18,7 @@ internal sealed class KvRevisionReader : IDisposable
     private readonly KvState _state;
     private readonly long _first;
     private readonly long _records;
+    private readonly HistoryPin _pin;
 
     // Each step sorts its own keys, so that none takes long.
     private readonly List<IndexEntry[]> _runs = [];
@@ -29,7 +30,7 @@ internal sealed class KvRevisionReader : IDisposable
         (Revision, OldestRevision) = (state.Revision, state.OldestRevision);
         Leases = state.Leases.InUnsignedOrder().Select(lease => (lease.Id, lease.TtlMs));
         MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + state.Leases.Count);
-        state.Pin(this, _first);
+        _pin = state.Pin(this, _first);
     }
 
     /// <summary>The revision of the store.</summary>
@@ -87,7 +88,7 @@ internal sealed class KvRevisionReader : IDisposable
     }
 
     /// <summary>Lets the history forget the records.</summary>
-    public void Dispose() => _state.Unpin(this, _first);
+    public void Dispose() => _state.Unpin(_pin);
 
     private int EndRun(List<IndexEntry> run)
     {

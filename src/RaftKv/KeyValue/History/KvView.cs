@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class KvView : IDisposable
 {
-    private readonly long _position;
+    private readonly HistoryPin _pin;
     private readonly CancellationTokenRegistration _onStateEnd;
 
     // Both are null after the end, because a slow client may keep the view for long.
@@ -20,9 +20,8 @@ internal sealed class KvView : IDisposable
     public KvView(KvState state, KvScan range, long position, CancellationToken stateEnds = default)
     {
         _state = state;
-        _position = position;
         _keys = new RangeCursor(state, range, position);
-        state.Pin(this, position);
+        _pin = state.Pin(this, position);
         StateEnds = stateEnds;
         _onStateEnd = stateEnds.Register(Dispose);
     }
@@ -53,7 +52,7 @@ internal sealed class KvView : IDisposable
     public void Dispose()
     {
         _onStateEnd.Unregister();
-        _state?.Unpin(this, _position);
+        _state?.Unpin(_pin);
         _state = null;
         _keys = null;
     }
