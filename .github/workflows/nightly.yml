@@ -15,6 +15,8 @@ jobs:
         include:
           - name: torture
             run: dotnet run --project tools/Torture -- --minutes 30 --seed $((GITHUB_RUN_ID % 1000000))
+          - name: loads
+            run: dotnet run --project tools/Torture -- loads
           - name: upgrade
             run: tools/Torture/upgrade
           - name: mutants

@@ -1,3 +1,5 @@
+using RaftKv.Torture.Processes;
+
 namespace RaftKv.Bench.Comparison;
 
 /// <summary>

@@ -1,3 +1,4 @@
+using RaftKv.Torture.Processes;
 using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;

@@ -31,6 +31,9 @@ public sealed class EtcdServer : IDisposable
     /// <summary>Every path that is served, after the kind of its calls.</summary>
     internal IEnumerable<string> Routes { get; private init; } = [];
 
+    /// <inheritdoc cref="EtcdServices.Methods"/>
+    internal IReadOnlyList<Method> Methods => _services.Methods;
+
     private PeerMetrics? Peers { get; init; }
 
     private IServer Http => _host.Services.GetRequiredService<IServer>();

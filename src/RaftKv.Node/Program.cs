@@ -3,7 +3,10 @@ using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 
 CollectorSettings.FitHeapToContainer();
-CollectorSettings.ReportExhaustion();
+if (args is ["serve" or "etcd", ..])
+    HeapExhaustion.ExitOnIt();
+else
+    HeapExhaustion.ReportIt();
 if (args is ["bench", ..])
     CollectorSettings.Reset(args);
 

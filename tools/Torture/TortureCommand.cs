@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftKv.Torture.Loads;
 using RaftKv.Torture.Processes;
 using RaftKv.Torture.Soak;
 
@@ -38,6 +39,7 @@ internal static class TortureCommand
         {
             minutes, seed, electionTimeout, olderBuild, leaseReads,
             SoakCommands.Soak(output), SoakCommands.LargeStore(output),
+            LoadCommands.Loads(output), LoadCommands.Turns(output),
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),

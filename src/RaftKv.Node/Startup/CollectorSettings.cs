@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Runtime.InteropServices;
-using System.Text;
 
 namespace RaftKv.Node.Startup;
 
@@ -45,24 +44,6 @@ internal static partial class CollectorSettings
             return;
         AppContext.SetData("GCHeapHardLimit", (ulong)heapBytes);
         GC.RefreshMemoryLimit();
-    }
-
-    /// <summary>
-    /// Says so on the standard error when the heap runs out for the first time. The log needs memory for each line, so
-    /// the process could otherwise end without one.
-    /// </summary>
-    public static void ReportExhaustion()
-    {
-        var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-        var line = Encoding.UTF8.GetBytes(
-            $"out of memory: the heap has reached its limit of {limit >> 20} MiB. Give this process more memory\n");
-        var error = Console.OpenStandardError();
-        var hasReported = false;
-        AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
-        {
-            if (thrown.Exception is OutOfMemoryException && !Interlocked.Exchange(ref hasReported, true))
-                error.Write(line);
-        };
     }
 
     [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scenarios.Etcd;
@@ -19,6 +20,27 @@ public sealed class MemoryLimitProcessTests
         var exitCode = await TortureCommand.RunAsync(["soak", "--minutes", "1.4"], output, output);
 
         Assert.True(exitCode == 0, output.ToString());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_whose_heap_is_exhausted_exits_and_says_so(bool staysFull)
+    {
+        using var directory = new TemporaryDirectory();
+        using var member = new SoakMember("n1", directory.Path) { Variables = HeapProbe.Variables };
+        var lines = new ConcurrentQueue<string>();
+        member.Printed += lines.Enqueue;
+        member.Start([member], new MemoryLimit(Megabytes: 128, Cgroup: null) { GivesHeapOfContainer = true });
+        await Eventually.HoldsAsync("the member is ready", member.IsReadyAsync);
+        using var probe = new HeapProbe(member.ProcessId);
+
+        Assert.ThrowsAny<IOException>(() => probe.Exhaust(staysFull));
+
+        await Eventually.HoldsAsync("the member has ended", () => member.ExitCode is not null);
+        Assert.True(member.ExitCode == 1 || OperatingSystem.IsWindows(), $"exit code {member.ExitCode}");
+        await Eventually.HoldsAsync("the member has said why", () => lines.Contains(
+            "out of memory: the heap has reached its limit of 64 MiB. Give this process more memory"));
     }
 
     [Fact]

@@ -8,7 +8,16 @@ namespace RaftKv.Torture.Soak;
 /// </param>
 internal sealed record MemoryLimit(int Megabytes, string? Cgroup)
 {
+    /// <summary>As in the node's <c>CollectorSettings</c>.</summary>
+    private const long BesideHeapBytes = 128L << 20;
+
     public long Bytes => (long)Megabytes << 20;
+
+    /// <summary>The heap that a node has in a container of this size.</summary>
+    public long HeapBytes => Math.Min(Bytes / 4 * 3, Math.Max(Bytes - BesideHeapBytes, Bytes / 2));
+
+    /// <summary>Whether a member without a cgroup gets <see cref="HeapBytes"/>, and not three quarters.</summary>
+    public bool GivesHeapOfContainer { get; init; }
 
     /// <summary>Creates the cgroup of a member.</summary>
     /// <returns>Its directory; <see langword="null"/> without a <see cref="Cgroup"/>.</returns>

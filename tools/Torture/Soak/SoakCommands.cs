@@ -5,7 +5,8 @@ namespace RaftKv.Torture.Soak;
 /// <summary>The commands that run members with a memory limit.</summary>
 internal static class SoakCommands
 {
-    private delegate Task Run(
+    /// <summary>Runs a command in a directory of its own. The log has its verdict.</summary>
+    public delegate Task Run(
         ParseResult parsed, string directory, MemoryLimit limit, EventLog log, CancellationToken end);
 
     /// <summary>The command <c>soak</c>.</summary>
@@ -38,7 +39,8 @@ internal static class SoakCommands
         });
     }
 
-    private static Command WithLimit(Command command, int defaultMegabytes, TextWriter output, Run run)
+    /// <summary>Gives a command the options of the memory limit, and its action.</summary>
+    public static Command WithLimit(Command command, int defaultMegabytes, TextWriter output, Run run)
     {
         var memory = new Option<int>("--memory-mb")
         {
