@@ -57,18 +57,19 @@ internal static class TransactionCheck
     }
 
     /// <summary>Collects the keys that a branch may put and the ranges that it may delete.</summary>
-    private static (HashSet<ByteString> Puts, List<DeleteRangeRequest> Deletes) FindWrites(
-        IEnumerable<RequestOp> branch)
+    private static (HashSet<ByteString> Puts, DeletedRanges Deletes) FindWrites(IEnumerable<RequestOp> branch)
     {
         var puts = new HashSet<ByteString>();
-        var deletes = branch.Select(operation => operation.RequestDeleteRange).OfType<DeleteRangeRequest>().ToList();
+        var deletes = new DeletedRanges();
+        foreach (var delete in branch.Select(operation => operation.RequestDeleteRange).OfType<DeleteRangeRequest>())
+            deletes.Add(delete);
         foreach (var nested in branch.Select(operation => operation.RequestTxn).OfType<TxnRequest>())
         {
             var (success, failure) = (FindWrites(nested.Success), FindWrites(nested.Failure));
             // Both branches may put the same key, because only one of them runs.
             AddAll(success.Puts.Union(failure.Puts));
-            deletes.AddRange(success.Deletes);
-            deletes.AddRange(failure.Deletes);
+            deletes.Add(success.Deletes);
+            deletes.Add(failure.Deletes);
         }
 
         AddAll(branch.Select(operation => operation.RequestPut).OfType<PutRequest>().Select(put => put.Key));
@@ -77,13 +78,8 @@ internal static class TransactionCheck
         void AddAll(IEnumerable<ByteString> keys)
         {
             foreach (var key in keys)
-                if (!puts.Add(key) || deletes.Exists(range => Contains(range, key.Span)))
+                if (!puts.Add(key) || deletes.Contains(key.Span))
                     throw EtcdException.Of(GrpcStatus.InvalidArgument, "duplicate key given in txn request");
         }
     }
-
-    /// <summary>etcd takes the end as it is written, so a branch may delete "all from here on" and put a key.</summary>
-    private static bool Contains(DeleteRangeRequest range, ReadOnlySpan<byte> key) => range.RangeEnd.IsEmpty
-        ? key.SequenceEqual(range.Key.Span)
-        : key.SequenceCompareTo(range.Key.Span) >= 0 && key.SequenceCompareTo(range.RangeEnd.Span) < 0;
 }

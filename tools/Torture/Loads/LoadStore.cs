@@ -67,6 +67,23 @@ internal sealed class LoadStore : IDisposable
         where T : class, IMessage<T> =>
         _client.CallAsync($"/etcdserverpb.{method}", request, parser, Users.Headers).WaitAsync(_callTimeout);
 
+    /// <summary>Sends a request to the leader's own port.</summary>
+    /// <returns>The reply if it is short, and its length.</returns>
+    public async Task<(KvReply? Reply, long Bytes)> AskAsync(IMessage request)
+    {
+        var buffer = new byte[64 * 1024];
+        var answers = new Answers();
+        using var connection = new ClerkConnection(new Target(Transport.Clerk, _ports.Clerk), Behaviour.Reads, answers);
+        connection.Call([request]);
+        await Eventually.HoldsAsync("the leader answers a Clerk", () =>
+        {
+            connection.Send();
+            connection.Receive(buffer);
+            return answers.Ended > 0;
+        });
+        return (connection.LastReply, answers.Bytes);
+    }
+
     /// <returns>The revision.</returns>
     public async Task<long> PutAsync(ByteString key, int bytes)
     {
@@ -121,8 +138,8 @@ internal sealed class LoadStore : IDisposable
     /// <summary>Opens a Clerk's session, for one load.</summary>
     public async Task<ClientId> OpenSessionAsync()
     {
-        var reply = await AskAsync(ClerkRecipes.OpenSession());
-        _sessions.Add(reply.Result.Session?.Client ?? throw new IOException($"No session opens: {reply.Detail}"));
+        var (reply, _) = await AskAsync(ClerkRecipes.OpenSession());
+        _sessions.Add(reply?.Result.Session?.Client ?? throw new IOException($"No session opens: {reply?.Detail}"));
         return _sessions[^1];
     }
 
@@ -162,20 +179,5 @@ internal sealed class LoadStore : IDisposable
         {
             // The load has revoked it.
         }
-    }
-
-    private async Task<KvReply> AskAsync(IMessage command)
-    {
-        var buffer = new byte[4096];
-        var target = new Target(Transport.Clerk, _ports.Clerk);
-        using var connection = new ClerkConnection(target, Behaviour.Reads, new Answers());
-        connection.Call([command]);
-        await Eventually.HoldsAsync("the leader answers a Clerk", () =>
-        {
-            connection.Send();
-            connection.Receive(buffer);
-            return connection.LastReply is not null || connection.IsClosed;
-        });
-        return connection.LastReply ?? throw new IOException("The leader has closed a Clerk's connection.");
     }
 }

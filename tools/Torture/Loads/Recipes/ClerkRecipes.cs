@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.KeyValue;
+using RaftKv.Torture.Processes;
 using RaftKv.Wire;
 using RaftKv.Wire.Protocol;
 using static RaftKv.Torture.Loads.LoadStore;
@@ -124,6 +125,11 @@ internal static class ClerkRecipes
     private static async Task<Workload> ReadSnapshotAsync(LoadStore store, LoadSize size)
     {
         await store.ValueAsync(size.Of(LargeBytes));
-        return new(new Administration { ReadSnapshot = new() }) { AnswerBytes = size.Of(MediumBytes) };
+        var status = await store.CallAsync(
+            "Maintenance/Status", new Etcd.Protocol.StatusRequest(), Etcd.Protocol.StatusResponse.Parser);
+        var read = new Administration { ReadSnapshot = new() { SnapshotIndex = (long)status.RaftAppliedIndex } };
+        var bytes = size.Of(MediumBytes);
+        await Eventually.HoldsAsync("the snapshot is ready", async () => (await store.AskAsync(read)).Bytes > bytes);
+        return new(read) { AnswerBytes = bytes };
     }
 }
