@@ -77,10 +77,10 @@ internal sealed class LoadMember : IDisposable
             throw new IOException($"{Name} has not loaded the probe for its heap. A native program cannot.");
     }
 
-    public async Task<bool> LeadsAsync()
+    public async Task<bool> LeadsAsync((string Name, string Value)[] login)
     {
         var status = await Client.CallAsync(
-            "/etcdserverpb.Maintenance/Status", new StatusRequest(), StatusResponse.Parser);
+            "/etcdserverpb.Maintenance/Status", new StatusRequest(), StatusResponse.Parser, login);
         return status.Leader == status.Header.MemberId;
     }
 

@@ -111,7 +111,7 @@ internal sealed class LoadRun : IDisposable
         await Eventually.HoldsAsync("a member leads", async () =>
         {
             foreach (var member in _members)
-                leader ??= await member.LeadsAsync() ? member : null;
+                leader ??= await member.LeadsAsync(_store.Users.Headers) ? member : null;
             return leader is not null;
         });
         _store.Follow(leader!.Process.Port, leader.Process.Port + 1);
