@@ -12,6 +12,13 @@ internal sealed class SocketSendQueue(int maxBytes)
 {
     private const int ChunkBytes = 256 * 1024;
 
+    /// <summary>The pool keeps at most this part of the heap, which no account of memory counts.</summary>
+    private const int PoolPart = 64;
+
+    // The runtime's shared pool would keep 8 MiB for each processor, however small the heap is.
+    private static readonly ArrayPool<byte> _pool = ArrayPool<byte>.Create(
+        ChunkBytes, (int)Math.Clamp(Nodes.NodeMemory.LimitBytes / PoolPart / ChunkBytes, 4, 256));
+
     private readonly Queue<byte[]> _full = [];
     private byte[] _filling = [];
     private byte[] _sending = [];
@@ -42,7 +49,7 @@ internal sealed class SocketSendQueue(int maxBytes)
             if (bytes.IsEmpty)
                 return true;
             _full.Enqueue(_filling);
-            (_filling, _filled) = (ArrayPool<byte>.Shared.Rent(ChunkBytes), 0);
+            (_filling, _filled) = (_pool.Rent(ChunkBytes), 0);
         }
     }
 
@@ -94,14 +101,14 @@ internal sealed class SocketSendQueue(int maxBytes)
     {
         if (buffer.Length < ChunkBytes)
             return;
-        ArrayPool<byte>.Shared.Return(buffer);
+        _pool.Return(buffer);
         buffer = [];
     }
 
     private void Grow(long bytes)
     {
         var length = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(bytes, 4096, ChunkBytes));
-        var larger = length == ChunkBytes ? ArrayPool<byte>.Shared.Rent(length) : new byte[length];
+        var larger = length == ChunkBytes ? _pool.Rent(length) : new byte[length];
         _filling.AsSpan(0, _filled).CopyTo(larger);
         _filling = larger;
     }

@@ -41,7 +41,11 @@ public sealed class LoadTests
     public async Task Members_withstand_unread_answers_in_each_protocol_and_a_draw_of_the_other_loads()
     {
         using var output = new StringWriter();
-        string[] named = ["grpc:KV/Range:value:empty", "json:Watch/Watch:history:full", "clerk:Clerk/Get:value:empty"];
+        string[] named =
+        [
+            "grpc:KV/Range:value:empty", "clerk:Clerk/Get:value:empty", "json:Watch/Watch:history:full",
+            "grpc:KV/Put:previous:full",
+        ];
 
         var exitCode = await TortureCommand.RunAsync(["loads", .. named, "--draw", "8", "--seed", "1"], output, output);
 

@@ -156,6 +156,7 @@ internal sealed class LoadStore : IDisposable
         var scratch = Below(ScratchName);
         var delete = new DeleteRangeRequest { Key = scratch.Key, RangeEnd = scratch.RangeEnd };
         await CallAsync("KV/DeleteRange", delete, DeleteRangeResponse.Parser);
+        await DisarmAsync();
         // A compaction keeps the values that its own revision has deleted.
         var revision = await PutAsync(Bytes("cleaned"), bytes: 1);
         await CallAsync("KV/Compact", new CompactionRequest { Revision = revision }, CompactionResponse.Parser);
@@ -167,6 +168,17 @@ internal sealed class LoadStore : IDisposable
     {
         var grant = new LeaseGrantRequest { ID = id, TTL = LeaseSeconds };
         return (await CallAsync("Lease/LeaseGrant", grant, LeaseGrantResponse.Parser)).ID;
+    }
+
+    /// <summary>Only a load that has failed leaves an alarm.</summary>
+    private async Task DisarmAsync()
+    {
+        const AlarmRequest.Types.AlarmAction Disarm = AlarmRequest.Types.AlarmAction.Deactivate;
+        foreach (var alarm in (await CallAsync("Maintenance/Alarm", new AlarmRequest(), AlarmResponse.Parser)).Alarms)
+        {
+            var disarm = new AlarmRequest { Action = Disarm, Alarm = alarm.Alarm, MemberID = alarm.MemberID };
+            await CallAsync("Maintenance/Alarm", disarm, AlarmResponse.Parser);
+        }
     }
 
     private async Task RevokeAsync(long lease)

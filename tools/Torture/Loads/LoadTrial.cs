@@ -23,11 +23,13 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     /// <summary>Four times as long as a member lets a call wait for the cluster.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _bystanderInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _restInterval = TimeSpan.FromMilliseconds(30);
 
     private readonly List<LoadClient> _clients = [];
     private LoadClient? _reader;
     private Usage? _usage;
+    private TimeSpan _refusedFor;
 
     /// <summary>Whether the member has passed all checks of its memory.</summary>
     public bool HasLeftMemberSound { get; private set; }
@@ -35,6 +37,7 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     /// <summary>What was measured so far.</summary>
     public string Figures =>
         (_usage is null ? "" : $"heap {_usage.HeapBytes >> 20} MiB, account {_usage.AccountedBytes >> 20} MiB; ")
+        + (_refusedFor > TimeSpan.Zero ? $"after {_refusedFor.TotalSeconds:F0} s of refusals, " : "")
         + $"the reader got {_reader?.Answers.ToString() ?? "nothing"}";
 
     /// <returns>The fault; <see langword="null"/> if there is none.</returns>
@@ -44,12 +47,12 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     {
         var workload = await load.Recipe.PrepareAsync(store, new LoadSize(Divisor: 1, load.Calls, behaviours.Count));
         foreach (var behaviour in behaviours.Where(behaviour => behaviour != Behaviour.Reads))
-            Connect(behaviour, workload);
+            Connect(behaviour, workload, load.Calls, firstCall: _clients.Count * load.Calls);
         if (await CompareAccountAsync() is { } missed)
             return missed;
 
         if (behaviours.Contains(Behaviour.Reads))
-            _reader = Connect(Behaviour.Reads, workload);
+            _reader = Connect(Behaviour.Reads, workload, load.Calls, firstCall: _clients.Count * load.Calls);
         if (workload.TriggerAsync is { } trigger)
         {
             await WaitForRestAsync();
@@ -57,6 +60,8 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         }
 
         var isReaderServed = await ServeReaderAsync();
+        if (isReaderServed && _reader is { IsRefused: true })
+            isReaderServed = await RetryAsync(workload);
         if (workload.StaysOpen && await CompareAccountAsync() is { } missedLater)
             return missedLater;
 
@@ -70,11 +75,11 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     /// <summary>Lets all clients vanish.</summary>
     public void Dispose() => _clients.ForEach(client => client.Dispose());
 
-    private LoadClient Connect(Behaviour behaviour, Workload workload)
+    private LoadClient Connect(Behaviour behaviour, Workload workload, int calls, int firstCall)
     {
         var port = target.Process.Port + (load.Transport == Transport.Clerk ? 1 : 0);
         var address = new Target(load.Transport, port, load.Path, store.Users.Token);
-        _clients.Add(new LoadClient(address, behaviour, workload, load.Calls, _clients.Count * load.Calls));
+        _clients.Add(new LoadClient(address, behaviour, workload, calls, firstCall));
         return _clients[^1];
     }
 
@@ -87,7 +92,11 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     {
         await WaitForRestAsync();
         _usage = await target.MeasureAsync();
-        return await target.IsAccountTrueAsync(_usage) ? null : $"the account of {target.Name} misses its heap";
+        if (await target.IsAccountTrueAsync(_usage))
+            return null;
+        var uses = (await target.Process.ReadAccountAsync()).Where(use => use.Value >> 20 > 0);
+        return $"the account of {target.Name} misses its heap. It has these MiB: "
+            + string.Join(", ", uses.Select(use => $"{use.Key} {use.Value >> 20}"));
     }
 
     /// <summary>Waits until the member has done all that it can do while the slow client does not read.</summary>
@@ -126,6 +135,27 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
                 return false;
         }
         while (_reader is { IsDone: false });
+        return true;
+    }
+
+    /// <summary>
+    /// Repeats one of the reader's calls while it is refused. A long answer cannot wait for memory, but clients that
+    /// have stalled must give way to it after a while.
+    /// </summary>
+    private async Task<bool> RetryAsync(Workload workload)
+    {
+        var began = Stopwatch.GetTimestamp();
+        var firstCall = (_clients.Count - 1) * load.Calls;
+        while (_reader!.IsRefused && _refusedFor < _timeout)
+        {
+            _reader.Dispose();
+            await StepUntilAsync(Task.Delay(_retryInterval));
+            _refusedFor = Stopwatch.GetElapsedTime(began);
+            _reader = Connect(Behaviour.Reads, workload, calls: 1, firstCall);
+            if (!await ServeReaderAsync())
+                return false;
+        }
+
         return true;
     }
 

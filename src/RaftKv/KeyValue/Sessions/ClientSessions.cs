@@ -72,6 +72,9 @@ internal sealed class ClientSessions
     /// <inheritdoc cref="ClientSession.ResidentBytes"/>
     public long ResidentBytes => _sessionsBytes + (SlotBytes * _byClient.Capacity);
 
+    /// <inheritdoc cref="ClientSession.FoundBytes"/>
+    public long FoundBytes { get; private set; }
+
     /// <summary>The sessions' part of the state hash.</summary>
     public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
 
@@ -230,6 +233,7 @@ internal sealed class ClientSessions
             _sessionsDigest -= session.Digest;
         MemoryBytes -= session.MemoryBytes;
         _sessionsBytes -= session.ResidentBytes;
+        FoundBytes -= session.FoundBytes;
         GroupOf(session).Detach(session);
     }
 
@@ -240,6 +244,7 @@ internal sealed class ClientSessions
         _latest = session;
         MemoryBytes += session.MemoryBytes;
         _sessionsBytes += session.ResidentBytes;
+        FoundBytes += session.FoundBytes;
         GroupOf(session).Append(session);
     }
 

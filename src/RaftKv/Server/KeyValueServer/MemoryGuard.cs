@@ -21,8 +21,9 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     private const int HistoryPart = 20;
 
     /// <summary>
-    /// Slow readers keep compacted records, which no operator can free. They must not raise an alarm at once, so the
-    /// store may exceed its share by a tenth of the heap. Beyond that, they would crowd out the work for clients.
+    /// Slow readers keep compacted records, and sessions keep the values that writes have returned. Both pass, and no
+    /// operator can free them. They must not raise an alarm at once, so the store may exceed its share by a tenth of
+    /// the heap. Beyond that, they would crowd out the work for clients.
     /// </summary>
     private const int OverdraftPart = 10;
 
@@ -139,7 +140,8 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     {
         var share = ShareOf(limitBytes, isLarge);
         var keys = _account.BytesOf(MemoryUse.Keys);
-        var counted = keys + (HistoryCounts ? State.CompactableBytes : limitBytes / HistoryPart);
+        var lastingKeys = keys - server.StateMachine.State.Sessions.FoundBytes;
+        var counted = lastingKeys + (HistoryCounts ? State.CompactableBytes : limitBytes / HistoryPart);
         var withCompactedRecords = keys + _account.BytesOf(MemoryUse.History);
         return share - Math.Max(counted, withCompactedRecords - (limitBytes / OverdraftPart));
     }

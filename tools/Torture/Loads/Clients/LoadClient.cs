@@ -55,6 +55,9 @@ internal sealed class LoadClient : IDisposable
     public bool WasAnswered => Answers.Bytes >= _workload.AnswerBytes
         && (Answers.Ends.Any(_workload.IsExpected) || (_workload.StaysOpen && IsDone && Answers.Ended < _calls));
 
+    /// <summary>Whether all calls have ended with an error that the workload does not expect.</summary>
+    public bool IsRefused => Answers.Ended == _calls && !WasAnswered && !Answers.Ends.Contains(Answers.Cut);
+
     /// <summary>Sends and reads, without waiting.</summary>
     /// <returns>Whether there may be more to read at once.</returns>
     public bool Step()

@@ -10,7 +10,7 @@ namespace RaftKv.Torture.Loads;
 /// <summary>The recipes of a node's own port: a Clerk's operations, and an administrator's requests.</summary>
 internal static class ClerkRecipes
 {
-    /// <summary>All clients share a session, which may have 1,024 writes in progress.</summary>
+    /// <summary>Each client has a session, which may have 1,024 writes in progress.</summary>
     private const int Calls = 250;
 
     private const int NoMember = 99;
@@ -20,8 +20,8 @@ internal static class ClerkRecipes
 
     public static IEnumerable<Recipe> All =>
     [
-        new("Clerk/Get", "value", 1_000, (store, size) => GetAsync(store, size.Of(MediumBytes))),
-        new("Clerk/Get", "large-value", 200, (store, size) => GetAsync(store, size.Of(LargeBytes))),
+        new("Clerk/Get", "value", 1_000, (store, size) => GetAsync(store, size, size.Of(MediumBytes))),
+        new("Clerk/Get", "large-value", 200, (store, size) => GetAsync(store, size, size.Of(LargeBytes))),
         new("Clerk/Scan", "keys", 100, ScanAsync),
         new("Clerk/CompareAndSwap", "large-value", 100, FailSwapAsync),
         new("Clerk/Transaction", "values", 100, GetInTransactionAsync),
@@ -38,9 +38,9 @@ internal static class ClerkRecipes
         Many("KeepAlive", KvRequest.KeepAlive),
         Many("CloseSession", KvRequest.CloseSession, error: nameof(KvStatus.Expired)),
         Recipe.Many("Clerk/OpenSession", 100, (_, _) => Task.FromResult(new Workload(_ => OpenSession()))),
+        Many("Alarm", new KvAlarm(KvAlarmKind.NoSpace, 0).ToRequest(false)),
 
-        // Only the etcd API of a member may change an alarm, and these members have no class.
-        Many("Alarm", new KvAlarm(KvAlarmKind.NoSpace, 0).ToRequest(false), Rejected),
+        // These members have no class.
         Many("Call", new KvRequest(KvOperation.Call, "Method"), Rejected),
         Many("Query", new KvRequest(KvOperation.Query, "Method"), Rejected),
 
@@ -68,31 +68,33 @@ internal static class ClerkRecipes
     private static KvKey KeyOf(ByteString key) => new(key.Span);
 
     private static Recipe Many(string operation, KvRequest request, string? error = null) =>
-        Recipe.Many($"Clerk/{operation}", Calls, async (store, _) =>
-            await RepeatAsync(store, request, answerBytes: 0) with { Error = error });
+        Recipe.Many($"Clerk/{operation}", Calls, async (store, size) =>
+            await RepeatAsync(store, size, request, bytes: 0) with { Error = error });
 
-    private static async Task<Workload> RepeatAsync(LoadStore store, KvRequest request, long answerBytes)
+    private static async Task<Workload> RepeatAsync(LoadStore store, LoadSize size, KvRequest request, long bytes)
     {
-        var session = await store.OpenSessionAsync();
-        return new(call => CommandOf(request, session, call)) { AnswerBytes = answerBytes };
+        var sessions = new ClientId[size.Clients];
+        for (var client = 0; client < sessions.Length && !request.IsReadOnly; client++)
+            sessions[client] = await store.OpenSessionAsync();
+        return new(call => CommandOf(request, sessions[call / size.Calls], call % size.Calls)) { AnswerBytes = bytes };
     }
 
-    private static async Task<Workload> GetAsync(LoadStore store, int bytes) =>
-        await RepeatAsync(store, KvRequest.Get(KeyOf(await store.ValueAsync(bytes))), bytes);
+    private static async Task<Workload> GetAsync(LoadStore store, LoadSize size, int bytes) =>
+        await RepeatAsync(store, size, KvRequest.Get(KeyOf(await store.ValueAsync(bytes))), bytes);
 
     private static async Task<Workload> ScanAsync(LoadStore store, LoadSize size)
     {
         var keys = size.Of(1_000);
         var name = await store.KeysAsync(size.Of(ManyKeys), SmallBytes);
         var scan = KvRequest.Scan(new KvScan { Prefix = $"{name}/", Limit = keys });
-        return await RepeatAsync(store, scan, keys * SmallBytes);
+        return await RepeatAsync(store, size, scan, keys * SmallBytes);
     }
 
     private static async Task<Workload> FailSwapAsync(LoadStore store, LoadSize size)
     {
         var bytes = size.Of(LargeBytes);
         var key = KeyOf(await store.ValueAsync(bytes));
-        return await RepeatAsync(store, KvRequest.CompareAndSwap(key, "other", "new"), bytes);
+        return await RepeatAsync(store, size, KvRequest.CompareAndSwap(key, "other", "new"), bytes);
     }
 
     private static async Task<Workload> GetInTransactionAsync(LoadStore store, LoadSize size)
@@ -100,21 +102,22 @@ internal static class ClerkRecipes
         var gets = size.Of(10);
         var get = KvRequest.Get(KeyOf(await store.ValueAsync(MediumBytes)));
         var transaction = new KvTransaction([], [.. Enumerable.Repeat(get, gets)], []);
-        return await RepeatAsync(store, KvRequest.Transact(transaction), gets * MediumBytes);
+        return await RepeatAsync(store, size, KvRequest.Transact(transaction), gets * MediumBytes);
     }
 
     private static async Task<Workload> ListLeasesAsync(LoadStore store, LoadSize size)
     {
         var leases = size.Of(ManyLeases);
         await store.LeasesAsync(leases);
-        return await RepeatAsync(store, KvRequest.ReadLeases(), 4 * leases);
+        return await RepeatAsync(store, size, KvRequest.ReadLeases(), 4 * leases);
     }
 
     private static async Task<Workload> WatchAsync(LoadStore store, LoadSize size)
     {
         var bytes = size.Of(LargeBytes);
         var revision = await store.PutAsync(Scratch("key"), bytes);
-        return await RepeatAsync(store, KvRequest.Watch(KvScan.Of(_key), revision, TimeSpan.FromSeconds(1)), bytes);
+        var watch = KvRequest.Watch(KvScan.Of(_key), revision, TimeSpan.FromSeconds(1));
+        return await RepeatAsync(store, size, watch, bytes);
     }
 
     private static Administration RemoveNobody() => new()

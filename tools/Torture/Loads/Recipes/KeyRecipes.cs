@@ -11,7 +11,7 @@ internal static class KeyRecipes
 
     public static IEnumerable<Recipe> All =>
     [
-        Recipe.Many("KV/Range", 2_500, new RangeRequest { Key = Bytes("absent") }),
+        Recipe.Many("KV/Range", 1_000, new RangeRequest { Key = Bytes("absent") }),
         new("KV/Range", "value", 2_560, (store, size) => GetAsync(store, size.Of(MediumBytes))),
         new("KV/Range", "large-value", 200, (store, size) => GetAsync(store, size.Of(LargeBytes))),
         new("KV/Range", "large-values", 24, ListValuesAsync),

@@ -14,7 +14,7 @@ internal static class LeaseRecipes
         Recipe.Many("Lease/LeaseKeepAlive", 250, (store, _) => RenewAsync(store, renewals: 1)),
         new("Lease/LeaseKeepAlive", "renewals", 1, (store, size) => RenewAsync(store, size.Of(2_000))),
         new("Lease/LeaseTimeToLive", "keys", 200, ListKeysAsync),
-        new("Lease/LeaseLeases", "leases", 40, ListAsync),
+        new("Lease/LeaseLeases", "leases", 24, ListAsync),
         Recipe.Many("Lock/Lock", 100, (store, size) =>
             QueueAsync(store, size, (name, lease) => new LockRequest { Name = name, Lease = lease })),
         Recipe.Many("Lock/Unlock", 250, new UnlockRequest { Key = Scratch("lock/1") }),

@@ -60,7 +60,7 @@ internal static class UserRecipes
 
     /// <summary>One long text makes the answer large. Many users take long: each change writes all.</summary>
     private static Recipe Read(string method, IMessage request, Func<LoadUsers, string, Task> prepare) =>
-        new($"Auth/{method}", "long-name", 500, async (store, size) =>
+        new($"Auth/{method}", "long-name", 250, async (store, size) =>
         {
             var bytes = size.Of(2 * MediumBytes);
             await prepare(store.Users, new string('n', bytes));
