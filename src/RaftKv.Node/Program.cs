@@ -5,7 +5,10 @@ using RaftKv.Node.Startup;
 if (args is [JobGuard.Argument])
     return JobGuard.Run();
 CollectorSettings.FitHeapToContainer();
-CollectorSettings.ReportExhaustion();
+if (args is ["serve" or "etcd", ..])
+    HeapExhaustion.ExitOnIt();
+else
+    HeapExhaustion.ReportIt();
 if (args is ["bench", ..])
     CollectorSettings.Reset(args);
 
