@@ -124,6 +124,21 @@ public sealed class CorrectRaftTests
             ("if (!FollowSender(request) ||", "if (!FollowSender(request) | SaveNow() ||"),
             ("private int SnapshotIndex", "private bool SaveNow() { Save(); return false; } private int SnapshotIndex"),
         ],
+        ["applies and restores from a timer"] =
+        [
+            ("Host.Restore(Log.Snapshot); CommitIndex = SnapshotIndex; LastApplied = SnapshotIndex;",
+                "Commit(SnapshotIndex);"),
+            ("while (LastApplied < CommitIndex)", """
+                Host.SetTimer("apply", 1, FeedService); }
+                private void FeedService() {
+                if (LastApplied < SnapshotIndex) { Host.Restore(Log.Snapshot); LastApplied = SnapshotIndex; }
+                while (LastApplied < CommitIndex)
+                """),
+        ],
+        ["goes back to a late snapshot, and applies the entries after it again"] =
+        [
+            ("request.LastIncludedIndex <= CommitIndex", "request.LastIncludedIndex <= SnapshotIndex"),
+        ],
         ["replies with its own matchIndex, and skips what it has committed"] =
         [
             ("if (!Has(request.PrevLogIndex,", """

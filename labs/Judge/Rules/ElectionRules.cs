@@ -12,6 +12,9 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
 
     public bool HasAnyVote => _votes.Count > 0;
 
+    /// <summary>The moments at which servers have become leaders.</summary>
+    public List<TimeSpan> Won { get; } = [];
+
     /// <summary>Whether a RequestVote has fields of the student's own, which may say that it binds nobody.</summary>
     public static bool MayBePreVote(Request request) =>
         request is RequestVote && request.GetType() != typeof(RequestVote);
@@ -137,7 +140,7 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
         if (!facts.IsMajority(voters.Length))
         {
             throw Rule.MajorityOfVotes.Broken($"{step.Name} leads term {term}, but of {facts.Servers} servers it has "
-                + $"only the votes of {Words.Servers(voters)} for that term.");
+                + $"received only the votes of {Words.Servers(voters)} for that term.");
         }
 
         if (facts.LeaderOf(term) is { } other && other != step.Id)
@@ -145,6 +148,7 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
         if (VoteOf(step.Id, term) is { } vote && vote != step.Id)
             throw Rule.OneVote.Broken($"{step.Name} leads term {term}, in which it has voted for n{vote}.");
         Record(step, term, step.Id);
+        Won.Add(now());
         foreach (var (position, (entry, inTerm)) in facts.Committed.Index())
         {
             if (inTerm < term && facts.TermAt(step.After.Log, position + 1) != entry.Term)

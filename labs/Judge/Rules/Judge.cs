@@ -11,7 +11,11 @@ internal sealed class Judge(Facts facts, Func<TimeSpan> now)
     private readonly LogRules _logs = new(facts);
     private readonly CommitRules _commits = new(facts);
 
-    public bool HasSeenRequestVote { get; private set; }
+    /// <summary>By server: when it last sent RequestVote.</summary>
+    public Dictionary<int, TimeSpan> LastRequestVote { get; } = [];
+
+    /// <summary>The moments at which servers have become leaders.</summary>
+    public IReadOnlyList<TimeSpan> ElectionsWon => _elections.Won;
 
     public bool HasSeenVote => _elections.HasAnyVote;
 
@@ -65,7 +69,7 @@ internal sealed class Judge(Facts facts, Func<TimeSpan> now)
         switch (request)
         {
             case RequestVote vote:
-                HasSeenRequestVote = true;
+                LastRequestVote[step.Id] = now();
                 ElectionRules.BeforeSending(step, vote);
                 break;
             case AppendEntries append:

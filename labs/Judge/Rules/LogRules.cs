@@ -24,6 +24,7 @@ internal sealed class LogRules(Facts facts)
         if (step.After.Log.Snapshot != step.Before.Log.Snapshot)
             CheckSnapshot(step, step.After.Log.Snapshot);
         CheckRemovals(step);
+        CheckEntriesAfterSnapshot(step);
         CheckMatching(step);
     }
 
@@ -103,6 +104,21 @@ internal sealed class LogRules(Facts facts)
             CheckAcknowledgement(step, request, request.LastIncludedIndex, request.LastIncludedTerm);
     }
 
+    private static void CheckEntriesAfterSnapshot(Step step)
+    {
+        var (before, after) = (step.Before.Log, step.After.Log);
+        var (index, term, _) = after.Snapshot;
+        if (index < before.FirstIndex || index >= Math.Min(before.LastIndex, after.LastIndex))
+            return;
+        var next = after[index + 1];
+        if (before.TermAt(index) != term && before[index + 1] == next)
+        {
+            throw Rule.AfterSnapshot.Broken($"{step.Name} keeps entry {index + 1} of term {next.Term} after a snapshot "
+                + $"that its log contradicts. The snapshot ends at index {index} with term {term}, where the log had "
+                + $"term {before.TermAt(index)}.");
+        }
+    }
+
     private void CheckAcknowledgement(Step step, Request request, int index, int term)
     {
         var stored = facts.Stored(step.Id);
@@ -139,7 +155,12 @@ internal sealed class LogRules(Facts facts)
         if (step.Before.Leads(step.After.Term))
             throw Rule.LeaderAppendOnly.Broken($"{removal}.");
         if (facts.Leaders.TryGetValue(step.After.Term, out var leader) && facts.TermAt(leader.Log, index) == term)
-            throw Rule.OnlyConflicts.Broken($"{removal}, although its leader n{leader.Id} has that same entry.");
+        {
+            throw Rule.OnlyConflicts.Broken(leader.Id == step.Id
+                ? $"{removal}, although it had that entry as the leader of its present term."
+                : $"{removal}, although its leader n{leader.Id} has that same entry.");
+        }
+
         if (index <= facts.Committed.Count && facts.Committed[index - 1].Entry.Term == term)
             throw Rule.OnlyConflicts.Broken($"{removal}, although that entry is committed.");
     }
@@ -166,16 +187,20 @@ internal sealed class LogRules(Facts facts)
                 }
 
                 _entries.Add((index, entry.Term), (entry.Command, previousTerm, step.Id));
+                continue;
             }
-            else if (!Equals(first.Command, entry.Command))
+
+            var other = first.Id == step.Id ? "it" : $"n{first.Id}";
+            if (!Equals(first.Command, entry.Command))
             {
-                throw Rule.LogMatching.Broken($"{step.Name} has {Words.Of(entry)} as entry {index}, where n{first.Id} "
+                throw Rule.LogMatching.Broken($"{step.Name} has {Words.Of(entry)} as entry {index}, where {other} "
                     + $"had {Words.Command(first.Command)} with the same term.");
             }
-            else if (first.PreviousTerm != previousTerm)
+
+            if (first.PreviousTerm != previousTerm)
             {
-                throw Rule.LogMatching.Broken($"{step.Name} and n{first.Id} share entry {index} of term {entry.Term}, "
-                    + $"but before it they have the terms {previousTerm} and {first.PreviousTerm}.");
+                throw Rule.LogMatching.Broken($"{step.Name} has entry {index} of term {entry.Term} after an entry of "
+                    + $"term {previousTerm}, but {other} had that entry after one of term {first.PreviousTerm}.");
             }
         }
     }

@@ -84,6 +84,9 @@ internal sealed record Rule(string Text)
     public static readonly Rule TrueSnapshots =
         new("A snapshot has the service's state after a committed entry, and that entry's index and term (§7)");
 
+    public static readonly Rule AfterSnapshot =
+        new("A follower keeps the entries after a snapshot only if its log agrees with that snapshot (figure 13, §7)");
+
     public static readonly Rule ShortLog = new("A snapshot replaces the entries that it covers, on the disk too (§7)");
 
     public static readonly Rule Elects = new("Progress. A connected majority elects a leader, and keeps it (§5.2)");

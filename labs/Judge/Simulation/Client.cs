@@ -1,5 +1,3 @@
-using Labs.Rules;
-using RaftKv.Linearizability;
 using RaftKv.Sim.World;
 
 namespace Labs.Simulation;
@@ -13,7 +11,7 @@ internal sealed class Client
 
     private readonly int _id;
     private readonly Cluster _cluster;
-    private readonly HistoryRecorder<KvInput, KvOutput> _history;
+    private readonly History _history;
     private TaskCompletionSource _answered = new();
     private TimeProvider _time = null!;
     private ITimer? _timer;
@@ -22,7 +20,7 @@ internal sealed class Client
     private int _sequence;
     private int _operation;
 
-    public Client(int id, Cluster cluster, HistoryRecorder<KvInput, KvOutput> history)
+    public Client(int id, Cluster cluster, History history)
     {
         (_id, _cluster, _history, _server) = (id, cluster, history, id);
         Node = cluster.World.AddNode($"c{id}", platform => _time = platform.Time);
@@ -46,21 +44,13 @@ internal sealed class Client
         _sequence++;
         // No two writes have the same value, so a read shows which writes it has seen.
         var value = operation == KvOperation.Get ? "" : $"({_id}.{_sequence})";
-        var input = operation switch
-        {
-            KvOperation.Get => KvInput.Get(key),
-            KvOperation.Put => KvInput.Put(key, value),
-            _ => KvInput.Append(key, value),
-        };
         Open = new KvRequest(_id, _sequence, operation, key, value);
-        _operation = _history.Call(_id, input, Microseconds());
+        _operation = _history.Call(Open);
         _timeout = _firstTimeout;
         _answered = new TaskCompletionSource();
         Send();
         return _answered.Task;
     }
-
-    private long Microseconds() => _cluster.World.Now.Ticks / TimeSpan.TicksPerMicrosecond;
 
     private void Send()
     {
@@ -88,7 +78,7 @@ internal sealed class Client
     {
         if (Open is not { } request || answer.Request.Sequence != request.Sequence)
             return;
-        if (answer.Value is not { } value)
+        if (answer.Value is null)
         {
             if (sender == _cluster.Node(_server))
                 After(_pauseAfterRefusal, SendToNextServer);
@@ -99,19 +89,15 @@ internal sealed class Client
         }
         else
         {
-            Complete(request, value);
+            Complete(answer);
         }
     }
 
-    private void Complete(KvRequest request, string value)
+    private void Complete(Answer answer)
     {
-        var isRead = request.Operation == KvOperation.Get;
-        _history.Return(_operation, isRead ? KvOutput.Read(value) : KvOutput.Done, Microseconds());
         _timer?.Dispose();
         Open = null;
-        var writes = value.Split(')', StringSplitOptions.RemoveEmptyEntries);
-        if (isRead && writes.CountBy(write => write).FirstOrDefault(write => write.Value > 1).Key is { } repeated)
-            _cluster.Fail(Rule.Once.Broken($"{request} reads \"{value}\", which has the write {repeated}) again."));
+        _history.Return(_operation, answer);
         _answered.SetResult();
     }
 }

@@ -1,5 +1,4 @@
 using Labs.Rules;
-using RaftKv.Linearizability;
 
 namespace Labs.Simulation;
 
@@ -8,13 +7,14 @@ internal sealed class Clients
 {
     public static readonly string[] Keys = ["x", "y"];
 
-    private readonly HistoryRecorder<KvInput, KvOutput> _history = new();
+    private readonly History _history;
     private readonly Cluster _cluster;
     private readonly Progress _progress;
 
     public Clients(int count, Cluster cluster, Progress progress)
     {
         (_cluster, _progress) = (cluster, progress);
+        _history = new History(cluster);
         All = [.. Enumerable.Range(1, count).Select(id => new Client(id, cluster, _history))];
     }
 
@@ -38,14 +38,7 @@ internal sealed class Clients
         Rule.Answers,
         () => _progress.WhyNoLeader() ?? $"There is a leader, but {OpenRequest()} has no answer.");
 
-    public void CheckHistory()
-    {
-        var (model, history) = (new KvModel(initial: ""), _history.ToHistory());
-        if (Checker.Check(model, history).Verdict != Verdict.Illegal)
-            return;
-        var sentence = Checker.Explain(model, history)?.Sentence;
-        _cluster.Fail(Rule.Linearizable.Broken($"With times in microseconds: {sentence}."));
-    }
+    public void CheckHistory() => _history.Check();
 
     private KvRequest? OpenRequest() => All.Select(client => client.Open).FirstOrDefault(open => open is not null);
 }

@@ -24,7 +24,7 @@ internal sealed class Cluster
         Judge = new Judge(Facts, () => World.Now);
         All = [.. Facts.Ids];
         _supervisor = new Supervisor(run, observer, () => All.Select(Describe));
-        var context = new ServerContext(settings, solution, World.Nodes, Facts, Judge, _supervisor);
+        var context = new ServerContext(settings, solution, World, Facts, Judge, _supervisor);
         foreach (var id in All)
         {
             var node = World.AddNode($"n{id}", platform =>

@@ -17,7 +17,10 @@ internal sealed record Envelope(int Life, Request Request, Reply? Reply = null)
 /// <summary>A service's answer to a client.</summary>
 /// <param name="Request">The client's request.</param>
 /// <param name="Value">The result; null: the service refuses the request.</param>
-internal sealed record Answer(KvRequest Request, string? Value)
+/// <param name="Server">The server that answers.</param>
+/// <param name="At">When it answers.</param>
+/// <param name="Committed">The number of entries that the cluster has committed by then.</param>
+internal sealed record Answer(KvRequest Request, string? Value, int Server, TimeSpan At, int Committed)
 {
     public override string ToString() => Value is null ? $"refused: {Request}"
         : Request.Operation == KvOperation.Get ? $"done: {Request} = \"{Value}\""

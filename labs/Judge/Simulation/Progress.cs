@@ -5,14 +5,16 @@ namespace Labs.Simulation;
 /// <summary>Waits for what the connected servers must achieve, and says what is missing if they do not.</summary>
 internal sealed class Progress(Cluster cluster)
 {
+    /// <summary>After this time without RequestVote, elections have stopped. It is several election timeouts.</summary>
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(10);
+
     /// <summary>Waits until all connected servers have followed one leader for a time.</summary>
     /// <returns>The leader.</returns>
     public int AwaitLeader(double forSeconds = 0.5)
     {
         (int Id, int Term)? leader = null;
         var since = cluster.World.Now;
-        var firstTerm = HighestTerm();
-        cluster.Await(IsStable, Rule.Elects, () => WhyNoLeader(firstTerm));
+        cluster.Await(IsStable, Rule.Elects, DescribeElections);
         return leader!.Value.Id;
 
         bool IsStable()
@@ -58,9 +60,7 @@ internal sealed class Progress(Cluster cluster)
     }
 
     /// <summary>Says why the connected servers have no lasting leader; null if they have one now.</summary>
-    public string? WhyNoLeader() => AgreedLeader() is null ? WhyNoLeader(firstTerm: 0) : null;
-
-    private int HighestTerm() => cluster.Facts.Ids.Max(id => cluster[id].Variables.Term);
+    public string? WhyNoLeader() => AgreedLeader() is null ? DescribeElections() : null;
 
     private (int Id, int Term)? AgreedLeader()
     {
@@ -90,12 +90,13 @@ internal sealed class Progress(Cluster cluster)
         cluster.Connected.All(id => cluster[id].Applied >= offer.Index)
         && Equals(cluster.Facts.Committed[offer.Index!.Value - 1].Entry.Command, offer.Command);
 
-    private string WhyNoLeader(int firstTerm)
+    /// <summary>Says why no leader has lasted in the calm time, which ends now, at its deadline.</summary>
+    private string DescribeElections()
     {
         var judge = cluster.Judge;
-        var leaders = cluster.Facts.Leaders.Keys.Count(term => term > firstTerm);
-        var lastTerm = cluster.Connected.Max(id => cluster[id].Variables.Term);
-        if (!judge.HasSeenRequestVote)
+        var calmSince = cluster.World.Now - Cluster.Deadline;
+        var leaders = judge.ElectionsWon.Count(at => at >= calmSince);
+        if (judge.LastRequestVote.Count == 0)
             return "No server has sent RequestVote. A follower that hears from no leader must begin an election.";
         if (!judge.HasSeenVote)
             return "No server has granted a vote. If all time out at the same moment, each has voted for itself.";
@@ -104,18 +105,30 @@ internal sealed class Progress(Cluster cluster)
         if (!judge.HasSeenAppendEntries)
             return "No leader has sent AppendEntries. Without heartbeats, the others do not know of it.";
         if (leaders > 2)
-            return $"{leaders} leaders were elected, and none lasted. Does a timer start elections needlessly?";
+        {
+            return $"In that time, {leaders} leaders were elected, and none lasted. Does a timer start elections "
+                + "needlessly?";
+        }
+
         if (cluster.Connected.Any(id => cluster[id].Variables.Role == Role.Leader))
             return "There is a leader, but not every connected server follows it in its term.";
-        return lastTerm > firstTerm + 2
-            ? $"Elections go on, up to term {lastTerm}, but nobody wins one."
-            : "There is no leader, and elections have stopped. Does every follower and candidate have a running timer?";
+        var lastTerm = cluster.Connected.Max(id => cluster[id].Variables.Term);
+        var elections = cluster.Connected.Any(id => HasStoodSince(id, cluster.World.Now - _longestPause))
+            ? $"Elections go on, up to term {lastTerm}, but there is no leader."
+            : "There is no leader, and elections have stopped.";
+        return ServersWhere(server => !HasStoodSince(server.Id, calmSince)) is { } passive
+            ? $"{elections} In that time, {passive} never began an election. Does every follower have a running "
+                + "election timer, even one that was a leader or a candidate before?"
+            : $"{elections} Does every follower and candidate have a running timer, and can one of them win?";
     }
+
+    private bool HasStoodSince(int id, TimeSpan since) =>
+        cluster.Judge.LastRequestVote.TryGetValue(id, out var at) && at >= since;
 
     private string WhyNotApplied(Offer? offer)
     {
         if (offer is null || AgreedLeader() is not var (leader, _))
-            return WhyNoLeader(firstTerm: 0);
+            return DescribeElections();
         if (offer.Index is not { } index)
             return $"n{offer.Id} leads, but Submit returns null.";
         var term = cluster.Facts.TermAt(cluster[leader].Variables.Log, index);

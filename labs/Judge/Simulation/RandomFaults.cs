@@ -52,7 +52,7 @@ internal sealed class RandomFaults(
         foreach (var id in cluster.All)
             AddOperationsOf(id);
         foreach (var client in clients.All)
-            run.Repeat("request", client.Node, settings.CommandEvery, (_, choose) => Request(client, choose));
+            AddRequestsOf(client);
         run.RunWithFaults([.. cluster.All.Select(cluster.Node)]);
         _haveEnded = true;
         cluster.RunFor(TimeSpan.Zero);
@@ -69,19 +69,26 @@ internal sealed class RandomFaults(
         AwaitProgress();
     }
 
-    private static Task Request(Client client, IDecisions choose)
+    /// <summary>Repeats each kind of request under its own name, which the reduced run then shows.</summary>
+    private void AddRequestsOf(Client client)
     {
-        KvOperation[] mix = [KvOperation.Get, KvOperation.Get, KvOperation.Append, KvOperation.Append, KvOperation.Put];
-        var operation = mix[choose.Choose("operation", mix.Length)];
-        return client.Begin(operation, Clients.Keys[choose.Choose("key", Clients.Keys.Length)]);
+        (KvOperation Operation, int Weight)[] mix =
+            [(KvOperation.Get, 2), (KvOperation.Append, 2), (KvOperation.Put, 1)];
+        var total = mix.Sum(each => each.Weight) * Clients.Keys.Length;
+        foreach (var (operation, weight) in mix)
+        {
+            var meanInterval = settings.CommandEvery * total / weight;
+            foreach (var key in Clients.Keys)
+                run.Repeat($"{operation} {key}", client.Node, meanInterval, (_, _) => client.Begin(operation, key));
+        }
     }
 
     private void AddOperationsOf(int id)
     {
         if (settings.Lab is >= 2 and <= 4)
-            Repeat($"offer n{id} a command", id, settings.CommandEvery, _ => cluster[id].Offer(cluster.NextCommand()));
-        Repeat($"end the timers of n{id} early", id, settings.HurryEvery, choose => Hurry(id, choose));
-        Repeat($"cut n{id} off if it leads", id, settings.CutOffLeaderEvery, choose => CutOffIfLeader(id, choose));
+            Repeat("Submit a command", id, settings.CommandEvery, _ => cluster[id].Offer(cluster.NextCommand()));
+        Repeat("its timers end early", id, settings.HurryEvery, choose => Hurry(id, choose));
+        Repeat("it is cut off if it leads", id, settings.CutOffLeaderEvery, choose => CutOffIfLeader(id, choose));
     }
 
     private void Repeat(string name, int id, TimeSpan meanInterval, Action<IDecisions> action)

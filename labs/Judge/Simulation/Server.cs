@@ -226,19 +226,18 @@ internal sealed class Server : IServiceHost
         ArgumentNullException.ThrowIfNull(request);
         _context.Supervisor.CountHostCall();
         var host = _context.Facts.Servers + request.ClientId;
-        if (request.ClientId < 1 || host > _context.Nodes.Count)
+        if (request.ClientId < 1 || host > _context.World.Nodes.Count)
             throw new ArgumentException($"There is no client {request.ClientId}.");
-        Transmit(host, new Answer(request, value));
+        Transmit(host, new Answer(request, value, Id, _context.World.Now, _context.Facts.Committed.Count));
     }
 
     private void Transmit(int to, object message)
     {
         _context.Supervisor.CountMessage();
-        _node.Send(_context.Nodes[to - 1], message, message is Envelope { IsHeartbeat: true });
+        _node.Send(_context.World.Nodes[to - 1], message, message is Envelope { IsHeartbeat: true });
     }
 }
 
-/// <summary>What all servers of a run share. The nodes are the servers, followed by the clients.</summary>
+/// <summary>What all servers of a run share. The world's nodes are the servers, and then the clients.</summary>
 internal sealed record ServerContext(
-    LabSettings Settings, Solution Solution, IReadOnlyList<SimNode> Nodes, Facts Facts, Judge Judge,
-    Supervisor Supervisor);
+    LabSettings Settings, Solution Solution, SimWorld World, Facts Facts, Judge Judge, Supervisor Supervisor);

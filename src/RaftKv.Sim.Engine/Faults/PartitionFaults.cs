@@ -55,11 +55,19 @@ internal sealed class PartitionFaults(SimWorld world, IReadOnlyList<SimNode> ser
     private void HoldLinks()
     {
         var server = RandomServer();
-        foreach (var host in Hosts().Where(host => host != server && Choose.Choose("hold", 2) == 1))
+        var others = Hosts().Where(host => host != server && Choose.Choose("hold", 2) == 1).ToArray();
+        foreach (var host in others)
         {
             World.Network.Link(server, host).Hold();
             World.Network.Link(host, server).Hold();
         }
+
+        if (!World.Trace.IsRecording)
+            return;
+        var names = string.Join(' ', others.Select(host => World.Nodes[host].Name));
+        World.Scheduler.Remark(null, TraceKind.Fault, others.Length == 0
+            ? "a new partition hits no link"
+            : $"messages between {World.Nodes[server].Name} and {names} are held back");
     }
 
     private int RandomServer() => servers[Choose.Choose("server", servers.Count)].Index;

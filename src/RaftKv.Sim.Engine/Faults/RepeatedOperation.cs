@@ -15,6 +15,10 @@ internal sealed class RepeatedOperation(
 
     public int Ended { get; private set; }
 
+    /// <summary>Whether a name from the trace, such as "6.1", only pairs the two lines of an operation.</summary>
+    public static bool IsNumber(string name) => name.Split('.') is [_, _] parts
+        && parts.All(part => part.Length > 0 && part.All(char.IsAsciiDigit));
+
     protected override void Strike()
     {
         var (incident, choose) = (World.Trace.Incident, Choose);

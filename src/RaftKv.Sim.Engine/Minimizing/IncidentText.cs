@@ -1,3 +1,4 @@
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Minimizing;
@@ -21,6 +22,8 @@ internal static class IncidentText
     {
         var what = line.Kind switch
         {
+            TraceKind.Client when line.Text.Split(' ', 3) is ["calls", var name, var operation]
+                && RepeatedOperation.IsNumber(name) => $"{line.Node}: {operation}",
             TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>
                 line.Text,
             TraceKind.Pause => $"{line.Node} stands still",

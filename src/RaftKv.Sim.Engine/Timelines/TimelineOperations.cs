@@ -1,4 +1,5 @@
 using RaftKv.Linearizability;
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Timelines;
@@ -31,9 +32,12 @@ internal static class TimelineOperations
         foreach (var (name, call) in open)
             yield return Ended(name, call, end, call.Text, "waits");
 
+        string Caller(string name, int lane) =>
+            RepeatedOperation.IsNumber(name) && lane >= 0 ? $"{hosts[lane]}:" : name;
+
         Timeline.Operation Ended(
             string name, (int Lane, long Ticks, string Text) call, long to, string text, string outcome) =>
-            new(call.Lane, Timeline.Micros(call.Ticks), to, $"{name} {text}", outcome,
+            new(call.Lane, Timeline.Micros(call.Ticks), to, $"{Caller(name, call.Lane)} {text}", outcome,
                 // HistoryClock may have moved a call by some ticks.
                 contradiction.Any(wrong => wrong.Call - call.Ticks is >= 0 and < TimeSpan.TicksPerMicrosecond
                     && name.StartsWith($"c{wrong.Client}.", StringComparison.Ordinal)));

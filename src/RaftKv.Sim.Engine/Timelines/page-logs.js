@@ -10,11 +10,12 @@ function logAt(lane, at) {
   return {...state, name: run.lanes[lane], entries, first, last, faults: faults.map(span => span.what)};
 }
 
-// Joins neighbouring entries with the same term and text.
+// Joins neighbouring entries with the same term and text, unless only one is committed.
 function runsOf(entries) {
   const runs = [];
   for (const entry of entries.sort((a, b) => a.index - b.index || a.term - b.term)) {
-    const same = runs.find(r => r.last === entry.index - 1 && r.term === entry.term && r.text === entry.text);
+    const same = runs.find(r => r.last === entry.index - 1 && r.term === entry.term && r.text === entry.text
+      && r.isCommitted === entry.isCommitted);
     if (same) same.last++;
     else runs.push({...entry, last: entry.index});
   }
@@ -28,9 +29,9 @@ function showLogs() {
     return panel.replaceChildren(html('h2', {}, `This page has no logs before ${seconds(run.detailsFrom)}`));
   const most = Math.max(6, Math.min(16, Math.floor((panel.clientWidth - 180) / 32)));
   const contents = new Map();
-  function box(entry) {
+  function box(entry, row) {
     const text = `entry ${entry.index}${ofTerm(entry.term)}: ${entry.text}`;
-    contents.set(text, entry);
+    contents.set(text, {...entry, isCommitted: contents.get(text)?.isCommitted || entry.index <= row.commit});
     return Object.assign(html('td', {}, hasTerms ? entry.term : ''), {tip: text});
   }
   const status = row => row.faults.includes('down') ? 'down'
@@ -43,8 +44,8 @@ function showLogs() {
       key('committed', 'committed'), key('', 'not committed, as far as this server knows'),
       ...table.querySelector('.compacted') ? [key('compacted', 'in a snapshot, or too far back')] : []),
     html('div', {class: 'both'}, html('div', {class: 'rows'}, table), html('ul', {id: 'contents'},
-      ...runsOf([...contents.values()]).map(({index, last, term, text}) => html('li', {},
-        html('i', {class: `entry committed ${termClass(term)}`}),
+      ...runsOf([...contents.values()]).map(({index, last, term, text, isCommitted}) => html('li', {},
+        html('i', {class: `entry ${termClass(term)}${isCommitted ? ' committed' : ''}`}),
         `${last > index ? `entries ${index} to ${last}` : `entry ${index}`}${ofTerm(term)}: ${text}`)))));
   markNamedEntry(table);
 }

@@ -35,7 +35,7 @@ public sealed class ScenarioTests : IDisposable
         Assert.Contains($"trace hash {file.TraceHash}", replay, StringComparison.Ordinal);
         Assert.Collection(
             file.Incidents!,
-            order => Assert.Equal("calls 1.1 order", order.What),
+            order => Assert.Equal("customer: order", order.What),
             fault => Assert.Contains("shop: the power failed; not flushed: ", fault.What, StringComparison.Ordinal));
         var html = File.ReadAllText(page);
         Assert.All(

@@ -133,6 +133,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
         Assert.Equal(["1", "1", "leader, term 1"], await TextsAsync(page, "#logs td"));
         Assert.Equal(["entry 2 of term 1: <i>lost</i>"], await TextsAsync(page, "#tip"));
         Assert.Contains("entry 2 of term 1: <i>lost</i>", await TextsAsync(page, "#contents li"));
+        Assert.Equal(["entry 1 of term 1: first"], await TextsAsync(page, "#contents li:has(.committed)"));
     }
 
     [BrowserFact]

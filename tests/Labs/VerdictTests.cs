@@ -1,0 +1,101 @@
+using Xunit;
+
+namespace Labs.Tests;
+
+/// <summary>The facts of a verdict lead to the mistake.</summary>
+public sealed class VerdictTests
+{
+    private const string Time = @"\d+\.\d{7} s";
+    private const string Waits = "else _waiting[request.ClientId] = request;";
+
+    private static readonly (string, string) _answersWritesAtOnce =
+        (Waits, "else if (request.Operation != KvOperation.Get) Host.Answer(request, \"\"); " + Waits);
+
+    [Theory]
+    [InlineData("1")]
+    [InlineData("2")]
+    public void A_deposed_leader_without_a_timer_is_named_and_earlier_leaders_do_not_count(string stage)
+    {
+        var verdict = FirstVerdict(
+            stage, ("Role = Role.Leader;", "Role = Role.Leader; Host.CancelTimer(\"election\");"));
+
+        Assert.Matches(@"In that time, n\d(, n\d)* never began an election", verdict);
+        Assert.DoesNotContain("leaders were elected", verdict, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Leaders_that_do_not_last_in_the_calm_time_are_counted()
+    {
+        var verdict = FirstVerdict("1.2", ("if (Role != Role.Leader) StartElection", "StartElection"));
+
+        Assert.Matches(@"In that time, \d+ leaders were elected, and none lasted", verdict);
+    }
+
+    [Fact]
+    public void A_leader_without_a_majority_is_told_which_votes_it_has_received()
+    {
+        var verdict = FirstVerdict("1", ("servers * 2 >", "servers * 2 >="));
+
+        Assert.Matches(@"of 4 servers it has received only the votes of n\d, n\d for", verdict);
+    }
+
+    [Fact]
+    public void An_entry_after_a_conflicting_snapshot_is_named()
+    {
+        var verdict = FirstVerdict(
+            "4", ("if (!Has(request.LastIncludedIndex, request.LastIncludedTerm))", "if (false)"));
+
+        Assert.Matches(
+            @"figure 13.*n\d keeps entry \d+ of term \d+ after a snapshot that its log contradicts", verdict);
+    }
+
+    [Theory]
+    [InlineData("Append", @"(c\d\.\d+ Append . \S+) takes effect twice")]
+    [InlineData("Put", @"(c\d\.\d+ Put . \S+) takes? effect twice")]
+    public void A_request_that_takes_effect_twice_is_named_with_its_entries(string operation, string sentence)
+    {
+        const string Last = "_state.LastSequences.GetValueOrDefault(request.ClientId)";
+
+        var verdict = FirstVerdict("5", ($"if (request.Sequence > {Last}) {{", $$"""
+            if (request.Sequence < {{Last}} && request.Operation == KvOperation.{{operation}}) Execute(request);
+            if (request.Sequence > {{Last}}) {
+            """));
+
+        Assert.Matches($@"{sentence}.*\n\1: .*committed at index \d+ and \d+", verdict);
+    }
+
+    [Fact]
+    public void A_stale_read_is_shown_with_its_server_and_its_times_in_seconds()
+    {
+        var verdict = FirstVerdict("5", (Waits,
+            "else if (request.Operation == KvOperation.Get) Host.Answer(request, ValueOf(request.Key)); " + Waits));
+
+        Assert.Matches($@"\nc\d\.\d+ Get .: called at {Time}, n\d answered "".*"" at {Time}, done at {Time}", verdict);
+        Assert.Matches(@"Get .: .*; (not committed|committed at index .*, only after the answer)", verdict);
+    }
+
+    [Fact]
+    public void The_reduced_run_names_each_request_and_its_client()
+    {
+        var solution = Student.Edit(_answersWritesAtOnce);
+        var seed = solution.Judge("5", seeds: 100).Findings[0].Seed;
+
+        var (_, output) = solution.Run("5", "minimize", $"{seed}", "--output", "failures/requests.json");
+
+        Assert.Matches(@" s  c\d: (Append|Put) [xy]", output);
+        Assert.DoesNotMatch(@"calls \d", output);
+    }
+
+    [Fact]
+    public void A_partition_that_only_holds_messages_back_says_so()
+    {
+        var solution = Student.Edit();
+
+        var traces = Enumerable.Range(1, 20).Select(seed => solution.Run("1", "replay", $"{seed}", "--trace").Output);
+
+        Assert.Contains(traces, trace => trace.Contains(" are held back", StringComparison.Ordinal));
+    }
+
+    private static string FirstVerdict(string stage, (string Old, string New) edit) =>
+        Student.Edit(edit).Judge(stage, seeds: 1000).Findings[0].Violation;
+}
