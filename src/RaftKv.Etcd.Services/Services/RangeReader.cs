@@ -167,7 +167,10 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
     /// <summary>The memory of the messages that a transaction's result becomes.</summary>
     private static long FirstPagesOf(KvResult result) =>
         result.Results is { } parts ? parts.Sum(part => OperationBytes + FirstPagesOf(part))
-        : result.Page?.Items.Sum(item => RangeSelection.BytesOf(item, isMessage: true)) ?? 0;
+        : result.Page is { } page ? BytesOf(page)
+        : 0;
+
+    private static long BytesOf(KvPage page) => page.Items.Sum(item => RangeSelection.BytesOf(item, isMessage: true));
 
     /// <summary>Clients retry after "leader changed", which is safe only for a read.</summary>
     private EtcdException StateEnded() => _hasWritten ? Failures.TimedOut() : Failures.LeaderChanged();
@@ -220,7 +223,8 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
             return selection.Finish();
         }
 
-        var otherRanges = _heldBytes;
+        // A transaction has counted the first page, which the selection takes over.
+        var otherRanges = _heldBytes - (keepsMessages ? BytesOf(page) : 0);
         var limit = RangeSelection.KeysToRead(request);
         await foreach (var items in ReadAsync(page, limit, RangeSelection.NeedsValues(request)))
         {

@@ -80,8 +80,9 @@ internal sealed class JsonCall : HttpCall
             await WriteObjectAsync([TextOf(failure)], CancellationToken.None);
         }
 
+        // Kestrel flushes at the end of a response only if it frames the chunks itself.
         if (_framesChunks)
-            Writer.Write("0\r\n\r\n"u8);
+            await Writer.WriteAsync("0\r\n\r\n"u8.ToArray(), CancellationToken.None);
     }
 
     protected override IMessage? TryParse(
