@@ -47,6 +47,22 @@ public sealed class MemoryLimitTests
         });
 
     [Fact]
+    public void A_value_that_a_session_remembers_raises_no_alarm_in_a_nearly_full_store() =>
+        Run([WithMemory(Limit, historyCounts: true)], async store =>
+        {
+            await store.ExecuteAsync(KvRequest.Put("long", new byte[100_000]));
+            for (var round = 0; round < 1_000 && store.Leader.Memory.RoomBytes > 60_000; round++)
+                await store.ExecuteAsync(Puts($"{round}/", 50, 100));
+
+            var swap = await store.ExecuteAsync(KvRequest.CompareAndSwap("long", "other", "new"));
+            var put = await store.ExecuteAsync(KvRequest.Put("key", "value"));
+
+            Assert.Equal(100_000, swap.Value?.Length);
+            Assert.Equal(KvStatus.Ok, put.Status);
+            Assert.Empty(store.Leader.StateMachine.Alarms.Raised);
+        });
+
+    [Fact]
     public void New_keys_do_not_take_the_place_of_remembered_results_again_and_again() =>
         Run([WithMemory(Limit, historyCounts: false)], async store =>
         {
