@@ -26,7 +26,8 @@ internal static class KeyRecipes
         new("KV/Txn", "past", 20, ReadPastAsync),
         new("KV/Txn", "writes", 4, (_, size) => Task.FromResult(CheckWrites(size))),
         Recipe.Many("KV/Compact", 200, new CompactionRequest { Revision = 1 }, error: "compacted"),
-        Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
+        Recipe.Many("Watch/Watch", 300, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
+        Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchBeyondLimit()), name: "beyond-limit"),
         new("Watch/Watch", "watches", 1, (_, size) => Task.FromResult(WatchIdly(size.Of(2_500)))),
         new("Watch/Watch", "history", 8, WatchHistoryAsync),
         new("Watch/Watch", "events", 100, (store, size) => Task.FromResult(WatchEvents(store, size))),
@@ -123,6 +124,10 @@ internal static class KeyRecipes
             AnswerBytes = 20 * watches,
             StaysOpen = true,
         };
+
+    /// <summary>Idle streams keep their memory, so the client that comes last may find none.</summary>
+    private static Workload WatchBeyondLimit() =>
+        WatchIdly(watches: 1) with { AnswerBytes = 0, Error = "too many requests" };
 
     private static async Task<Workload> WatchHistoryAsync(LoadStore store, LoadSize size)
     {
