@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
@@ -12,6 +13,12 @@ namespace RaftKv.Etcd.Services;
 /// <remarks>As in etcd, a malformed request is refused before the caller's permissions are checked.</remarks>
 internal sealed class KeyService(Store store, CallAccess access, MemberRules rules)
 {
+    /// <summary>More than a transaction has with the default limit, unless it nests others.</summary>
+    private const int ManyOperations = 3 * 128;
+
+    /// <summary>The work of checking and converting a compare or an operation.</summary>
+    private const int OperationWork = 8;
+
     public IEnumerable<Method> Methods =>
     [
         OfKeys("Range", "kv/range", RangeRequest.Parser, ReadAsync) with { ServesOnLearner = true },
@@ -32,6 +39,17 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
     /// <summary>A transaction without any key needs no login.</summary>
     private static bool HasKeys(TxnRequest request) => request.Compare.Count > 0 || request.Success
         .Concat(request.Failure).Any(operation => operation.RequestTxn is not { } nested || HasKeys(nested));
+
+    private static int OperationsIn(TxnRequest request) =>
+        request.Compare.Count + OperationsIn(request.Success) + OperationsIn(request.Failure);
+
+    private static int OperationsIn(RepeatedField<RequestOp> branch)
+    {
+        var count = branch.Count;
+        for (var i = 0; i < branch.Count; i++)
+            count += branch[i].RequestTxn is { } nested ? OperationsIn(nested) : 0;
+        return count;
+    }
 
     private Task ReadAsync(RangeRequest request, Call call) =>
         RangeSelection.IsPlainGet(request) && !Tracing.IsWanted ? GetAsync(request, call) : RangeAsync(request, call);
@@ -125,6 +143,8 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
 
     private async Task TransactAsync(TxnRequest request, Call call)
     {
+        if (OperationsIn(request) is > ManyOperations and var operations)
+            await WaitForTurnAsync(operations, call);
         TransactionCheck.Check(request, store.Limits.MaxTransactionOperations);
         var transaction = KvRequest.Transact(TransactionConversion.ToTransaction(request));
         if (call.Token is not null || HasKeys(request))
@@ -134,6 +154,16 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         access.Confirm(transaction, call);
         await reader.SendAsync(
             request, TransactionConversion.ToResponse(request, result, store.Header(result.Revision)), result);
+    }
+
+    /// <summary>Lets long transactions begin in different turns. Checking and converting one cannot pause.</summary>
+    private async Task WaitForTurnAsync(int operations, Call call)
+    {
+        var share = store.Server.Turns.LongReads;
+        if (!share.HasRoom)
+            await share.WaitUnlessCancelledAsync(call.Connection, call.Cancellation);
+        call.Cancellation.ThrowIfCancellationRequested();
+        share.Spend(OperationWork * operations);
     }
 
     private async ValueTask<CompactionResponse> CompactAsync(CompactionRequest request, Call call)

@@ -35,6 +35,8 @@ internal sealed class EtcdApplication(
     private readonly Crossing _toPool =
         new(run => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false));
 
+    private readonly LongDecoding _longJson = new();
+
     private readonly Dictionary<string, Method> _grpc =
         services.Methods.Append(health).ToDictionary(method => method.Path);
 
@@ -80,7 +82,7 @@ internal sealed class EtcdApplication(
         var isStream = method is { IsStream: true };
         HttpCall call = isGrpc
             ? new GrpcCall(context, request.Headers, aborted) { MaxRequestBytes = maxRequestBytes }
-            : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes };
+            : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes, LongDecoding = _longJson };
         var use = method is { Waits: true } ? MemoryUse.Watches : MemoryUse.Requests;
         call.Traffic = Metrics?.Traffic;
         if (!ReferenceEquals(method, health))

@@ -57,6 +57,9 @@ internal abstract class HttpCall : IDisposable
     /// <summary>See <see cref="EtcdOptions.MaxRequestBytes"/>.</summary>
     public required int MaxRequestBytes { get; init; }
 
+    /// <summary>Decodes long requests; <see langword="null"/> if the caller's thread does.</summary>
+    public LongDecoding? LongDecoding { get; init; }
+
     /// <summary>The call's part in the account of the node; <see langword="null"/>: it is never refused.</summary>
     public MemoryHold? Memory { get; set; }
 
@@ -124,7 +127,9 @@ internal abstract class HttpCall : IDisposable
             while (true)
             {
                 var read = await _reader.ReadAsync(cancellationToken);
-                var first = Decode(read, parser, further);
+                var first = LongDecoding is { } slow && read.Buffer.Length >= LongDecoding.LeastBytes
+                    ? await DecodeLongAsync(slow, read, parser, further)
+                    : Decode(read, parser, further);
                 if (first is not null || read.IsCompleted || read.IsCanceled)
                     return first;
             }
@@ -240,6 +245,11 @@ internal abstract class HttpCall : IDisposable
         Connection?.Refusals.Add(cause);
         return EtcdException.TooManyRequests();
     }
+
+    /// <summary>A method of its own, so that a short request allocates no closure.</summary>
+    private Task<IMessage?> DecodeLongAsync(
+        LongDecoding decoding, ReadResult read, MessageParser parser, Queue<IMessage>? further) =>
+        decoding.RunAsync(() => Decode(read, parser, further));
 
     private IMessage? Decode(in ReadResult read, MessageParser parser, Queue<IMessage>? further)
     {

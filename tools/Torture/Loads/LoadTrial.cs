@@ -22,6 +22,9 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
 
     /// <summary>Four times as long as a member lets a call wait for the cluster.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>In a full store, the reader takes turns with the slow connections, and may need minutes.</summary>
+    private static readonly TimeSpan _longestReading = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan _bystanderInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _restInterval = TimeSpan.FromMilliseconds(30);
@@ -123,7 +126,8 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     /// <returns>False if the reader has stopped getting answers.</returns>
     private async Task<bool> ServeReaderAsync()
     {
-        var lastProgress = Stopwatch.GetTimestamp();
+        var began = Stopwatch.GetTimestamp();
+        var lastProgress = began;
         do
         {
             var before = (_reader?.Answers.Bytes, _reader?.Answers.Ended);
@@ -133,6 +137,8 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
                 lastProgress = Stopwatch.GetTimestamp();
             if (Stopwatch.GetElapsedTime(lastProgress) > _timeout)
                 return false;
+            if (_reader is { WasAnswered: true } && Stopwatch.GetElapsedTime(began) > _longestReading)
+                break;
         }
         while (_reader is { IsDone: false });
         return true;

@@ -23,7 +23,8 @@ internal static class KeyRecipes
         new("KV/DeleteRange", "previous", 40, DeleteAsync),
         new("KV/Txn", "failed-compare", 176, FailCompareAsync),
         new("KV/Txn", "values", 24, GetInTransactionAsync),
-        new("KV/Txn", "past", 20, ReadPastAsync),
+        new("KV/Txn", "past", 12, (store, size) => ReadPastAsync(store, NestedOperations * size.Of(60))),
+        Recipe.Many("KV/Txn", 20, (store, _) => ReadPastAsync(store, NestedOperations * 10), name: "many-long"),
         new("KV/Txn", "writes", 4, (_, size) => Task.FromResult(CheckWrites(size))),
         Recipe.Many("KV/Compact", 200, new CompactionRequest { Revision = 1 }, error: "compacted"),
         Recipe.Many("Watch/Watch", 300, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
@@ -96,12 +97,11 @@ internal static class KeyRecipes
         return new(new TxnRequest { Success = { Enumerable.Repeat(get, gets) } }) { AnswerBytes = gets * MediumBytes };
     }
 
-    private static async Task<Workload> ReadPastAsync(LoadStore store, LoadSize size)
+    private static async Task<Workload> ReadPastAsync(LoadStore store, int gets)
     {
         var revision = await store.PutAsync(Scratch("key"), bytes: 1);
         await store.PutAsync(Scratch("other"), bytes: 1);
         var get = new RequestOp { RequestRange = new RangeRequest { Key = Scratch("key"), Revision = revision } };
-        var gets = NestedOperations * size.Of(60);
         return new(new TxnRequest { Success = { Nested(Enumerable.Repeat(get, gets)) } }) { AnswerBytes = gets };
     }
 
