@@ -23,10 +23,12 @@ internal static class KeyRecipes
         new("KV/DeleteRange", "previous", 40, DeleteAsync),
         new("KV/Txn", "failed-compare", 176, FailCompareAsync),
         new("KV/Txn", "values", 24, GetInTransactionAsync),
-        new("KV/Txn", "past", 20, ReadPastAsync),
+        new("KV/Txn", "past", 12, (store, size) => ReadPastAsync(store, NestedOperations * size.Of(60))),
+        Recipe.Many("KV/Txn", 20, (store, _) => ReadPastAsync(store, NestedOperations * 10), name: "many-long"),
         new("KV/Txn", "writes", 4, (_, size) => Task.FromResult(CheckWrites(size))),
         Recipe.Many("KV/Compact", 200, new CompactionRequest { Revision = 1 }, error: "compacted"),
-        Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
+        Recipe.Many("Watch/Watch", 300, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
+        Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchBeyondLimit()), name: "beyond-limit"),
         new("Watch/Watch", "watches", 1, (_, size) => Task.FromResult(WatchIdly(size.Of(2_500)))),
         new("Watch/Watch", "history", 8, WatchHistoryAsync),
         new("Watch/Watch", "events", 100, (store, size) => Task.FromResult(WatchEvents(store, size))),
@@ -95,12 +97,11 @@ internal static class KeyRecipes
         return new(new TxnRequest { Success = { Enumerable.Repeat(get, gets) } }) { AnswerBytes = gets * MediumBytes };
     }
 
-    private static async Task<Workload> ReadPastAsync(LoadStore store, LoadSize size)
+    private static async Task<Workload> ReadPastAsync(LoadStore store, int gets)
     {
         var revision = await store.PutAsync(Scratch("key"), bytes: 1);
         await store.PutAsync(Scratch("other"), bytes: 1);
         var get = new RequestOp { RequestRange = new RangeRequest { Key = Scratch("key"), Revision = revision } };
-        var gets = NestedOperations * size.Of(60);
         return new(new TxnRequest { Success = { Nested(Enumerable.Repeat(get, gets)) } }) { AnswerBytes = gets };
     }
 
@@ -123,6 +124,10 @@ internal static class KeyRecipes
             AnswerBytes = 20 * watches,
             StaysOpen = true,
         };
+
+    /// <summary>Idle streams keep their memory, so the client that comes last may find none.</summary>
+    private static Workload WatchBeyondLimit() =>
+        WatchIdly(watches: 1) with { AnswerBytes = 0, Error = "too many requests" };
 
     private static async Task<Workload> WatchHistoryAsync(LoadStore store, LoadSize size)
     {
