@@ -32,8 +32,9 @@ internal static class WaiterBench
         var draining = Stopwatch.StartNew();
         foreach (var held in taken)
             await held.DisposeAsync();
-        await Task.WhenAll(waiters);
-        Print($"{count} waiters had their lock within {draining.Elapsed.TotalSeconds:F1} s; lock kept: {own.IsHeld}");
+        await Task.WhenAll(waiters).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var served = waiters.Count(waiter => waiter.IsCompletedSuccessfully);
+        Print($"{served} of {count} had their lock within {draining.Elapsed.TotalSeconds:F1} s; kept: {own.IsHeld}");
     }
 
     private static async Task<Latency> MeasureAsync(string phase, Clerk clerk, Latency? usual)

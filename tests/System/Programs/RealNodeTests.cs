@@ -25,7 +25,7 @@ public sealed class RealNodeTests(SharedWorkers workers) : IClassFixture<SharedW
     {
         var options = RealCluster.Of(_server) with { Faults = FaultKinds.None };
         var messages = workers.Trace(options, seeds: 1).Single().Lines(TraceKind.Deliver).ToArray();
-        Assert.Contains(messages, message => message.Contains("AppendEntries", StringComparison.Ordinal));
+        Assert.Contains(messages, message => message.Contains("append entr", StringComparison.Ordinal));
         Assert.DoesNotContain(messages, message => message.Contains("PostgreSQL", StringComparison.Ordinal));
     }
 

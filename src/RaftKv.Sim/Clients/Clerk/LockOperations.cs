@@ -14,6 +14,9 @@ internal sealed class LockOperations
     private const string InTime = "a waiter gets its lock in time";
     private const string Loss = "the loss of a lock is reported in time";
 
+    /// <summary>More waiters than a crowded Clerk may have requests in flight.</summary>
+    private const int CrowdSize = 6;
+
     private static readonly TimeSpan _defaultTime = TimeSpan.FromSeconds(10);
 
     /// <summary>The second name lies below the first, but is another lock.</summary>
@@ -37,12 +40,51 @@ internal sealed class LockOperations
         };
     }
 
-    public async Task LockAsync(Job job)
+    /// <summary>Whether an owner may let a crowd of its own Clerk wait, while it has to renew its lease.</summary>
+    public bool HasCrowds { get; init; }
+
+    public Task LockAsync(Job job)
     {
         var shortest = _deadlines is { IsFaultFree: true } ? 3 : 1;
         var time = job.Draw.OneIn(12) ? default(TimeSpan?) : job.Draw.Time(shortest, 6);
         var wait = job.Draw.Any(Timeout.InfiniteTimeSpan, default, job.Draw.Time(0, 4));
         var claim = new Claim(job, job.Draw.Any(_names), time ?? _defaultTime, _oracle.Position);
+        return TakeAsync(claim, wait, time);
+    }
+
+    /// <summary>Demands that nobody stays in line who has released its lock or has given up.</summary>
+    public void CheckLines()
+    {
+        if (_deadlines is not { IsFaultFree: true } deadlines || _claims.Count == 0)
+            return;
+        // A disposed Clerk revokes nothing, and a change of leader may outlast the attempt.
+        _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
+            end, claim.Job.Connection.IsDisposed || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
+        foreach (var name in _names.Distinct())
+        {
+            var (line, claims) = (Line(_oracle.Present, name), _claims.Count(claim => claim.Name == name));
+            if (line.Count() > claims)
+                _oracle.Fail(InTime, $"{claims} clients want {name}, but its line is {CallText.Of(line)}");
+        }
+    }
+
+    private static KvScan Below(string name) => new() { Prefix = $"{name}/" };
+
+    private static bool IsInLine(string name, KvItem item) => item.Key == $"{name}/{item.Lease:x}";
+
+    private static IEnumerable<KvItem> Line(StoreState state, string name) =>
+        state.In(Below(name)).Where(item => IsInLine(name, item));
+
+    /// <summary>Waits for a lock, and releases it at once.</summary>
+    private Task JoinCrowdAsync(Job job, string name)
+    {
+        var claim = new Claim(job, name, _defaultTime, _oracle.Position) { IsInCrowd = true };
+        return TakeAsync(claim, Timeout.InfiniteTimeSpan, time: null);
+    }
+
+    private async Task TakeAsync(Claim claim, TimeSpan wait, TimeSpan? time)
+    {
+        var job = claim.Job;
         job.Announce($"lock {claim.Name} with a lease of {Seconds.Duration(claim.Ttl)}"
             + (wait < TimeSpan.Zero ? "" : $", waiting {Seconds.Duration(wait)}"));
         _claims.Add(claim);
@@ -72,29 +114,6 @@ internal sealed class LockOperations
             claim.EndedAt = job.Now;
         }
     }
-
-    /// <summary>Demands that nobody stays in line who has released its lock or has given up.</summary>
-    public void CheckLines()
-    {
-        if (_deadlines is not { IsFaultFree: true } deadlines || _claims.Count == 0)
-            return;
-        // A disposed Clerk revokes nothing, and a change of leader may outlast the attempt.
-        _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
-            end, claim.Job.Connection.IsDisposed || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
-        foreach (var name in _names.Distinct())
-        {
-            var (line, claims) = (Line(_oracle.Present, name), _claims.Count(claim => claim.Name == name));
-            if (line.Count() > claims)
-                _oracle.Fail(InTime, $"{claims} clients want {name}, but its line is {CallText.Of(line)}");
-        }
-    }
-
-    private static KvScan Below(string name) => new() { Prefix = $"{name}/" };
-
-    private static bool IsInLine(string name, KvItem item) => item.Key == $"{name}/{item.Lease:x}";
-
-    private static IEnumerable<KvItem> Line(StoreState state, string name) =>
-        state.In(Below(name)).Where(item => IsInLine(name, item));
 
     private void CheckRefusal(Claim claim, TimeSpan wait)
     {
@@ -146,10 +165,23 @@ internal sealed class LockOperations
             || (lease.HasExpired && _oracle.FastestPercent > 120),
         OneOwner, "still holds it, but its lease has ended");
 
+    /// <returns>How long the owner keeps the lock.</returns>
+    private TimeSpan BeginHold(Claim claim)
+    {
+        var job = claim.Job;
+        if (claim.IsInCrowd)
+            return TimeSpan.Zero;
+        if (!HasCrowds || !job.Draw.OneIn(4))
+            return job.Draw.Any(default, job.Draw.Time(0, 1), job.Draw.Time(0, 6));
+        for (var waiter = 0; waiter < CrowdSize; waiter++)
+            job.Client.Run(next => JoinCrowdAsync(next, claim.Name));
+        return claim.Ttl;
+    }
+
     private async Task HoldAsync(Claim claim, ClerkLock held, LeaseLife lease)
     {
         var job = claim.Job;
-        for (var end = job.Now + job.Draw.Any(default, job.Draw.Time(0, 1), job.Draw.Time(0, 6)); held.IsHeld;)
+        for (var end = job.Now + BeginHold(claim); held.IsHeld;)
         {
             var due = lease.PromisedAt!.Value + (claim.Ttl * 4 / 5);
             job.Require(job.Now < due, Loss, "still holds it, although no renewal was answered for 4/5 of its time");
@@ -180,6 +212,8 @@ internal sealed class LockOperations
     /// <summary>The wish of one operation for a lock.</summary>
     private sealed record Claim(Job Job, string Name, TimeSpan Ttl, int Position)
     {
+        public bool IsInCrowd { get; init; }
+
         public ClerkLock? Held { get; set; }
 
         public LeaseLife? Lease { get; set; }

@@ -15,9 +15,6 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class OperationMix
 {
-    /// <summary>The weight of locks with which most operations of a client wait for one.</summary>
-    private const int CrowdedLocks = 3;
-
     private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
     private readonly PlainOperations _plain;
@@ -42,7 +39,10 @@ internal sealed class OperationMix
         _configuration = configuration;
         Group = group.Id;
         Store = store;
-        Locks = new LockOperations(store.Oracle, deadlines);
+        Locks = new LockOperations(store.Oracle, deadlines)
+        {
+            HasCrowds = configuration.Operations is { HasCrowdedClerks: true },
+        };
         _plain = new PlainOperations(cluster, configuration);
         _watches = new WatchOperations(deadlines);
         _shards = new ShardOperations(cluster, configuration);
@@ -130,7 +130,7 @@ internal sealed class OperationMix
     {
         var servers = new AdministrationOperations(_cluster, _configuration, deadlines);
         var leases = Store.IsSharded ? 0 : settings.Leases;
-        var locks = Store.IsSharded ? 0 : settings.HasCrowdedClerks ? CrowdedLocks : settings.Locks;
+        var locks = Store.IsSharded ? 0 : Math.Max(settings.Locks, settings.HasCrowdedClerks ? 1 : 0);
         var administration = settings.Administration;
         return
         [
