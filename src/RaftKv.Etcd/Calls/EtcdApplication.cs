@@ -89,8 +89,7 @@ internal sealed class EtcdApplication(
             return RunAsync(method, call, request.Path);
         if (Connections.Refusal(context, method) is { } refusal)
             return RefuseAsync(call, refusal);
-        // A call that waits for a lock or an event holds no share of its connection.
-        if (!method.Waits && call.Memory is not null && call.Connection?.TryAdmit(call) == false)
+        if (!TryAdmit(method, call))
         {
             Metrics?.Begin(method).End(GrpcStatus.ResourceExhausted);
             return RefuseAsync(call, EtcdException.TooManyRequests());
@@ -98,6 +97,11 @@ internal sealed class EtcdApplication(
 
         return RunAsync(method, call, request.Path);
     }
+
+    /// <summary>Calls that wait for a lock or an event are limited apart, so that they hold up no other call.</summary>
+    private static bool TryAdmit(Method method, HttpCall call) =>
+        call is not { Memory: not null, Connection: { } connection }
+        || (method.Waits ? connection.TryAdmitWaiting(call) : connection.TryAdmit(call));
 
     private static async Task RefuseAsync(HttpCall call, EtcdException refusal)
     {

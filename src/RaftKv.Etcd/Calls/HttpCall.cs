@@ -20,7 +20,7 @@ internal abstract class HttpCall : IDisposable
     public const int CallBytes = 8 * 1024;
 
     /// <summary>The same for a call that waits, with the state of its service and of its two sides.</summary>
-    private const int WaitingCallBytes = 16 * 1024;
+    public const int WaitingCallBytes = 16 * 1024;
 
     /// <summary>A request is in memory as it has arrived, decoded, and encoded for the leader or the log.</summary>
     private const int CopiesOfRequest = 3;
@@ -65,6 +65,9 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>Whether the call counts towards its connection's share.</summary>
     public bool IsAdmitted { get; set; }
+
+    /// <summary>Whether the call counts towards its connection's calls that wait.</summary>
+    public bool IsAdmittedToWait { get; set; }
 
     /// <summary>Whether the connection's memory covers the call, so that a short request is never refused.</summary>
     public bool IsGuaranteed { get; set; }

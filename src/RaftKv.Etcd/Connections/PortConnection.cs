@@ -25,6 +25,9 @@ internal sealed class PortConnection(
     /// <summary>While memory is short, a connection's calls may take this part of what is left.</summary>
     private const int PartOfRest = 8;
 
+    /// <summary>The same for calls that wait. It is smaller, because they keep their memory for long.</summary>
+    private const int WaitingPartOfRest = 64;
+
     /// <summary>The most ended calls outside the connection's share that wait for a blocked socket.</summary>
     private const int MostUnadmitted = 16;
 
@@ -36,6 +39,7 @@ internal sealed class PortConnection(
     private MonitoredOutput? _output;
     private int _unsentUnadmitted;
     private int _admitted;
+    private int _admittedWaiting;
     private int _waiting;
     private int _calls;
     private int _isClosing;
@@ -99,6 +103,21 @@ internal sealed class PortConnection(
         else
             refusals.Add(RefusalCause.ConnectionCalls);
         return call.IsAdmitted;
+    }
+
+    /// <summary>Decides whether a stream, or a call that waits for a lock, leaves room for other connections.</summary>
+    public bool TryAdmitWaiting(HttpCall call)
+    {
+        var calls = Volatile.Read(ref _admittedWaiting) + 1;
+        var bytes = (long)calls * HttpCall.WaitingCallBytes;
+        call.IsAdmittedToWait = calls <= GuaranteedCalls
+            || memory.RoomFor(MemoryUse.Watches, isSmall: false) >= HttpCall.WaitingCallBytes
+            || memory.RoomFor(MemoryUse.Watches, isSmall: true) / WaitingPartOfRest >= bytes;
+        if (call.IsAdmittedToWait)
+            Interlocked.Increment(ref _admittedWaiting);
+        else
+            refusals.Add(RefusalCause.ConnectionCalls);
+        return call.IsAdmittedToWait;
     }
 
     /// <summary>Notes a call that may wait for ever, until <see cref="RemoveWaiting"/>.</summary>
@@ -169,6 +188,8 @@ internal sealed class PortConnection(
     {
         if (call.IsAdmitted)
             Interlocked.Decrement(ref _admitted);
+        if (call.IsAdmittedToWait)
+            Interlocked.Decrement(ref _admittedWaiting);
         call.Release();
     }
 
