@@ -22,11 +22,11 @@ internal sealed class PortConnection(
     /// <summary><see cref="ConnectionLimit.BytesPerConnection"/> covers so many short calls.</summary>
     private const int GuaranteedCalls = 4;
 
-    /// <summary>While memory is short, a connection's calls may take this part of what is left.</summary>
-    private const int PartOfRest = 8;
-
-    /// <summary>The same for calls that wait. It is smaller, because they keep their memory for long.</summary>
-    private const int WaitingPartOfRest = 64;
+    /// <summary>
+    /// While memory is short, a connection's calls may take this part of what is left. It is small, because in a full
+    /// store the last of that memory would make the heap count as full, which holds back the cluster's writes.
+    /// </summary>
+    private const int PartOfRest = 64;
 
     /// <summary>The most ended calls outside the connection's share that wait for a blocked socket.</summary>
     private const int MostUnadmitted = 16;
@@ -112,7 +112,7 @@ internal sealed class PortConnection(
         var bytes = (long)calls * HttpCall.WaitingCallBytes;
         call.IsAdmittedToWait = calls <= GuaranteedCalls
             || memory.RoomFor(MemoryUse.Watches, isSmall: false) >= HttpCall.WaitingCallBytes
-            || memory.RoomFor(MemoryUse.Watches, isSmall: true) / WaitingPartOfRest >= bytes;
+            || memory.RoomFor(MemoryUse.Watches, isSmall: true) / PartOfRest >= bytes;
         if (call.IsAdmittedToWait)
             Interlocked.Increment(ref _admittedWaiting);
         else
