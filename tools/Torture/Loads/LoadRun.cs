@@ -46,7 +46,7 @@ internal sealed class LoadRun : IDisposable
             var leader = await FindLeaderAsync();
             if (load.IsStoreFull && !_isFull)
                 await FillAsync(leader);
-            await RunAsync(load, leader, clients);
+            await RunAsync(load, leader, clients, end);
         }
 
         _log.Say("run", $"the members and the clients have used {CpuTime.TotalSeconds:F0} CPU-s");
@@ -61,13 +61,13 @@ internal sealed class LoadRun : IDisposable
     private static bool IsFailureOfMember(Exception failure) => failure
         is IOException or HttpRequestException or SocketException or TimeoutException or TaskCanceledException;
 
-    private async Task RunAsync(Load load, LoadMember leader, IReadOnlyList<Behaviour> clients)
+    private async Task RunAsync(Load load, LoadMember leader, IReadOnlyList<Behaviour> clients, CancellationToken end)
     {
         // A follower does all that the leader does for an etcd call, and also forwards writes.
         var target = load.Transport == Transport.Clerk ? leader : _members.First(member => member != leader);
         var began = CpuTime;
         string? fault;
-        using var trial = new LoadTrial(load, target, leader, _store);
+        using var trial = new LoadTrial(load, target, leader, _store, end);
         try
         {
             fault = await trial.RunAsync(clients);
@@ -75,7 +75,7 @@ internal sealed class LoadRun : IDisposable
         catch (Exception failure) when (IsFailureOfMember(failure))
         {
             // A process may need a moment to say why it ends.
-            await Task.Delay(TimeSpan.FromSeconds(1));
+            await Task.Delay(TimeSpan.FromSeconds(1), end);
             fault = failure.Message;
         }
 

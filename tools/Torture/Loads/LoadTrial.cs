@@ -12,7 +12,9 @@ namespace RaftKv.Torture.Loads;
 /// <param name="target">The member that gets the calls.</param>
 /// <param name="leader">The leader.</param>
 /// <param name="store">Writes the data of the recipe.</param>
-internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader, LoadStore store) : IDisposable
+/// <param name="end">Stops the load.</param>
+internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader, LoadStore store, CancellationToken end)
+    : IDisposable
 {
     /// <summary>A member is at rest if it allocates less while it serves the bystander once.</summary>
     private const int RestingBytes = 256 * 1024;
@@ -173,7 +175,7 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         {
             if (Stopwatch.GetElapsedTime(began) > _timeout)
                 return false;
-            await Task.Delay(TimeSpan.FromSeconds(0.5));
+            await StepUntilAsync(Task.Delay(TimeSpan.FromSeconds(0.5)));
         }
 
         return true;
@@ -185,6 +187,7 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         task = task.WaitAsync(_timeout);
         while (!task.IsCompleted)
         {
+            end.ThrowIfCancellationRequested();
             if ((target.Fault ?? leader.Fault) is { } fault)
                 throw new IOException(fault);
             var hasRead = false;
