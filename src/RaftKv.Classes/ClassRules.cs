@@ -55,7 +55,7 @@ internal sealed class ClassRules
         }
         catch (InvalidDataException unfit)
         {
-            throw new IOException($"{_class.Name} cannot run its stored version {Number}: {unfit.Message}.", unfit);
+            throw new IOException($"{_class.Name} cannot run its stored version {Number}: {unfit.Message}.");
         }
     }
 

@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
+using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 
@@ -64,6 +65,19 @@ internal sealed class ClassLab(Rig rig)
             await Cluster.StartAsync(id);
             await RestAsync();
         }
+    }
+
+    /// <summary>Adds a learner without data, which has the code that was deployed last.</summary>
+    public async Task JoinAsync(int id)
+    {
+        var configure = Cluster.Configure;
+        Cluster.Configure = options =>
+            configure(options with { Replica = options.Replica with { FirstStart = FirstStart.Joins } });
+        await Cluster.StartAsync(id);
+        Cluster.Configure = configure;
+        await Cluster.Leader.Replica.ChangeMembershipAsync(
+            [new MemberChange(MemberChangeKind.AddLearner, new NodeId(id), Cluster.AddressOf(id))]);
+        await RestAsync();
     }
 
     public async Task LeadAsync(int id)

@@ -1,6 +1,7 @@
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
@@ -119,6 +120,63 @@ public sealed class ClassUpgradeTests
         Assert.Empty(lab.Faults);
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_new_server_gets_no_entry_of_an_older_version(bool restarts) => ClassLab.Run<First>(async lab =>
+    {
+        await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
+        await lab.DeployAsync<Next>(1, 2, 3);
+        await lab.DeployAsync<CleanedUp>(restarts ? [1, 2, 3] : []);
+        await lab.JoinAsync(4);
+        Assert.Equal([2, 2, 2, 2], lab.Versions);
+        Assert.Empty(lab.Faults);
+    });
+
+    [Fact]
+    public void A_new_server_gets_no_entry_whose_replay_was_accepted() => ClassLab.Run<First>(async lab =>
+    {
+        await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
+        await lab.RestAsync();
+        // The logs then end with an entry that is no command.
+        await lab.LeadAsync(1);
+        await lab.LeadAsync(2);
+        lab.Serving = lab.Serving with { AcceptsReplay = true };
+        await lab.DeployAsync<OtherResult>(1, 2, 3);
+        lab.Serving = lab.Serving with { AcceptsReplay = false };
+        await lab.DeployAsync<OtherResult>(1, 2, 3);
+        await lab.JoinAsync(4);
+        Assert.Equal(1, lab.Server(4).StateMachine.State.Class.Commands);
+        Assert.Empty(lab.Faults);
+    });
+
+    [Fact]
+    public void A_server_that_differs_gives_no_backup() => ClassLab.Run<First>(async lab =>
+    {
+        await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
+        await lab.RestAsync();
+        await lab.DeployAsync<OtherResult>(1, 2, 3);
+        var disk = lab.Rig.Platform.Disk;
+        var failure = await Assert.ThrowsAsync<ClerkRefusedException>(
+            () => StoreBackup.SaveAsync(lab.Clerk, disk, "backup"));
+        Assert.Contains("differs from", failure.Message, StringComparison.Ordinal);
+
+        await lab.DeployAsync<First>(2, 3);
+        await lab.LeadAsync(3);
+        List<string> refusals = [];
+        var saved = await StoreBackup.SaveAsync(lab.Clerk, disk, "backup", (_, why) => refusals.Add(why.Message));
+        Assert.Equal(lab.Cluster.AddressOf(2), Assert.Single(saved).Server);
+        Assert.Contains("on node 1 differs from", Assert.Single(refusals), StringComparison.Ordinal);
+    });
+
+    [Fact]
+    public void The_data_of_another_class_is_refused_with_its_name() => ClassLab.Run<First>(async lab =>
+    {
+        var refusal = await Assert.ThrowsAsync<IOException>(() => lab.DeployAsync<Declared>(1));
+        Assert.StartsWith("The data belongs to the class First, but", refusal.Message, StringComparison.Ordinal);
+        Assert.Null(refusal.InnerException);
+    });
+
     [Fact]
     public void No_version_begins_while_servers_differ() => ClassLab.Run<First>(async lab =>
     {
@@ -165,6 +223,12 @@ public sealed class ClassUpgradeTests
 
     [ClassVersion(2)]
     private sealed class Ungated : OtherResult;
+
+    [ClassVersion(2)]
+    private sealed class Next : First;
+
+    [ClassVersion(2, OldestVersion = 2)]
+    private sealed class CleanedUp : First;
 
     private class OtherResult : First
     {

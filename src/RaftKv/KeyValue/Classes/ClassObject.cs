@@ -36,7 +36,7 @@ internal sealed class ClassObject(IHostedClass hosted)
     /// <summary>See <see cref="IHostedInstance.OldestReader"/>. The loop may read it at any time.</summary>
     public int OldestReader { get; private set; }
 
-    public bool WantsSnapshot { get; set; }
+    public bool WantsSnapshot { get; private set; }
 
     public CallOutcome RunCommand(KvRequest request, CallInput input)
     {
@@ -58,7 +58,19 @@ internal sealed class ClassObject(IHostedClass hosted)
         {
             throw new IOException($"{hosted.Name} cannot load the snapshot of {writer}: {unfit.Message}", unfit);
         }
+        catch (IOException unfit) when (writer != hosted.Name)
+        {
+            throw NameWriter(unfit, writer);
+        }
     }
+
+    /// <summary>Adds the name of the stored class if it is another one. The directory may be the wrong one.</summary>
+    public IOException NameWriter(IOException unfit, string writer) => writer == hosted.Name
+        ? unfit
+        : new IOException(
+            $"The data belongs to the class {writer}, but this program has {hosted.Name}. Check the class and the "
+            + $"directory. If you have only renamed the class: {unfit.Message}",
+            unfit.InnerException);
 
     public void BeginLoad(ClassImage image, HostedVersion version, string writer)
     {
@@ -66,11 +78,9 @@ internal sealed class ClassObject(IHostedClass hosted)
         BeginSurvey(_ => { }, before: () => Load(image.Join(), version, writer));
     }
 
-    /// <summary>Begins a version. A snapshot follows, so that no restart needs the older rules.</summary>
     public void BeginUpgrade(
         HostedVersion version, bool isNew, bool convertsTimers, Action<IReadOnlyList<FieldHash>> hashed)
     {
-        WantsSnapshot = true;
         BeginSurvey(
             hashed,
             before: () => _instance = isNew ? hosted.Create(version) : Instance.Upgrade(version, convertsTimers));

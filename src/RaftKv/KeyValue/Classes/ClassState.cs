@@ -186,7 +186,7 @@ internal sealed class ClassState(KvOptions options)
         if (_object is null || _stored is not { } image)
             return;
         if (image.OldestReader > options.Class!.Newest.Number)
-            throw TooOld(image.OldestReader, "The snapshot");
+            throw _object.NameWriter(TooOld(image.OldestReader, "The snapshot"), _writer);
         _stored = null;
         _object.BeginLoad(image, Version, _writer);
     }

@@ -21,8 +21,8 @@ internal sealed partial class ClassHealth
     private readonly ILogger _log;
     private readonly Dictionary<KvKey, long> _loggedAt = [];
     private readonly Dictionary<KvKey, long> _timerLoggedAt = [];
+    private readonly LogIndex? _acceptedThrough;
     private int _versionWithoutWayBack;
-    private LogIndex? _acceptedThrough;
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(KvServer server, KvOptions options, ClassMembers members, ILogger log)
@@ -118,12 +118,6 @@ internal sealed partial class ClassHealth
     {
         if (index <= _acceptedThrough)
             State.Comparison.Difference = null;
-        if (index >= _acceptedThrough)
-        {
-            _acceptedThrough = null;
-            State.Object.WantsSnapshot = State.HasVersion;
-        }
-
         LogChanges();
     }
 

@@ -10,12 +10,14 @@ internal sealed class ClassServer : IWorksAside, IDisposable
     private readonly KvServer _server;
     private readonly IHostedClass _class;
     private readonly ClassQueries _queries;
+    private readonly ObsoleteEntries _obsolete;
 
     public ClassServer(KvServer server, KvOptions options, Referral referral)
     {
         _server = server;
         _class = options.Class!;
         _queries = new ClassQueries(server, referral, options.ClassServing.Pause);
+        _obsolete = new ObsoleteEntries(server.Replica, options.ClassServing.AcceptsReplay);
         var members = new ClassMembers(server, Report);
         var log = server.Node.Platform.Logging.CreateLogger("RaftKv.Class");
         Clocks = new ClockWatch(members, server.Node.Time, server.Replica.Raft.Options.ElectionTimeout, log);
@@ -40,7 +42,13 @@ internal sealed class ClassServer : IWorksAside, IDisposable
 
     public bool IsBusy => State.Object.Worker.IsBusy;
 
-    public bool WantsSnapshot => State.Object.WantsSnapshot;
+    /// <summary>A snapshot that has failed is tried again after a survey, not after each entry.</summary>
+    public bool WantsSnapshot => State.Object.WantsSnapshot
+        || (_obsolete.CanBeDropped && State is { HasVersion: true, Object.SnapshotProblem: null });
+
+    public LogIndex LastObsolete => _obsolete.Last;
+
+    public string? Difference => Health.OwnDifference;
 
     /// <summary>With the log, a restart with the right code repairs a server that differs.</summary>
     public bool KeepsLog => State.Comparison.Difference is not null;
@@ -96,6 +104,7 @@ internal sealed class ClassServer : IWorksAside, IDisposable
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
+        _obsolete.OnApplied(index, command.Request);
         Leader.OnApplied(command);
         Health.OnApplied(index);
         if (LeaderCalls.MayChangeState(command.Request))

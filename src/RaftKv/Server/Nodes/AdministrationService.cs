@@ -32,6 +32,13 @@ internal sealed class AdministrationService(
         var client = reply.Client;
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
         var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(reply) : null;
+        if (refusal is null && request is SnapshotRequest { IsBackup: true } && replica.Difference is { } difference)
+        {
+            // After this kind of rejection, a client asks the next server.
+            reply.Reject($"A backup of this server would have a suspect state: {difference}.");
+            return;
+        }
+
         var answer = refusal ?? request switch
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),

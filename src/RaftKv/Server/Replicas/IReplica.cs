@@ -14,6 +14,9 @@ internal interface IReplica : IDisposable
     /// <summary>Describes the fault that has stopped the replica; <see langword="null"/>: there is none.</summary>
     string? Fault { get; }
 
+    /// <inheritdoc cref="IWorksAside.Difference"/>
+    string? Difference { get; }
+
     /// <summary>The last entry that the state machine has applied.</summary>
     LogIndex Applied { get; }
 

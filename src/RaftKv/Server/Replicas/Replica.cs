@@ -124,6 +124,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     string? IReplica.Fault => _fault;
 
     /// <inheritdoc/>
+    string? IReplica.Difference => Snapshots.Aside?.Difference;
+
+    /// <inheritdoc/>
     IMemberDemands? IReplica.Demands { get; set; }
 
     /// <inheritdoc/>

@@ -199,6 +199,8 @@ internal sealed class ReplicaSnapshots<TResult>(
             if (snapshot.Index > raft.Snapshot.Index)
             {
                 var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
+                if (Aside?.LastObsolete is { } obsolete && obsolete <= snapshot.Index)
+                    through = LogIndex.Max(through, obsolete);
                 replica.Enqueue(Input.SnapshotTaken(snapshot, through));
             }
         }
