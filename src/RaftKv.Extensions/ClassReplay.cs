@@ -15,6 +15,8 @@ public sealed class ClassReplay<T> : IDisposable
     /// <summary>Other code may change every result.</summary>
     private const int MaxWarnings = 100;
 
+    private const string MissingCommands = "The directory lacks the commands between them. Try that of another server.";
+
     private readonly ReplicatedClass _class = ReplicatedClass.ForServer(typeof(T));
     private readonly List<string> _warnings = [];
     private readonly StoredFiles _files;
@@ -39,9 +41,9 @@ public sealed class ClassReplay<T> : IDisposable
         _steps = _log.ReadAsync(firstCommand ?? 1).GetAsyncEnumerator();
         try
         {
-            Advance();
+            var first = Advance();
             if (firstCommand is { } number)
-                SkipTo(number);
+                SkipTo(number, first);
         }
         catch
         {
@@ -100,7 +102,7 @@ public sealed class ClassReplay<T> : IDisposable
                 ? new ReplayedCommand(step, _class)
                 : throw new InvalidOperationException(
                     $"The condition holds after command {lastTrue}, and is false in the snapshot after command "
-                    + $"{step.Number}. The directory lacks the commands between them. Try that of another server.");
+                    + $"{step.Number}. {step.SkipsBecause ?? MissingCommands}");
         }
 
         return null;
@@ -113,16 +115,22 @@ public sealed class ClassReplay<T> : IDisposable
         _files.Dispose();
     }
 
-    private void SkipTo(long firstCommand)
+    private void SkipTo(long firstCommand, ClassStep? step)
     {
-        while (Number < firstCommand - 1 && Advance() is not null)
-            continue;
-        if (Number != firstCommand - 1)
+        var before = Number;
+        while (step is not null && Number < firstCommand - 1)
         {
-            throw new ArgumentOutOfRangeException(
-                nameof(firstCommand),
-                $"The directory lacks command {firstCommand}. Its nearest state is that after command {Number}.");
+            before = Number;
+            step = Advance();
         }
+
+        if (Number == firstCommand - 1)
+            return;
+        var problem = step?.SkipsBecause ?? $"The directory lacks command {firstCommand}.";
+        var nearest = before == Number
+            ? $"The nearest state is that after command {Number}."
+            : $"The nearest states are those after the commands {before} and {Number}.";
+        throw new ArgumentOutOfRangeException(nameof(firstCommand), $"{problem} {nearest}");
     }
 
     private ClassStep? Advance()

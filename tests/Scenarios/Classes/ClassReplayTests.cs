@@ -17,6 +17,7 @@ public sealed class ClassReplayTests : IDisposable
 {
     private const int Commands = 200;
     private const int Culprit = 77;
+    private const int SnapshotEvery = 30;
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<Guid> _receipts = [];
@@ -75,7 +76,53 @@ public sealed class ClassReplayTests : IDisposable
         var refusal = Assert.Throws<InvalidOperationException>(() => replay.RunUntilFalse(till => till.IsBalanced()));
         Assert.Contains("lacks the commands between them", refusal.Message, StringComparison.Ordinal);
         Assert.StartsWith("The history has a gap", Assert.Single(replay.Warnings), StringComparison.Ordinal);
-        Assert.Equal(replay.Warnings[0], (await InspectAsync("--commands")).Errors.Trim());
+        Assert.Null(replay.RunUntilFalse(_ => true));
+        Assert.Equal(replay.Warnings, (await InspectAsync("--commands")).Errors.Trim().Split(Environment.NewLine));
+    }
+
+    [Fact]
+    public void The_snapshots_in_a_gap_narrow_the_search()
+    {
+        Serve<Till>();
+        var segments = Directory.GetFiles(History, "*-wal-*").Order(StringComparer.Ordinal).ToArray();
+        foreach (var path in segments.Skip(1))
+            File.WriteAllBytes(path, File.ReadAllBytes(path)[..100]);
+        using var replay = new ClassReplay<Till>(_directory.Path);
+        Assert.Throws<InvalidOperationException>(() => replay.RunUntilFalse(till => till.IsBalanced()));
+        var after = replay.Number;
+        Assert.InRange(after, Culprit, Culprit + SnapshotEvery);
+        var refusal = Assert.Throws<ArgumentOutOfRangeException>(() => new ClassReplay<Till>(_directory.Path, after));
+        Assert.Matches($@"after the commands \d+ and {after}\.", refusal.Message);
+        Assert.Null(replay.RunUntilFalse(_ => true));
+        Assert.Equal(Commands, replay.Number);
+    }
+
+    [Fact]
+    public void Commands_that_the_code_no_longer_knows_are_not_called_missing()
+    {
+        Serve<Till>(upgrades: true);
+        using var replay = new ClassReplay<CleanedTill>(_directory.Path);
+        Assert.Null(replay.RunUntilFalse(_ => true));
+        Assert.Equal($"The replay leaves out the commands 1 to {Commands}.", replay.Warnings[^1]);
+        var refusal = Assert.Throws<ArgumentOutOfRangeException>(
+            () => new ClassReplay<CleanedTill>(_directory.Path, 2));
+        Assert.Contains("knows only the versions from 2 on", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Inspect_says_why_it_has_no_command_to_print()
+    {
+        Serve<Till>();
+        var backup = Directory.GetFiles(_directory.Path, "snapshot-*")[0];
+        await RefusesAsync("is a file", backup, "--commands");
+        await RefusesAsync($"ends at command {Commands}.", _directory.Path, "--commands", "--from", $"{Commands + 1}");
+
+        static async Task RefusesAsync(string reason, params string[] arguments)
+        {
+            using var output = new StringWriter();
+            Assert.NotEqual(ExitCode.Good, await NodeCommandLine.RunAsync(["inspect", .. arguments], output, output));
+            Assert.Contains(reason, $"{output}", StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -135,7 +182,7 @@ public sealed class ClassReplayTests : IDisposable
     ];
 
     /// <summary>Runs the commands on one server, and copies its files right after the last one.</summary>
-    private void Serve<T>()
+    private void Serve<T>(bool upgrades = false)
         where T : Till => Rig.Run(async rig =>
     {
         var files = new DataFiles(((SimStorage)rig.Host.Storage).Volume, "n1");
@@ -144,7 +191,7 @@ public sealed class ClassReplayTests : IDisposable
         {
             Configure = options => options with
             {
-                Replica = options.Replica with { SnapshotEveryEntries = 30, TrailingEntries = 1 },
+                Replica = options.Replica with { SnapshotEveryEntries = SnapshotEvery, TrailingEntries = 1 },
                 Storage = options.Storage with { History = new HistoryOptions(folder, long.MaxValue) },
                 KeyValue = new KvOptions { Class = ReplicatedClass.ForServer(typeof(T)) },
             },
@@ -155,6 +202,16 @@ public sealed class ClassReplayTests : IDisposable
         {
             await rig.SleepAsync(TimeSpan.FromSeconds(1));
             _receipts.Add(await till.CallAsync(t => t.Pay(amount)));
+        }
+
+        if (upgrades)
+        {
+            var configure = cluster.Configure;
+            var next = new KvOptions { Class = ReplicatedClass.ForServer(typeof(NextTill)) };
+            cluster.Configure = options => configure(options) with { KeyValue = next };
+            await cluster.StopAsync(1);
+            await cluster.StartAsync();
+            await rig.SleepAsync(LabCluster.ElectionTimeout);
         }
 
         foreach (var name in files.DataNames)
@@ -195,6 +252,12 @@ public sealed class ClassReplayTests : IDisposable
     {
         protected override bool Loses(int amount) => false;
     }
+
+    [ClassVersion(2)]
+    private sealed class NextTill : Till;
+
+    [ClassVersion(2, OldestVersion = 2)]
+    private sealed class CleanedTill : Till;
 
     [Serializer(typeof(OwnSerializer))]
     private sealed class TillWithSerializer : Till;

@@ -36,6 +36,7 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
         var log = new ClassLog(files, new OpaqueClass(), Warn);
         var calls = new StoredCalls(HostedVersion.None);
         var isFirst = true;
+        var hasPrinted = false;
         await foreach (var step in log.ReadAsync(first))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -48,10 +49,13 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
             if (calls.Version != step.Version)
                 calls = new StoredCalls(step.Version);
             await output.WriteLineAsync(asJson ? ClassJson.OfStep(step, calls) : LineOf(step, calls));
+            hasPrinted = true;
         }
 
         if (!log.State.IsUsed)
             throw new UsageException($"{directory} has no replicated class.");
+        if (!hasPrinted && first > log.State.Commands)
+            throw new UsageException($"There is no command {first}. {directory} ends at command {log.State.Commands}.");
     }
 
     private static string LineOf(ClassStep step, StoredCalls calls)

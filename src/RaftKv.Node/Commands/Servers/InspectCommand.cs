@@ -45,6 +45,8 @@ internal static class InspectCommand
                 throw new UsageException("--json needs --commands.");
             if (parsed.GetValue(state) && File.Exists(path))
                 await inspection.PrintBackupAsync(path);
+            else if (File.Exists(path))
+                throw new UsageException($"{path} is a file. Give a DataDirectory, or --state for a backup's state.");
             else if (!Directory.Exists(path))
                 throw new UsageException($"There is no directory {path}.");
             else if (parsed.GetValue(state))

@@ -24,20 +24,31 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
     private ClassStep? _last;
     private CallOutcome? _outcome;
     private IOException? _failure;
+    private bool _hasFailedSinceStep;
 
     /// <summary>The class after the last step.</summary>
     public ClassState State { get; private set; } = new(new KvOptions { Class = hosted });
 
-    /// <summary>Gives a step for the first state, and then one after each command, new version or gap.</summary>
+    /// <summary>
+    /// Gives a step for the first state, and then one for each command, new version, or snapshot in a gap.
+    /// </summary>
     /// <param name="firstCommand">The replay begins with the newest snapshot before it, or with the oldest.</param>
     /// <exception cref="IOException">The end of the log cannot be reached from any snapshot.</exception>
     public async IAsyncEnumerable<ClassStep> ReadAsync(long firstCommand)
     {
         var earliest = await FindSnapshotBeforeAsync(firstCommand);
+        var reached = earliest;
         await foreach (var run in ReadRunsAsync())
         {
             foreach (var entry in run.Entries.Where(entry => entry.Index > earliest))
             {
+                if (_store is null && entry.Index.Previous > reached)
+                {
+                    await foreach (var state in CrossGapAsync(reached, entry.Index.Previous))
+                        yield return _last = state;
+                }
+
+                reached = entry.Index;
                 if (_store is null && await TryBeginAsync(entry.Index.Previous) is { } first)
                     yield return _last = first;
                 if (_store is not null && TryApply(entry, run.AreCommitted) is { } step)
@@ -45,12 +56,31 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
             }
         }
 
+        await foreach (var state in CrossGapAsync(reached, files.Newest))
+            yield return _last = state;
+
         // The newest snapshot may have no entry after it.
         if ((_store is null || _applied < files.Newest) && files.Newest >= _applied
             && await TryBeginAsync(files.Newest) is { } newest)
             yield return _last = newest;
         if (_store is null)
             throw _failure ?? new IOException("No snapshot leads to the last entries of the log.");
+    }
+
+    /// <summary>Gives the snapshots whose following entries are missing. They still narrow a search.</summary>
+    /// <param name="first">The last entry before the gap; zero if the replay has not begun, so there is no gap.</param>
+    /// <param name="end">The snapshot with which the replay goes on. It is not included.</param>
+    private async IAsyncEnumerable<ClassStep> CrossGapAsync(LogIndex first, LogIndex end)
+    {
+        if (first == LogIndex.Zero)
+            yield break;
+        foreach (var index in files.Snapshots.Where(index => index >= first && index > _applied && index < end))
+        {
+            var state = await TryBeginAsync(index);
+            _store = null;
+            if (state is not null)
+                yield return state;
+        }
     }
 
     /// <summary>Reads one run ahead, because the hash of a result is in a later entry than its command.</summary>
@@ -155,11 +185,19 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
         _applied = index;
         State = _store.State.Class;
         State.Ran = (_, outcome) => _outcome = outcome;
-        if (_last?.Number < State.Commands)
+        var followsFailure = _hasFailedSinceStep;
+        _hasFailedSinceStep = false;
+        if (_last?.Number < State.Commands && followsFailure)
+            warn($"The replay leaves out the commands {_last.Number + 1} to {State.Commands}.");
+        else if (_last?.Number < State.Commands)
             warn($"The history has a gap: it lacks the commands {_last.Number + 1} to {State.Commands}.");
         else if (_last?.Number > State.Commands)
             warn($"The history goes back from command {_last.Number} to the state after command {State.Commands}.");
-        return new ClassStep(index, State.Commands, State.TimeMs, State.Version, Call: null) { IsCommitted = true };
+        return new ClassStep(index, State.Commands, State.TimeMs, State.Version, Call: null)
+        {
+            IsCommitted = true,
+            SkipsBecause = followsFailure ? _failure?.Message : null,
+        };
     }
 
     /// <returns>The step, if the entry has run a command or begun a version.</returns>
@@ -200,7 +238,8 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
     private void Skip(string place, Exception failure)
     {
         _store = null;
-        _failure = new IOException($"The replay cannot use {place}: {failure.Message}", failure);
+        _failure = new IOException($"The replay cannot use {place}: {failure.Message}", failure.InnerException);
+        _hasFailedSinceStep = true;
         warn(_failure.Message);
     }
 }
@@ -220,6 +259,9 @@ internal sealed record ClassStep(LogIndex Index, long Number, long TimeMs, Hoste
 
     /// <summary>Whether the log has the hash of another result.</summary>
     public bool Differs { get; init; }
+
+    /// <summary>The failure after which the replay goes on with this snapshot, if there was one.</summary>
+    public string? SkipsBecause { get; init; }
 
     public bool IsUpgrade => Call?.Key == LeaderCalls.Upgrade.Key;
 
