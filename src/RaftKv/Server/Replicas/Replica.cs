@@ -129,6 +129,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     LeaderSilence IReplica.Silence => _silence;
 
     /// <inheritdoc/>
+    string? IReplica.Difference => Snapshots.Aside?.Difference;
+
+    /// <inheritdoc/>
     IMemberDemands? IReplica.Demands { get; set; }
 
     /// <inheritdoc/>
