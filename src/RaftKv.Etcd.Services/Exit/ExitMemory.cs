@@ -30,6 +30,9 @@ internal sealed class ExitMemory(
     /// <summary>Whether the node as a whole can spare the memory.</summary>
     public bool NodeHasRoom(long bytes) => bytes <= account.RoomForWork(isSmall: bytes <= MemoryAccount.SmallBytes);
 
+    /// <summary>Like <see cref="NodeHasRoom"/>, but leaves the memory for small work to other connections.</summary>
+    public bool NodeHasRoomForFurther(long bytes) => NodeHasRoom(bytes) && bytes <= account.UnreservedRoom;
+
     /// <summary>Adds to the account, or subtracts from it.</summary>
     /// <param name="use">The use.</param>
     /// <param name="bytes">The change.</param>

@@ -211,7 +211,7 @@ internal sealed class ExitQueue : IDisposable
         if (size.IsUnknown && _unknown >= MostUnknown)
             return false;
         var isWithinLimits = IsWithinLimits(reservation);
-        if (isWithinLimits && Memory.NodeHasRoom(size.Most))
+        if (isWithinLimits && NodeHasRoom(reservation, size.Most))
         {
             reservation.Admit(size.Most, size.IsUnknown);
             return true;
@@ -226,6 +226,9 @@ internal sealed class ExitQueue : IDisposable
         reservation.Admit(size.Least, size.IsUnknown);
         return true;
     }
+
+    private bool NodeHasRoom(Reservation reservation, long bytes) =>
+        OtherHolders(reservation) == 0 ? Memory.NodeHasRoom(bytes) : Memory.NodeHasRoomForFurther(bytes);
 
     /// <summary>Whether the other calls leave room for a call, in its connection's share and in the queue.</summary>
     private bool IsWithinLimits(Reservation reservation)

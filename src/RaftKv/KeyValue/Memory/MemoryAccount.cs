@@ -35,6 +35,12 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     private const int LargeStorePercent = 50;
     private const int MostExcessPercent = 20;
 
+    /// <summary>
+    /// The limit for small work does not follow this first part of the excess. Otherwise small work in a full store
+    /// would make the heap count as full, which holds back the cluster's writes.
+    /// </summary>
+    private const int IgnoredExcessPercent = 5;
+
     private readonly long[] _bytes = new long[Enum.GetValues<MemoryUse>().Length];
 
     /// <summary>The memory for the process's heap; 0: no limit.</summary>
@@ -57,6 +63,12 @@ internal sealed class MemoryAccount(long limitBytes = 0)
 
     /// <summary>The memory of all uses.</summary>
     public long TotalBytes => UnmovableBytes + BytesOf(MemoryUse.Values);
+
+    /// <summary>The memory that is left for clients' work, without the part that is kept for small work.</summary>
+    public long UnreservedRoom => Share(LargeWorkUpToPercent) + ExcessBytes - UnmovableBytes;
+
+    private long ExcessBytes => Math.Clamp(
+        BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History) - Share(LargeStorePercent), 0, Share(MostExcessPercent));
 
     private long UnmovableBytes
     {
@@ -114,11 +126,10 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The memory that is left for clients' work of any use. It may be negative.</summary>
     public long RoomForWork(bool isSmall)
     {
-        if (IsHeapFull && !isSmall)
-            return -1;
-        var storeBytes = BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History);
-        var excess = Math.Clamp(storeBytes - Share(LargeStorePercent), 0, Share(MostExcessPercent));
-        return Share(isSmall ? SmallWorkUpToPercent : LargeWorkUpToPercent) + excess - UnmovableBytes;
+        if (!isSmall)
+            return IsHeapFull ? -1 : UnreservedRoom;
+        var excess = Math.Max(0, ExcessBytes - Share(IgnoredExcessPercent));
+        return Share(SmallWorkUpToPercent) + excess - UnmovableBytes;
     }
 
     private static long PercentOf(long limitBytes, int percent) =>
