@@ -85,6 +85,7 @@ internal sealed class EtcdApplication(
             : new JsonCall(context, isStream, aborted) { MaxRequestBytes = maxRequestBytes, LongDecoding = _longJson };
         var use = method is { Waits: true } ? MemoryUse.Watches : MemoryUse.Requests;
         call.Traffic = Metrics?.Traffic;
+        call.IsStream = isStream;
         if (!ReferenceEquals(method, health))
             call.Memory = new MemoryHold(services.Memory, use);
         if (method is null)
@@ -118,6 +119,9 @@ internal sealed class EtcdApplication(
         var running = method is null ? null : Metrics?.Begin(method);
         try
         {
+            // A stream reads its first request only after a turn of the loop, and thousands may arrive until then.
+            if (call.IsStream)
+                call.Reserve();
             failure = method is null ? EtcdException.UnknownMethod(path)
                 : loop.IsStopped && !ReferenceEquals(method, health) ? EtcdException.Stopped()
                 : await new HandedCall(call, _toLoop, _toPool)

@@ -35,6 +35,7 @@ internal abstract class HttpCall : IDisposable
     private readonly PipeReader _reader;
     private readonly CancellationTokenSource? _ending;
     private readonly CancellationToken _aborted;
+    private bool _hasRequestEnded;
 
     /// <param name="features">The request and the response.</param>
     /// <param name="timeout">How long the client waits; <see langword="null"/>: as long as it takes.</param>
@@ -65,6 +66,9 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>The connection; <see langword="null"/> for a call outside a server.</summary>
     public PortConnection? Connection { get; }
+
+    /// <summary>Whether the client may keep its side of the call open.</summary>
+    public bool IsStream { get; set; }
 
     /// <summary>Whether the call counts towards its connection's share.</summary>
     public bool IsAdmitted { get; set; }
@@ -115,6 +119,10 @@ internal abstract class HttpCall : IDisposable
     protected string? CertifiedName =>
         _features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } shown ? CommonName.Of(shown) : null;
 
+    /// <summary>Counts the call before its request is read.</summary>
+    /// <exception cref="EtcdException">Memory is short.</exception>
+    public void Reserve() => Reserve(requestBytes: 0);
+
     /// <summary>Waits for a request, and reads those that have arrived with it, too.</summary>
     /// <param name="parser">The parser of the requests.</param>
     /// <param name="further">Gets the requests after the first; <see langword="null"/>: only one is read.</param>
@@ -124,12 +132,13 @@ internal abstract class HttpCall : IDisposable
     public async ValueTask<IMessage?> ReadAsync(
         MessageParser parser, Queue<IMessage>? further, CancellationToken cancellationToken)
     {
-        Reserve(requestBytes: 0);
+        Reserve();
         try
         {
             while (true)
             {
                 var read = await _reader.ReadAsync(cancellationToken);
+                _hasRequestEnded = read.IsCompleted;
                 var first = LongDecoding is { } slow && read.Buffer.Length >= LongDecoding.LeastBytes
                     ? await DecodeLongAsync(slow, read, parser, further)
                     : Decode(read, parser, further);
@@ -193,6 +202,8 @@ internal abstract class HttpCall : IDisposable
     {
         _ending?.Dispose();
         Memory?.Resize(CallBytes + Block.Bytes);
+        if (IsStream && !_hasRequestEnded && !_aborted.IsCancellationRequested && Connection is { IsHttp2: true })
+            Connection.Draining.Add();
         if (Connection is null)
             Release();
         else

@@ -16,20 +16,30 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
     /// <summary>Slices grow up to this while they begin no call, so that a long request takes few.</summary>
     private const int MostSliceBytes = 64 * 1024;
 
+    /// <summary>Kestrel removes draining streams only after a read. So a paused input has empty reads.</summary>
+    private static readonly TimeSpan _pauseInterval = TimeSpan.FromMilliseconds(250);
+
     private ReadOnlySequence<byte> _slice;
     private long _unconsumedBytes;
     private int _sliceBytes = SliceBytes;
     private int _calls;
+    private bool _hasMore;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
+        // Kestrel has queued the calls of the last slice in the thread pool. They must be counted before more come.
+        if (_hasMore)
+            await Task.Yield();
         while (connection.IsBackedUp)
         {
             connection.CloseIfStalled();
             await Task.Delay(PortConnection.PollInterval, cancellationToken);
         }
 
+        connection.Draining.RemoveExpired();
+        if (connection.HasTooManyDraining)
+            await Task.Delay(_pauseInterval, cancellationToken);
         var read = default(ReadResult);
         var hasFailed = true;
         try
@@ -73,11 +83,12 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
         if (_calls != connection.Calls)
             _sliceBytes = SliceBytes;
         _calls = connection.Calls;
-        var mostBytes = _unconsumedBytes + _sliceBytes;
-        var hasMore = read.Buffer.Length > mostBytes;
-        _slice = hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
-        if (hasMore)
+        var isPaused = connection.HasTooManyDraining;
+        var mostBytes = _unconsumedBytes + (isPaused ? 0 : _sliceBytes);
+        _hasMore = read.Buffer.Length > mostBytes;
+        _slice = _hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
+        if (_hasMore && !isPaused)
             _sliceBytes = Math.Min(2 * _sliceBytes, MostSliceBytes);
-        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !hasMore);
+        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !_hasMore);
     }
 }

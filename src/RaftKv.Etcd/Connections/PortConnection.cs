@@ -31,6 +31,9 @@ internal sealed class PortConnection(
     /// <summary>The most ended calls outside the connection's share that wait for a blocked socket.</summary>
     private const int MostUnadmitted = 16;
 
+    /// <summary>So many <see cref="Draining"/> streams never hold up the input.</summary>
+    private const int GuaranteedDraining = 16;
+
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _inputEnded = new();
 
@@ -58,6 +61,16 @@ internal sealed class PortConnection(
     /// <summary>Whether the input must wait, because the client does not even read its refusals.</summary>
     public bool IsBackedUp => Volatile.Read(ref _unsentUnadmitted) >= MostUnadmitted && _output?.BlockedFor is not null;
 
+    /// <summary>The streams that Kestrel keeps after their calls, because their requests have not ended.</summary>
+    public DrainingStreams Draining { get; } = new(memory);
+
+    /// <summary>Whether the input must wait, because the node has no room for more draining streams.</summary>
+    public bool HasTooManyDraining =>
+        Draining.Count > GuaranteedDraining
+        && memory.RoomFor(MemoryUse.Requests, isSmall: false) < DrainingStreams.StreamBytes
+        && memory.RoomFor(MemoryUse.Requests, isSmall: true) / PartOfRest
+            < (long)Draining.Count * DrainingStreams.StreamBytes;
+
     /// <summary>Lets Kestrel serve the connection.</summary>
     public async Task RunAsync(ConnectionDelegate serve, BlockPool blocks)
     {
@@ -83,6 +96,7 @@ internal sealed class PortConnection(
             context.Transport = transport;
             context.ConnectionClosed = closed;
             ReleaseUnsent();
+            Draining.Dispose();
             await ended.CancelAsync();
         }
     }
