@@ -61,6 +61,42 @@ internal static class BoltNode
     /// <summary>Writes a node to whole pages that contain zeros.</summary>
     public static void Write(Span<byte> node, ulong page, int pages, ReadOnlySpan<BoltElement> elements)
     {
+        WriteTable(node, page, pages, elements);
+        var free = HeaderBytes + (ElementBytes * elements.Length);
+        foreach (var element in elements)
+        {
+            element.WriteContent(node.Slice(free, element.ContentBytes));
+            free += element.ContentBytes;
+        }
+    }
+
+    /// <summary>Encodes a node while the result is enumerated, so that only one element is in memory.</summary>
+    public static IEnumerable<byte[]> EncodeInParts(ulong page, int pages, int pageBytes, BoltElement[] elements)
+    {
+        var part = new byte[HeaderBytes + (ElementBytes * elements.Length)];
+        WriteTable(part, page, pages, elements);
+        yield return part;
+        foreach (var element in elements)
+        {
+            part = new byte[element.ContentBytes];
+            element.WriteContent(part);
+            yield return part;
+        }
+
+        var usedBytes = HeaderBytes + elements.Sum(element => (long)element.Bytes);
+        yield return new byte[((long)pages * pageBytes) - usedBytes];
+    }
+
+    public static void WriteHeader(Span<byte> node, ulong page, ushort kind, int count, int furtherPages)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(node, page);
+        BinaryPrimitives.WriteUInt16LittleEndian(node[8..], kind);
+        BinaryPrimitives.WriteUInt16LittleEndian(node[10..], checked((ushort)count));
+        BinaryPrimitives.WriteInt32LittleEndian(node[12..], furtherPages);
+    }
+
+    private static void WriteTable(Span<byte> node, ulong page, int pages, ReadOnlySpan<BoltElement> elements)
+    {
         WriteHeader(node, page, elements is [{ Child: not null }, ..] ? Branch : Leaf, elements.Length, pages - 1);
         var (at, free) = (HeaderBytes, HeaderBytes + (ElementBytes * elements.Length));
         foreach (var element in elements)
@@ -74,18 +110,9 @@ internal static class BoltNode
                 BinaryPrimitives.WriteInt32LittleEndian(fields[8..], element.ValueBytes);
             if (element.IsBucket)
                 BinaryPrimitives.WriteUInt32LittleEndian(node[at..], BucketFlag);
-            element.Key.Span.CopyTo(node[free..]);
-            element.WriteValue(node.Slice(free + element.Key.Length, element.ValueBytes));
-            (at, free) = (at + ElementBytes, free + element.Key.Length + element.ValueBytes);
+            at += ElementBytes;
+            free += element.ContentBytes;
         }
-    }
-
-    public static void WriteHeader(Span<byte> node, ulong page, ushort kind, int count, int furtherPages)
-    {
-        BinaryPrimitives.WriteUInt64LittleEndian(node, page);
-        BinaryPrimitives.WriteUInt16LittleEndian(node[8..], kind);
-        BinaryPrimitives.WriteUInt16LittleEndian(node[10..], checked((ushort)count));
-        BinaryPrimitives.WriteInt32LittleEndian(node[12..], furtherPages);
     }
 }
 
@@ -94,6 +121,9 @@ internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMe
 {
     /// <summary>Stands for the value, and is encoded straight into the node.</summary>
     public IMessage? Message { get; init; }
+
+    /// <summary>Stands for a long <see cref="Message"/>, which is read only when the element is encoded.</summary>
+    public Func<IMessage>? ReadMessage { get; init; }
 
     /// <summary>The length of the value, or of the encoded <see cref="Message"/>.</summary>
     public int ValueBytes { get; init; } = Value.Length;
@@ -105,13 +135,18 @@ internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMe
     public ulong? Child { get; init; }
 
     /// <summary>The room that it takes in a node.</summary>
-    public int Bytes => BoltNode.ElementBytes + Key.Length + ValueBytes;
+    public int Bytes => BoltNode.ElementBytes + ContentBytes;
 
-    public void WriteValue(Span<byte> destination)
+    /// <summary>The length of the key and the value.</summary>
+    public int ContentBytes => Key.Length + ValueBytes;
+
+    /// <summary>Writes the key and the value.</summary>
+    public void WriteContent(Span<byte> destination)
     {
-        if (Message is null)
-            Value.Span.CopyTo(destination);
+        Key.Span.CopyTo(destination);
+        if ((ReadMessage?.Invoke() ?? Message) is { } message)
+            message.WriteTo(destination[Key.Length..]);
         else
-            Message.WriteTo(destination);
+            Value.Span.CopyTo(destination[Key.Length..]);
     }
 }

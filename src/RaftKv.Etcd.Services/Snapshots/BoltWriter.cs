@@ -20,6 +20,9 @@ internal sealed class BoltWriter(int pageBytes, Action<byte[]>? write)
     private readonly List<(List<BoltElement> Elements, long Bytes)> _levels = [];
     private ulong _pages = 2;
 
+    /// <summary>Takes the nodes with a <see cref="BoltElement.ReadMessage"/>, as parts that are not made yet.</summary>
+    public Action<IEnumerable<byte[]>>? WriteInParts { get; init; }
+
     /// <summary>Adds a key to the open bucket. Keys must ascend.</summary>
     public void Add(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => Add(0, new BoltElement(key, value));
 
@@ -85,7 +88,11 @@ internal sealed class BoltWriter(int pageBytes, Action<byte[]>? write)
         for (var i = count; i < elements.Count; i++)
             rest += elements[i].Bytes;
         var pages = PagesFor(BoltNode.HeaderBytes + bytes - rest);
-        if (write is not null)
+        if (WriteInParts is not null && elements.FindIndex(0, count, element => element.ReadMessage is not null) >= 0)
+        {
+            WriteInParts(BoltNode.EncodeInParts(_pages, pages, pageBytes, [.. elements.Take(count)]));
+        }
+        else if (write is not null)
         {
             var node = new byte[checked(pages * pageBytes)];
             BoltNode.Write(node, _pages, pages, CollectionsMarshal.AsSpan(elements)[..count]);

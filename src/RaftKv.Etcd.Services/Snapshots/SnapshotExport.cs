@@ -13,12 +13,23 @@ namespace RaftKv.Etcd.Snapshots;
 /// </summary>
 internal sealed class SnapshotExport : IDisposable
 {
+    /// <summary>A step ends when it has made so many pages.</summary>
+    private const int PagesPerStep = 32;
+
+    /// <summary>A value of more pages is read only when it is the next output, because a client may be slow.</summary>
+    private const int MostValuePages = 4;
+
     private readonly KvRevisionReader _store;
     private readonly UserStore _users;
     private readonly int _pageBytes;
     private readonly IEnumerator<int> _steps;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+    // The nodes that are complete, each in one or more parts.
+    private readonly Queue<IEnumerable<byte[]>> _nodes = [];
     private Exception? _failure;
+    private long _bytesOfStep;
+    private int _longestRowBytes;
 
     /// <param name="store">The keys and leases. This object disposes it.</param>
     /// <param name="users">The users at the same revision.</param>
@@ -35,6 +46,9 @@ internal sealed class SnapshotExport : IDisposable
     /// <summary>The length of the file without its hash. It is known when the first output appears.</summary>
     public long DatabaseBytes { get; private set; }
 
+    /// <summary>The approximate memory of the index and of a step. It is final at the first output.</summary>
+    public long MemoryBytes => _store.MemoryBytes + (2L * PagesPerStep * _pageBytes) + _longestRowBytes;
+
     /// <summary>Whether the file is complete, but for its <see cref="Hash"/>.</summary>
     public bool IsComplete { get; private set; }
 
@@ -47,7 +61,8 @@ internal sealed class SnapshotExport : IDisposable
     {
         if (_failure is not null)
             throw _failure;
-        while (!IsComplete && !_store.Work.IsSliceOver)
+        _bytesOfStep = 0;
+        while (!IsComplete && !_store.Work.IsSliceOver && _bytesOfStep < PagesPerStep * _pageBytes)
             IsComplete = !_steps.MoveNext();
         return IsComplete;
     }
@@ -86,17 +101,38 @@ internal sealed class SnapshotExport : IDisposable
         DatabaseBytes = (long)meta.Pages * _pageBytes;
         Emit(meta.Encode());
         Emit((meta with { Transaction = 1 }).Encode());
-        var writer = new BoltWriter(_pageBytes, Emit);
+        var writer = new BoltWriter(_pageBytes, node => _nodes.Enqueue([node])) { WriteInParts = _nodes.Enqueue };
         foreach (var rows in WriteBuckets(writer, withValues: true))
+        {
+            while (_nodes.TryDequeue(out var node))
+            {
+                foreach (var parts in EmitParts(node))
+                    yield return parts;
+            }
+
             yield return rows;
+        }
+
         if (writer.End() != meta)
             throw new InvalidOperationException("The store of a snapshot has changed between two reads.");
+        foreach (var parts in _nodes.SelectMany(EmitParts))
+            yield return parts;
+    }
+
+    private IEnumerable<int> EmitParts(IEnumerable<byte[]> node)
+    {
+        foreach (var part in node)
+        {
+            Emit(part);
+            yield return 1;
+        }
     }
 
     private void Emit(byte[] pages)
     {
         _hash.AppendData(pages);
         Output.Enqueue(pages);
+        _bytesOfStep += pages.Length;
     }
 
     private IEnumerable<int> WriteBuckets(BoltWriter writer, bool withValues)
@@ -107,6 +143,7 @@ internal sealed class SnapshotExport : IDisposable
             {
                 if (!row.Key.IsEmpty)
                     writer.Add(row);
+                _longestRowBytes = Math.Max(_longestRowBytes, row.Bytes);
                 _store.Work.Visit();
                 yield return 1;
             }
@@ -137,12 +174,16 @@ internal sealed class SnapshotExport : IDisposable
         _ => [],
     };
 
+    private Func<IMessage> ReaderOf(KvRevisionReader.Row row) =>
+        () => RangeConversion.ToKeyValue(_store.ReadWithValue(row));
+
     /// <param name="withValues">Whether the rows are written. Otherwise they only have the right length.</param>
     private IEnumerable<BoltElement> KeyRows(bool withValues)
     {
         long revision = 0, change = 0;
-        foreach (var (item, valueLength) in _store.Read(withValues))
+        foreach (var stored in _store.Read(mostValueBytes: withValues ? MostValuePages * _pageBytes : 0))
         {
+            var item = stored.Item;
             if (item.Key.IsInternal)
             {
                 yield return default;
@@ -152,7 +193,10 @@ internal sealed class SnapshotExport : IDisposable
             (revision, change) = (item.ModRevision, item.ModRevision == revision ? change + 1 : 0);
             var pair = RangeConversion.ToKeyValue(item.Version == 0 ? new KvItem(item.Key, default) : item);
             var row = Row(Schema.EncodeRevision(revision, change, isDelete: item.Version == 0), pair);
-            yield return withValues ? row : row with { ValueBytes = row.ValueBytes + FieldBytes(valueLength) };
+            var lacksValue = stored.ValueLength > 0 && item.Value.IsEmpty;
+            if (lacksValue)
+                row = row with { ValueBytes = row.ValueBytes + FieldBytes(stored.ValueLength) };
+            yield return lacksValue && withValues ? row with { ReadMessage = ReaderOf(stored) } : row;
         }
 
         // etcd takes its revision from the last row. No range and no watch contains the empty key.

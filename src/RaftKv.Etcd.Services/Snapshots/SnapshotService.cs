@@ -46,10 +46,7 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         using var export = new SnapshotExport(keys, users, store.Limits);
         // A member that lagged has caught up meanwhile, so the snapshot may be newer than the end of the permission.
         call.Access?.RequireRoot();
-        // The chunk that is being filled, and the one that is being sent.
-        var chunkBytes = 2 * PagesPerResponse * store.Limits.SnapshotPageBytes;
-        if (call.Hold(keys.MemoryBytes + chunkBytes, isLong: true) is { } refusal)
-            throw refusal;
+        Hold(export, call);
         var machine = store.Server.StateMachine;
         scope.BeginBacklog();
         machine.Applied += LimitBacklog;
@@ -78,6 +75,14 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         }
     }
 
+    /// <summary>Counts the export, the chunk that is being filled, and the one that is being sent.</summary>
+    private void Hold(SnapshotExport export, Call call)
+    {
+        var chunkBytes = 2 * PagesPerResponse * store.Limits.SnapshotPageBytes;
+        if (call.Hold(export.MemoryBytes + chunkBytes, isLong: true) is { } refusal)
+            throw refusal;
+    }
+
     private (KvRevisionReader Keys, UserStore Users, CancellationToken StateEnds) Open()
     {
         var machine = store.Server.StateMachine;
@@ -98,6 +103,8 @@ internal sealed partial class SnapshotService(Store store, ILogger log)
         while (!export.IsComplete)
         {
             await store.ReadStateAsync(export.Step, call);
+            if (sent == 0)
+                Hold(export, call);
             while (export.Output.TryDequeue(out var pages))
             {
                 for (int at = 0, bytes; at < pages.Length; at += bytes)

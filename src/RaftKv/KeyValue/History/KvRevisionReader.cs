@@ -67,8 +67,8 @@ internal sealed class KvRevisionReader : IDisposable
     }
 
     /// <summary>Reads all versions of all keys. A deletion has version 0. The index must be complete.</summary>
-    /// <param name="withValues">Whether to read the values. Their lengths alone cost much less.</param>
-    public IEnumerable<(KvItem Item, int ValueLength)> Read(bool withValues)
+    /// <param name="mostValueBytes">Longer values are left out. Their lengths alone cost much less.</param>
+    public IEnumerable<Row> Read(int mostValueBytes)
     {
         var next = new PriorityQueue<int, (long Revision, int Run)>(
             _runs.Select((run, number) => (0, (run[0].Revision, number))));
@@ -78,26 +78,33 @@ internal sealed class KvRevisionReader : IDisposable
             if (place + 1 < run.Length)
                 next.Enqueue(place + 1, (run[place + 1].Revision, lowest.Run));
             Work.Visit(SortWork);
-            yield return Read(BeforeHistory(run[place].Entry), withValues);
+            yield return Read(run[place].Entry, record: 0, mostValueBytes);
         }
 
         for (long read = 0, number = _first; read < _records; read++)
         {
             number = read == 0 ? number : _state.History.After(number);
             yield return _state.History.IsDelete(number)
-                ? (_state.Past.EventOf(number, KvPrevious.None).Item, 0)
-                : Read(_state.Past.After(number), withValues);
+                ? new Row(_state.Past.EventOf(number, KvPrevious.None).Item, ValueLength: 0, Entry: null, number)
+                : Read(entry: null, number, mostValueBytes);
         }
     }
+
+    /// <summary>Reads a key whose value was left out, in the same step or in a later one.</summary>
+    public KvItem ReadWithValue(in Row row) => VersionOf(row.Entry, row.Record).Read();
 
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose() => _state.Unpin(_pin);
 
-    private static (KvItem Item, int ValueLength) Read(KvVersion version, bool withValue)
+    private Row Read(KvEntry? entry, long record, int mostValueBytes)
     {
-        var item = version.Read(withValue);
-        return (item, withValue ? item.Value.Length : version.ValueLength);
+        var version = VersionOf(entry, record);
+        var length = version.ValueLength;
+        return new Row(version.Read(withValue: length <= mostValueBytes), length, entry, record);
     }
+
+    private KvVersion VersionOf(KvEntry? entry, long record) =>
+        entry is { } before ? BeforeHistory(before) : _state.Past.After(record);
 
     /// <summary>A key that has changed may have another entry by now. All others need no search.</summary>
     private KvVersion BeforeHistory(KvEntry entry) =>
@@ -112,6 +119,13 @@ internal sealed class KvRevisionReader : IDisposable
         run.Clear();
         return count;
     }
+
+    /// <summary>A version of a key.</summary>
+    /// <param name="Item">The key, perhaps without its value.</param>
+    /// <param name="ValueLength">The length of the value.</param>
+    /// <param name="Entry">The key's entry, if the version is older than the history.</param>
+    /// <param name="Record">Otherwise the record that has made the version.</param>
+    public readonly record struct Row(KvItem Item, int ValueLength, KvEntry? Entry, long Record);
 
     /// <summary>Shares the entry with the store. A key object would more than double the index.</summary>
     private readonly record struct IndexEntry(long Revision, KvEntry Entry) : IComparable<IndexEntry>
