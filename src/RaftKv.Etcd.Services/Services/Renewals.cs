@@ -17,7 +17,7 @@ internal sealed class Renewals(Store store)
     private static readonly EqualityComparer<IReadOnlyList<KvScan>> _samePermissions =
         EqualityComparer<IReadOnlyList<KvScan>>.Create(
             static (one, other) => one!.SequenceEqual(other!),
-            static ranges => ranges is [var first, ..] ? first.GetHashCode() : 0);
+            static ranges => ranges.Count);
 
     private List<Waiter> _waiting = [];
     private long? _sentAt;

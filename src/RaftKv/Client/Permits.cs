@@ -1,7 +1,7 @@
 namespace RaftKv.Client;
 
 /// <summary>Lets a limited number of callers go on at a time, first come, first served. Use it on the loop.</summary>
-/// <remarks><see cref="SemaphoreSlim"/> would use the thread pool and the real clock.</remarks>
+/// <remarks>The runtime's semaphore would use the thread pool and the real clock.</remarks>
 /// <param name="count">The number of permits.</param>
 internal sealed class Permits(int count)
 {

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -80,7 +81,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
     }
 
     /// <summary>Finds a node that the map wants, and that would wait for the shard until it gets more memory.</summary>
-    private (int Node, string Lack)? FindSmallLearner(ShardMap map, IReplica leader)
+    private (int Node, string Lack)? FindSmallLearner(ShardMap map, Replica<KvResult> leader)
     {
         foreach (var member in leader.Raft.Configuration.Members)
         {

@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
-using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Threading.Channels;
-using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Clients;
 
