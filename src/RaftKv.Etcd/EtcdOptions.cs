@@ -86,6 +86,9 @@ public sealed record EtcdOptions
     /// <summary>Called on the loop when the cluster has removed this member.</summary>
     internal Action? Removed { get; init; }
 
+    /// <summary>Creates files for slow clients' long answers, on any thread; <see langword="null"/>: none.</summary>
+    internal Func<KeyValue.IScratchFile>? CreateScratchFile { get; init; }
+
     /// <summary>The form of the members' URLs.</summary>
     internal Services.PeerUrls? Peers { get; init; }
 

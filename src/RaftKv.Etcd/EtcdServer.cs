@@ -71,8 +71,11 @@ public sealed class EtcdServer : IDisposable
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
         };
         var blocks = new BlockPool();
+        var spools = options.CreateScratchFile is { } createFile
+            ? new SpoolSpace(createFile, services.Memory.LimitBytes / 2, node.Rpc.StallTimeout)
+            : null;
         var host = CreateHost(options, limit, serve => context =>
-            new PortConnection(context, services.Memory, services.Refusals, node.Rpc.StallTimeout)
+            new PortConnection(context, services.Memory, services.Refusals, node.Rpc.StallTimeout) { Spools = spools }
                 .RunAsync(serve, blocks));
         var etcd = new EtcdServer(host, services, platform.Loop)
         {

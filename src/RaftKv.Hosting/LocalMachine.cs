@@ -83,7 +83,8 @@ public sealed class LocalMachine : IDisposable
     public TimeSpan LongestTurn => _loop.Turns.Longest;
 
     /// <summary>
-    /// Creates an empty scratch file in the directory, see <see cref="KeyValue.ValueMemory"/>. Use it on the loop only.
+    /// Creates an empty scratch file in the directory, see <see cref="KeyValue.ValueMemory"/>. Use each file on one
+    /// thread at a time.
     /// </summary>
     public IScratchFile CreateScratchFile() => _disk.CreateScratchFile();
 

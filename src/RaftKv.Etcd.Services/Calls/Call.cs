@@ -215,6 +215,12 @@ internal abstract class Call : IClientFlow
         return default;
     }
 
+    /// <summary>Asks the connection to take the responses without waiting for the client, if it has a disk.</summary>
+    /// <param name="mostBytes">The most bytes that it should take so.</param>
+    public virtual void BeginSpooling(long mostBytes)
+    {
+    }
+
     /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>
     public CancellationTokenRegistration FailOn(Func<EtcdException> reason, CancellationToken happening) =>
         happening.Register(() => Cancel(reason()));

@@ -33,9 +33,12 @@ internal abstract class HttpCall : IDisposable
 
     private readonly IFeatureCollection _features;
     private readonly PipeReader _reader;
+    private readonly PipeWriter _body;
     private readonly CancellationTokenSource? _ending;
     private readonly CancellationToken _aborted;
     private bool _hasRequestEnded;
+    private volatile ResponseSpool? _offeredSpool;
+    private ResponseSpool? _spool;
 
     /// <param name="features">The request and the response.</param>
     /// <param name="timeout">How long the client waits; <see langword="null"/>: as long as it takes.</param>
@@ -43,7 +46,7 @@ internal abstract class HttpCall : IDisposable
     protected HttpCall(IFeatureCollection features, TimeSpan? timeout, CancellationToken aborted)
     {
         _reader = features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader;
-        Writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
+        _body = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
         (_features, _aborted) = (features, aborted);
         Connection = features.Get<PortConnection>();
         Connection?.CountCall();
@@ -113,7 +116,10 @@ internal abstract class HttpCall : IDisposable
     public abstract bool RequiresLeader { get; }
 
     /// <summary>The body of the response.</summary>
-    protected PipeWriter Writer { get; }
+    protected PipeWriter Writer => IsSpooling ? _spool! : _body;
+
+    /// <summary>Whether a <see cref="ResponseSpool"/> takes the response, and may have a part of it.</summary>
+    protected bool IsSpooling => _spool is { HasEnded: false };
 
     /// <summary>The name in the connection's certificate, whatever the protocol.</summary>
     protected string? CertifiedName =>
@@ -183,6 +189,25 @@ internal abstract class HttpCall : IDisposable
         if (flushed.IsCompleted)
             throw new OperationCanceledException("The client has left.");
         Flushes++;
+        _spool ??= _offeredSpool;
+    }
+
+    /// <summary>Lets the response go on in a scratch file after the present flush. Any thread may call this.</summary>
+    /// <param name="mostBytes">The most bytes for the file.</param>
+    public void BeginSpooling(long mostBytes)
+    {
+        if (_offeredSpool is null && Connection?.Spools is { } space)
+            _offeredSpool = new ResponseSpool(_body, space, mostBytes);
+    }
+
+    /// <summary>Sends what a scratch file has taken. Call this when the method has ended.</summary>
+    /// <exception cref="OperationCanceledException">The client has left, or has stopped reading.</exception>
+    public Task EndSpoolingAsync()
+    {
+        if (!IsSpooling)
+            return Task.CompletedTask;
+        Memory?.Resize(Memory.Bytes + (2 * ChunkBytes));
+        return _spool!.EndAsync(Cancellation);
     }
 
     /// <summary>Like <see cref="FlushAsync"/>, but only if the unsent bytes fill a chunk.</summary>
@@ -201,13 +226,17 @@ internal abstract class HttpCall : IDisposable
     public void Dispose()
     {
         _ending?.Dispose();
+        // A client must not take a response without its end for a whole one.
+        if (IsSpooling)
+            _features.Get<IHttpRequestLifetimeFeature>()?.Abort();
+        _offeredSpool?.Dispose();
         Memory?.Resize(CallBytes + Block.Bytes);
         if (IsStream && !_hasRequestEnded && !_aborted.IsCancellationRequested && Connection is { IsHttp2: true })
             Connection.Draining.Add();
         if (Connection is null)
             Release();
         else
-            Connection.ReleaseWhenSent(this, Writer);
+            Connection.ReleaseWhenSent(this, _body);
     }
 
     /// <summary>Releases the memory of a call that has ended.</summary>

@@ -67,7 +67,7 @@ internal sealed class JsonCall : HttpCall
     public override async ValueTask EndAsync(EtcdException? failure)
     {
         // A client must not take half an object for a whole response.
-        if (_isInsideObject)
+        if (_isInsideObject || IsSpooling)
         {
             _lifetime?.Abort();
             return;

@@ -52,6 +52,9 @@ internal sealed class PortConnection(
 
     public RefusalCounts Refusals => refusals;
 
+    /// <summary>Takes long answers for slow clients; <see langword="null"/> if they stay in memory.</summary>
+    public SpoolSpace? Spools { get; init; }
+
     /// <summary>The number of calls that have begun. It may wrap around.</summary>
     public int Calls => Volatile.Read(ref _calls);
 

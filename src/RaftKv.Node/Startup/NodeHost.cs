@@ -224,7 +224,13 @@ internal sealed class NodeHost : IDisposable
     private EtcdOptions Complete(EtcdOptions etcd, ILogger log)
     {
         var peers = new PeerUrls(_machine.Credentials is not null, address => HostPort.ParseRemote(address));
-        etcd = etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write, Peers = peers };
+        etcd = etcd with
+        {
+            Tls = _machine.ServerTls,
+            Metrics = _metrics.Write,
+            Peers = peers,
+            CreateScratchFile = _machine.CreateScratchFile,
+        };
         return _settings is null ? etcd : etcd with
         {
             Tls = _forClients is null ? null : () => _forClients.CreateHandshake().ServerOptions(),
