@@ -16,8 +16,8 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
     /// <summary>Slices grow up to this while they begin no call, so that a long request takes few.</summary>
     private const int MostSliceBytes = 64 * 1024;
 
-    /// <summary>Kestrel removes draining streams only after a read. So a paused input has empty reads.</summary>
-    private static readonly TimeSpan _pauseInterval = TimeSpan.FromMilliseconds(250);
+    /// <summary>Streams drain for seconds, so the wait for them need not be exact.</summary>
+    private static readonly TimeSpan _drainingInterval = TimeSpan.FromMilliseconds(250);
 
     private ReadOnlySequence<byte> _slice;
     private long _unconsumedBytes;
@@ -37,9 +37,8 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
             await Task.Delay(PortConnection.PollInterval, cancellationToken);
         }
 
-        connection.Draining.RemoveExpired();
-        if (connection.HasTooManyDraining)
-            await Task.Delay(_pauseInterval, cancellationToken);
+        while (connection.HasTooManyDraining)
+            await Task.Delay(_drainingInterval, cancellationToken);
         var read = default(ReadResult);
         var hasFailed = true;
         try
@@ -83,11 +82,11 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
         if (_calls != connection.Calls)
             _sliceBytes = SliceBytes;
         _calls = connection.Calls;
-        var isPaused = connection.HasTooManyDraining;
-        var mostBytes = _unconsumedBytes + (isPaused ? 0 : _sliceBytes);
+        connection.Draining.OnRead();
+        var mostBytes = _unconsumedBytes + _sliceBytes;
         _hasMore = read.Buffer.Length > mostBytes;
         _slice = _hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
-        if (_hasMore && !isPaused)
+        if (_hasMore)
             _sliceBytes = Math.Min(2 * _sliceBytes, MostSliceBytes);
         return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !_hasMore);
     }

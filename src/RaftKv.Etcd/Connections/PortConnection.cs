@@ -67,9 +67,10 @@ internal sealed class PortConnection(
     /// <summary>The streams that Kestrel keeps after their calls, because their requests have not ended.</summary>
     public DrainingStreams Draining { get; } = new(memory);
 
-    /// <summary>Whether the input must wait, because the node has no room for more draining streams.</summary>
+    /// <summary>Whether the input must wait for draining streams, because there is no room for more.</summary>
     public bool HasTooManyDraining =>
         Draining.Count > GuaranteedDraining
+        && Draining.IsWorthWaiting
         && memory.RoomFor(MemoryUse.Requests, isSmall: false) < DrainingStreams.StreamBytes
         && memory.RoomFor(MemoryUse.Requests, isSmall: true) / PartOfRest
             < (long)Draining.Count * DrainingStreams.StreamBytes;
