@@ -8,6 +8,8 @@ namespace RaftKv.Server;
 /// <summary>Completes a command with what only the leader knows, and puts it into the log.</summary>
 internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMonitor lag, Referral referral)
 {
+    private readonly ResultGuard _results = new(server);
+
     private RefusalCounts Refusals => server.Node.Rpc.RefusalCounts;
 
     /// <summary>Proposes a command as the leader.</summary>
@@ -21,6 +23,9 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMoni
         var memoryCost = server.Memory.CostOf(command.Request);
         if (memoryCost > 0 && server.Node.Heap.FullVoterOf(server.Replica.Raft) is { } full)
             return Refusals.Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
+        var resultCost = command.Request.IsReadOnly ? 0 : _results.CostOf(command.Request);
+        if (_results.MustWait(command, resultCost))
+            return Refusals.Busy(RefusalCause.WriteQueue, "the results of earlier writes fill the memory");
         if (space.Admit(command, memoryCost) is not { } admitted)
             return Refusals.Busy(RefusalCause.WriteQueue, "the writes in progress may fill the memory");
         var bytes = KvCommandCodec.Encode(admitted);
@@ -28,8 +33,10 @@ internal sealed class KvProposer(KvServer server, SpaceGuard space, ApplyLagMoni
         if (KvProblem.IfAbove(server.Replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
             return new KvReply(tooLarge.ToResult());
         server.Memory.PendingBytes += memoryCost;
+        _results.PendingBytes += resultCost;
         var outcome = await server.Replica.ProposeCheckedAsync(bytes, command.Trace);
         server.Memory.PendingBytes -= memoryCost;
+        _results.PendingBytes -= resultCost;
         if (outcome.Status == ProposalStatus.Busy)
             Refusals.Add(RefusalCause.WriteQueue);
         if (outcome.Status != ProposalStatus.Applied)

@@ -53,6 +53,12 @@ internal sealed partial class MemoryGuard(KvServer server, KvOptions options)
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
     public long RoomBytes => RoomIn(Smallest().Bytes, HasLargeShare);
 
+    /// <summary>The memory that is left for results. Half of the overdraft stays for each session's oldest.</summary>
+    public long RoomForResults => Smallest().Bytes is > 0 and var limit
+        ? ShareOf(limit, HasLargeShare) + (limit / OverdraftPart / 2)
+            - _account.BytesOf(MemoryUse.Keys) - _account.BytesOf(MemoryUse.History)
+        : long.MaxValue;
+
     /// <summary>The memory of a new key and its record, without the bytes of the key and its value.</summary>
     private int WriteBytes => KvEntry.ObjectsBytes + MovableBytes.ObjectBytes + HistoryBlock.IndexBytes
         + (options.Store == KvStoreKind.SkipList ? SkipListStore.NodeBytes : HashMapStore.PlaceBytes);
