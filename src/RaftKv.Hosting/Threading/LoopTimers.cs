@@ -68,6 +68,7 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
     private sealed class LoopTimer(LoopTimers owner, TimerCallback callback, object? state) : ITimer
     {
         private const long Never = long.MaxValue;
+        private (TimerCallback? Callback, object? State) _target = (callback, state);
         private long _due = Never;
         private long _queuedFor = Never;
         private TimeSpan _period = Timeout.InfiniteTimeSpan;
@@ -96,7 +97,7 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
                 return;
             }
             Arm(_period > TimeSpan.Zero ? now + owner.Ticks(_period) : Never, _period);
-            callback(state);
+            _target.Callback?.Invoke(_target.State);
         }
 
         public void Dispose()
@@ -113,6 +114,9 @@ internal sealed class LoopTimers(NodeLoop loop, TimeProvider source) : TimeProvi
 
         private void Arm(long due, TimeSpan period)
         {
+            // A disposed timer keeps its place in the queue, and must not keep its owner's memory for that long.
+            if (_disposed)
+                _target = default;
             (_due, _period) = _disposed ? (Never, Timeout.InfiniteTimeSpan) : (due, period);
             Queue();
         }
