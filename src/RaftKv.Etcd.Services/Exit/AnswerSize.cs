@@ -35,6 +35,13 @@ internal readonly record struct AnswerSize(long Least, long Most, bool IsUnknown
         return lookups > MostLookups ? size with { Most = Math.Max(size.Most, limits.MaxScanBytes) } : size;
     }
 
+    /// <summary>Estimates the result of a write. A follower has long values twice: its own, and the leader's.</summary>
+    public static AnswerSize OfWrite(KvRequest request, KvStateMachine machine, KvLimits limits)
+    {
+        var size = Of(request, machine, limits);
+        return size.Least <= MemoryAccount.SmallBytes ? size : new AnswerSize(2 * size.Least, size.Least + size.Most);
+    }
+
     /// <summary>The approximate memory of a response.</summary>
     public static long MemoryOf(IMessage response)
     {

@@ -243,7 +243,7 @@ internal sealed class Store
 
     private async ValueTask<KvResult> ReserveAndWriteAsync(KvRequest request, Call call)
     {
-        await call.ReserveAsync(AnswerSize.Of(request, Server.StateMachine, Server.Limits));
+        await call.ReserveAsync(AnswerSize.OfWrite(request, Server.StateMachine, Server.Limits));
         return await ExecuteAsync(request, call.Cancellation);
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using RaftKv.Consensus;
 
 namespace RaftKv.Storage;
 
@@ -11,6 +12,7 @@ internal sealed class BatchBuffer : IBufferWriter<byte>
     private const int RetainedBytes = 4 << 20;
     private byte[] _bytes = [];
     private bool _isRented;
+    private BufferUse _use;
 
     /// <summary>The number of bytes written.</summary>
     public int WrittenCount { get; private set; }
@@ -34,9 +36,9 @@ internal sealed class BatchBuffer : IBufferWriter<byte>
     /// <summary>Empties the buffer. Returns an unusually large array to the pool.</summary>
     public void Clear()
     {
-        WrittenCount = 0;
-        if (_bytes.Length > RetainedBytes)
+        if (_use.IsOversized(_bytes.Length, WrittenCount) || _bytes.Length > RetainedBytes)
             Replace([], isRented: false);
+        WrittenCount = 0;
     }
 
     private void Reserve(int bytes)

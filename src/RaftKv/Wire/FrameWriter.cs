@@ -1,4 +1,5 @@
 using System.Numerics;
+using RaftKv.Consensus;
 
 namespace RaftKv.Wire;
 
@@ -10,6 +11,7 @@ internal sealed class FrameWriter(int maxBodyBytes = Frame.DefaultMaxBodyBytes)
 
     private byte[] _buffer = [];
     private int _length;
+    private BufferUse _use;
 
     /// <summary>The largest body that a receiver accepts, in bytes.</summary>
     public int MaxBodyBytes { get; } = maxBodyBytes;
@@ -22,7 +24,7 @@ internal sealed class FrameWriter(int maxBodyBytes = Frame.DefaultMaxBodyBytes)
         if (bodyBytes > MaxBodyBytes)
             throw new FrameTooLargeException(bodyBytes, MaxBodyBytes);
         _length = Frame.HeaderBytes + bodyBytes;
-        if (_length > _buffer.Length || _buffer.Length > RetainedBytes)
+        if (_use.IsOversized(_buffer.Length, _length) || _length > _buffer.Length || _buffer.Length > RetainedBytes)
             _buffer = new byte[Math.Max(256, (int)BitOperations.RoundUpToPowerOf2((uint)_length))];
         return _buffer.AsSpan(Frame.HeaderBytes, bodyBytes);
     }
