@@ -152,7 +152,7 @@ internal abstract class Call : IClientFlow
         _reservation is null && !isLong && bytes <= Exit!.SmallBytes ? null : Reservation.Hold(bytes, isLong);
 
     /// <summary>Adds a response. <see cref="FlushAsync"/> or the end of the call sends it.</summary>
-    /// <exception cref="EtcdException">A stream has not reserved enough for a response, and there is no room.</exception>
+    /// <exception cref="EtcdException">A stream has reserved too little, and there is no room.</exception>
     public void Write(IMessage response)
     {
         if (Exit is not null && _reservation is not { IsMeasured: true })

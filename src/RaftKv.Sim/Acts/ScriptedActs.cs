@@ -183,12 +183,15 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
     }
 
     /// <summary>Without pre-votes, a server that has missed its removal would disturb the others for ever.</summary>
+    /// <remarks>The action changes only the first group, so a node that still has a shard must go on.</remarks>
     private void StopWhenRemoved(Machine server)
     {
-        if (cluster.Current.Groups[0].Members is { } members && members.Find(server.Member.Id) is null)
+        if (cluster.Current.Groups.All(group => group.Members is { } members && !members.Members.Any(IsOfServer)))
             server.Stop();
         else
             world.After(settings.ElectionTimeout, () => StopWhenRemoved(server));
+
+        bool IsOfServer(Member member) => ReplicaId.NodeOf(member.Id) == server.Member.Id;
     }
 
     private void Call(Func<Job, Task> call)

@@ -72,7 +72,8 @@ public sealed class OneStateTests
     {
         var hold = await lab.BeginInstallAsync();
         await LabCluster.OnAsync(lab.Leader, () => lab.Leader.Replica.TransferAsync(lab.Follower.Replica.Raft.Id));
-        await lab.Rig.SleepAsync(TimeSpan.FromSeconds(1));
+        // A leader that stays without its state for an election time-out hands over again.
+        await lab.Rig.SleepAsync(lab.Follower.Replica.Raft.Options.ElectionTimeout / 4);
 
         Assert.Equal(KvStatus.Busy, (await OpenSessionAsync()).Status);
         hold.Dispose();
