@@ -183,10 +183,10 @@ internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfi
     }
 
     /// <summary>Without pre-votes, a server that has missed its removal would disturb the others for ever.</summary>
-    /// <remarks>The action changes only the first group, so a node that still has a shard must go on.</remarks>
+    /// <remarks>The action changes only the first group, so a node that is in another one must go on.</remarks>
     private void StopWhenRemoved(Machine server)
     {
-        if (cluster.Current.Groups.All(group => group.Members is { } members && !members.Members.Any(IsOfServer)))
+        if (cluster.Groups.All(group => group.Members is { } members && !members.Members.Any(IsOfServer)))
             server.Stop();
         else
             world.After(settings.ElectionTimeout, () => StopWhenRemoved(server));

@@ -42,7 +42,7 @@ internal static class Escapes
     /// <summary>Finalizers run between seeds, where no hook applies.</summary>
     public static int LeaveTemporaryFile(string folder)
     {
-        Console.WriteLine($"a finalizer was refused: {AppContext.TryGetSwitch("refused", out _)}");
+        Console.WriteLine($"a finalizer was refused: {string.IsInterned(RefusalMark()) is not null}");
         Forget($"{folder}/kept");
         GC.Collect();
         return 0;
@@ -85,6 +85,9 @@ internal static class Escapes
         Marshal.GetDelegateForFunctionPointer<Function>(
             NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), function))(first, second, third);
 
+    /// <summary>The table of interned strings outlasts a seed, which the framework's settings do not.</summary>
+    private static string RefusalMark() => new('!', 77);
+
     private sealed class TemporaryFile(string path) : SafeHandle(0, ownsHandle: true)
     {
         public override bool IsInvalid => false;
@@ -97,7 +100,7 @@ internal static class Escapes
             }
             catch (UnauthorizedAccessException)
             {
-                AppContext.SetSwitch("refused", true);
+                _ = string.Intern(RefusalMark());
             }
 
             return true;

@@ -19,7 +19,7 @@ internal sealed class ComparedStream(
     private long _nextId;
     private int _requests;
 
-    /// <summary>The user, whatever becomes of the token. A token counts only while authentication is on.</summary>
+    /// <summary>The user, even if the token expires. A token counts only while authentication is on.</summary>
     private Caller? _user;
 
     public Caller? Caller => caller;
@@ -54,6 +54,9 @@ internal sealed class ComparedStream(
     /// <summary>Reads the cancellations of the watches that are not permitted any more.</summary>
     public async Task ReadDenialsAsync(EtcdState state)
     {
+        // Turning authentication off ends all tokens, and with them the login of an open stream.
+        if (!state.Accounts.IsEnabled)
+            _user = null;
         var reason = $"rpc error: code = PermissionDenied desc = {EtcdError.PermissionDenied.Text}";
         foreach (var (id, watch) in _watches.ToList())
         {
