@@ -72,7 +72,7 @@ internal sealed class Evidence
     /// <summary>The time to live of each lease that a client has asked about.</summary>
     public Dictionary<long, long> GrantedTtls { get; } = [];
 
-    /// <summary>For each such lease, the start of the last call that found it alive.</summary>
+    /// <summary>For each lease that a client has asked about or listed, the start of the last such call.</summary>
     public Dictionary<long, long> AliveTicks { get; } = [];
 
     /// <summary>The highest revision that a client has seen.</summary>
@@ -121,6 +121,12 @@ internal sealed class Evidence
         {
             GrantedTtls[lease.ID] = lease.GrantedTTL;
             AliveTicks[lease.ID] = call.CalledTicks;
+        }
+
+        if (call.Response is LeaseLeasesResponse list)
+        {
+            foreach (var listed in list.Leases)
+                AliveTicks[listed.ID] = Math.Max(AliveTicks.GetValueOrDefault(listed.ID), call.CalledTicks);
         }
 
         if (SnapshotUsersFact.Of(call) is { } snapshot)
