@@ -95,6 +95,12 @@ internal sealed class EtcdServices : IDisposable
     /// <inheritdoc cref="UserDirectory.Changes"/>
     public int ChangesOfUsers => _users.Changes;
 
+    /// <summary>Admits the responses of all calls but watches.</summary>
+    public ExitQueue Answers => _answers;
+
+    /// <summary>Admits the responses of watches.</summary>
+    public ExitQueue Events => _events;
+
     /// <summary>Asks the other members.</summary>
     public OtherMembers Others => _others;
 

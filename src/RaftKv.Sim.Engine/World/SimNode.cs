@@ -40,6 +40,9 @@ public sealed class SimNode
         Time = new SimTime(_scheduler);
     }
 
+    /// <summary>Occurs before the process ends. The argument is true for a power loss.</summary>
+    internal event Action<bool>? Crashing;
+
     /// <summary>The name of the host, which is also its address.</summary>
     public string Name { get; }
 
@@ -133,6 +136,7 @@ public sealed class SimNode
         if (_loop is not { } loop)
             return;
         _scheduler.Record(loop, TraceKind.Crash, Generation, isPowerLoss ? 1 : 0, $"{cause}{NotFlushed}");
+        Crashing?.Invoke(isPowerLoss);
         _needsBoot = isPowerLoss;
         _loop = null;
         _fabric.SetHostUp(Index, !isPowerLoss);

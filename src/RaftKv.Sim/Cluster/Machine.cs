@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -114,6 +115,12 @@ internal sealed class Machine
 
     /// <summary>The memory that those calls hold for their responses.</summary>
     public IEnumerable<RaftKv.Etcd.Exit.Reservation> Reservations { get; set; } = [];
+
+    /// <summary>Says whether one of those calls waits for the hash of a password.</summary>
+    public Func<bool> IsHashing { get; set; } = static () => false;
+
+    /// <summary>The shares of the node's turns whose next turn a fault holds back.</summary>
+    public HashSet<TurnShare> LateShares { get; } = [];
 
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;

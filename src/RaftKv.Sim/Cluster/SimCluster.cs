@@ -35,6 +35,7 @@ internal sealed class SimCluster
     {
         _world = world;
         _configuration = configuration;
+        Waits = new WaitMonitor(world, this);
         Current = NewCluster("the first cluster", configuration.Shards);
         while (_machines.Count < (configuration.Operator is null ? configuration.Nodes : MachinesOfOperator))
             AddMachine();
@@ -85,6 +86,9 @@ internal sealed class SimCluster
     public ClusterChecks Checks => Current.Groups[0].Checks;
 
     public Situations Situations { get; } = new();
+
+    /// <summary>Follows the waits of the servers, once it is started.</summary>
+    public WaitMonitor Waits { get; }
 
     /// <summary>Other stores on the same nodes.</summary>
     public IReadOnlyList<SideGroup> SideGroups { get; } = [];

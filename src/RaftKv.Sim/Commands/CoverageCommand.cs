@@ -4,7 +4,7 @@ using RaftKv.Sim.Seeds;
 
 namespace RaftKv.Sim.Commands;
 
-/// <summary><c>coverage</c>: runs a sweep, and says which code it does not reach.</summary>
+/// <summary><c>coverage</c>: runs a sweep, and says which code and which pairs it does not reach.</summary>
 internal static class CoverageCommand
 {
     public static Command Create()
@@ -62,13 +62,16 @@ internal static class CoverageCommand
     /// <summary>Runs in the <see cref="ProbedSimulator"/>.</summary>
     private static int Run(ulong firstSeed, ulong lastSeed, string? focus, bool[] reached, TextWriter output)
     {
+        var pairs = new PairCoverage();
         var sweep = new Sweep(
-            () => new ProbedRunner(new LocalRunner(Schedule.Of), reached), new SeedRange(firstSeed, lastSeed),
+            () => new ProbedRunner(pairs.CreateRunner(), reached), new SeedRange(firstSeed, lastSeed),
             Environment.ProcessorCount, TimeSpan.MaxValue)
         {
             Includes = seed => ClusterScenario.Instance.HasFocus(seed, focus),
         };
-        return SweepCommand.Run(sweep, Schedule.Of, reports: 0, json: false, output, replaysFromFiles: false);
+        var exitCode = SweepCommand.Run(sweep, Schedule.Of, reports: 0, json: false, output, replaysFromFiles: false);
+        pairs.Write(output);
+        return exitCode;
     }
 
     /// <summary>All threads share one array, because they only ever set its elements.</summary>

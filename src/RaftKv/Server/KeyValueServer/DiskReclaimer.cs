@@ -33,6 +33,8 @@ internal sealed class DiskReclaimer : IDisposable
     /// <summary>Whether the last run has lacked the room for its snapshot.</summary>
     public bool LackedRoom { get; private set; }
 
+    public bool IsRunning => _isRunning;
+
     private long StateBytes => _server.StateMachine.StateBytes;
 
     private bool WantsSnapshot =>

@@ -59,7 +59,8 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
 
     public void Dispose() => _timer?.Dispose();
 
-    private void Look()
+    /// <summary>Measures the heap now, and again after the interval.</summary>
+    public void Look()
     {
         var account = node.Memory;
         var wasFull = account.IsHeapFull;

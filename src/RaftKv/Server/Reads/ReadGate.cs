@@ -20,9 +20,11 @@ internal sealed class ReadGate(
     /// <summary>The number of reads that have a permit for their later slices.</summary>
     public int LongReads => _permits.Taken;
 
+    /// <summary>The number of reads that wait for such a permit.</summary>
+    public int WaitingForPermits => _permits.Waiting + _transactionPermits.Waiting;
+
     /// <summary>Whether so many reads wait that further ones are refused.</summary>
-    public bool IsOverloaded =>
-        machine.Turns.Reads.Waiting + _permits.Waiting + _transactionPermits.Waiting >= machine.Sizes.WaitingReplies;
+    public bool IsOverloaded => machine.Turns.Reads.Waiting + WaitingForPermits >= machine.Sizes.WaitingReplies;
 
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);

@@ -187,6 +187,7 @@ internal sealed class EtcdMembers
             server, options, platform, _settings.Limits, hasher,
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
         _cluster.Machines[host].Services = services;
+        _cluster.Machines[host].IsHashing = () => hasher.IsBusy;
         _cluster.Machines[host].OpenCalls =
             from served in _calls
             where served.Call.Loop == platform.Loop && !served.Call.HasEnded

@@ -12,6 +12,10 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
 {
     public static readonly TimeSpan UsualDuration = TimeSpan.FromMilliseconds(3);
 
+    private int _running;
+
+    public bool IsBusy => _running > 0;
+
     public TimeSpan Duration { get; init; } = UsualDuration;
 
     /// <summary>How many bcrypt hashes were made.</summary>
@@ -19,7 +23,7 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
 
     public async Task<Password> HashAsync(string password, CancellationToken cancellationToken)
     {
-        await Task.Delay(Duration, platform.Time, cancellationToken);
+        await WorkAsync(cancellationToken);
         var drawn = ByteString.CopyFromUtf8($"{salt()} ");
         return new Password { Salt = drawn, Iterations = 1, Hash = Hash(drawn, password) };
     }
@@ -32,7 +36,7 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
 
     public async Task<bool> MatchesAsync(string password, Password? expected, CancellationToken cancellationToken)
     {
-        await Task.Delay(Duration, platform.Time, cancellationToken);
+        await WorkAsync(cancellationToken);
         return expected is not null
             && expected.Hash == (expected.IsBcrypt ? InFormOfBcrypt(password) : Hash(expected.Salt, password));
     }
@@ -47,4 +51,17 @@ internal sealed class QuickHasher(NodePlatform platform, Func<ulong> salt) : IPa
     /// <summary>Like a real hash, it is never empty. An empty one stands for a password that nothing matches.</summary>
     private static ByteString Hash(ByteString salt, string password) =>
         ByteString.CopyFromUtf8($"#{salt.ToStringUtf8()}{password}");
+
+    private async Task WorkAsync(CancellationToken cancellationToken)
+    {
+        _running++;
+        try
+        {
+            await Task.Delay(Duration, platform.Time, cancellationToken);
+        }
+        finally
+        {
+            _running--;
+        }
+    }
 }

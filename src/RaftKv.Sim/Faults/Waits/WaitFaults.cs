@@ -14,7 +14,7 @@ internal sealed class WaitFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, MembershipFaults membership)
     : FaultInjector(world, Concern.Crash, lane: 8)
 {
-    private readonly WaitKinds _waits = new();
+    private readonly PlatformWaits _waits = new();
     private readonly IDecisions _aim = world.Decisions.Stream(Concern.Crash, lane: 9);
     private readonly TimeSpan _timeout = configuration.ElectionTimeout;
     private (Term Term, LogIndex Index) _lastEntry;
@@ -64,7 +64,7 @@ internal sealed class WaitFaults(
         }
 
         if (_target is not null)
-            StrikeNow(machine, WaitKinds.Describe(_target));
+            StrikeNow(machine, PlatformWaits.Describe(_target));
         _target = null;
     }
 
@@ -103,6 +103,7 @@ internal sealed class WaitFaults(
                 break;
             default:
                 Tell("its callers leave");
+                cluster.Waits.Record(host, InterruptionKind.LostCaller);
                 clients.CancelCalls(host);
                 foreach (var client in World.Nodes.Except(cluster.Hosts))
                     World.Network.BreakConnections(host.Index, client.Index);

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// Tells the waits of nodes apart, and counts them. A node can wait only through its platform or its log. So a wait
 /// needs no name: it is known by its callback, its operation of the disk, its message or its entry.
 /// </summary>
-internal sealed class WaitKinds
+internal sealed class PlatformWaits
 {
     private readonly Dictionary<(object Kind, bool Leads), int> _counts = [];
     private readonly Dictionary<Machine, MethodInfo> _lastOnDisk = [];
