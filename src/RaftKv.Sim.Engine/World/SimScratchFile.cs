@@ -37,7 +37,7 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
         }
 
         if (growth > volume.Faults.CapacityBytes - volume.UsedBytes)
-            throw Failure("has no space left");
+            throw Failure("has no space left", isDiskFull: true);
         if (growth > 0)
             Array.Resize(ref _content, Math.Max(2 * _content.Length, (int)offset + data.Length));
         data.CopyTo(_content.AsSpan((int)offset));
@@ -55,9 +55,9 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
     /// <inheritdoc/>
     public override string ToString() => "the scratch file";
 
-    private IOException Failure(string what)
+    private IOException Failure(string what, bool isDiskFull = false)
     {
         volume.Faults.Reported?.Invoke();
-        return InjectedFaultException.DiskError($"{this} {what}");
+        return InjectedFaultException.DiskError($"{this} {what}", isDiskFull: isDiskFull);
     }
 }

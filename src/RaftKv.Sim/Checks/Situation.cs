@@ -97,6 +97,24 @@ internal enum Situation
 
     /// <summary>The health check reports a directory that is empty or an old copy.</summary>
     LostDataReported,
+
+    /// <summary>A leader raises the alarm NOSPACE.</summary>
+    NoSpaceRaised,
+
+    /// <summary>Several reads of the etcd API begin in one turn, and share a read barrier.</summary>
+    ReadBarrierShared,
+
+    /// <summary>The state of a class changes while several callers wait for the same query.</summary>
+    QueryShared,
+
+    /// <summary>A class that has run commands begins a newer version.</summary>
+    ClassUpgradedWithData,
+
+    /// <summary>A leader takes the move of a shard back, because the new node has too little memory.</summary>
+    ShardMoveTakenBack,
+
+    /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
+    SnapshotGivenUpOnFullDisk,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -20,6 +20,12 @@ internal interface IWorkload
     /// <summary>The hosts that run nothing but Clerks, which are disposed at the end.</summary>
     IEnumerable<SimNode> ClerkHosts => [];
 
+    /// <summary>Whether <see cref="Compact"/> works now.</summary>
+    bool CanCompact => false;
+
+    /// <summary>Whether <see cref="ChangePermissions"/> works now.</summary>
+    bool CanChangePermissions => false;
+
     /// <summary>Starts the hosts of the clients.</summary>
     void Start();
 
@@ -35,6 +41,16 @@ internal interface IWorkload
 
     /// <summary>Lets the clients give up the calls that a server may be working on.</summary>
     void CancelCalls(SimNode server)
+    {
+    }
+
+    /// <summary>Lets a client change a key of the first group, and compact all history before that.</summary>
+    void Compact(IDecisions choose)
+    {
+    }
+
+    /// <summary>Lets an administrator take permissions from the users.</summary>
+    void ChangePermissions()
     {
     }
 

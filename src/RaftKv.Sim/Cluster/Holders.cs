@@ -51,8 +51,10 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         KvServer[] servers = [.. cluster.ServersOn(host).Where(each => !each.Replica.IsStopped)];
         var waitingReads = servers.Select(server => server.Replica.PendingReads);
         var lines = first.Node.Rpc.Accepted.All.Select(connection => connection.Line);
-        var calls = new LivingCalls([.. machine.OpenCalls, .. waitingReads, .. lines, first.Turns.LongReads]);
-        var found = InPort(first.Node, machine) ?? InTurns(first.Turns) ?? InAccount(first.Node.Memory, calls, machine);
+        var shares = machine.LateShares.Append(first.Turns.LongReads);
+        var calls = new LivingCalls([.. machine.OpenCalls, .. waitingReads, .. lines, .. shares]);
+        var found = InPort(first.Node, machine) ?? InTurns(first.Turns, machine)
+            ?? InAccount(first.Node.Memory, calls, machine);
         if (machine.Node?.Options.KeyValue.ValueMemory is { NeedsEvictor: true } values)
             found ??= $"{values.Bytes} bytes of values, some of which have no room or no store";
         foreach (var server in servers)
@@ -139,12 +141,13 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         long ReservedFor(MemoryUse use) => machine.Reservations.Where(each => each.Use == use).Sum(each => each.Bytes);
     }
 
-    /// <summary>All posted turns have run, except those of long reads that the seed delays.</summary>
-    private string? InTurns(TurnBudget turns)
+    /// <summary>All posted turns have run, except those that the seed delays.</summary>
+    private string? InTurns(TurnBudget turns, Machine machine)
     {
         foreach (var share in (TurnShare[])[turns.Applying, turns.Reads, turns.LongReads, turns.Watches])
         {
-            var isDelayed = share == turns.LongReads && configuration.Etcd?.TurnTime > TimeSpan.Zero;
+            var isDelayed = machine.LateShares.Contains(share)
+                || (share == turns.LongReads && configuration.Etcd?.TurnTime > TimeSpan.Zero);
             if (share.HasRoom ? share.Waiting != 0 : !isDelayed)
                 return $"{share.Waiting} callers for a turn that does not come";
         }

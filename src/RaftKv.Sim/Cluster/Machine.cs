@@ -51,6 +51,9 @@ internal sealed class Machine
     /// <summary>Raised on the node's loop when it has read its data.</summary>
     public event Action<StoreNode, NodePlatform>? Serving;
 
+    /// <summary>Raised when the node has given up an <see cref="OptionalSnapshot"/>, and still runs.</summary>
+    public event Action? SurvivedFullDisk;
+
     public SimNode Host { get; }
 
     public string Address { get; }
@@ -118,6 +121,9 @@ internal sealed class Machine
 
     /// <summary>Says whether one of those calls waits for the hash of a password.</summary>
     public Func<bool> IsHashing { get; set; } = static () => false;
+
+    /// <summary>The other thread of a class begins no job before this task has ended.</summary>
+    public Task WorkerDelay { get; set; } = Task.CompletedTask;
 
     /// <summary>The shares of the node's turns whose next turn a fault holds back.</summary>
     public HashSet<TurnShare> LateShares { get; } = [];
@@ -319,13 +325,14 @@ internal sealed class Machine
     private void RequireExit()
     {
         var error = Host.DiskFaults.ReportedError;
-        var file = (error?.InnerException as InjectedFaultException)?.File;
+        var fault = error?.InnerException as InjectedFaultException;
+        var file = fault?.File;
         // The file of the health check holds no data, so the node only reports its error.
         if (_service is not null && file?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) != true)
-            RequireExit(error?.Message ?? "an error");
+            RequireExit(error?.Message ?? "an error", OptionalSnapshot.HitBy(fault, this));
     }
 
-    private void RequireExit(string error)
+    private void RequireExit(string error, OptionalSnapshot? snapshot)
     {
         var loop = Host.Platform!.Loop;
         var deadline = Options.Replica.Raft.ElectionTimeout;
@@ -333,9 +340,15 @@ internal sealed class Machine
         {
             if (loop.IsStopped)
                 return;
-            if (Host.IsPaused)
+            if (snapshot is { IsDeleted: true })
             {
-                RequireExit(error);
+                SurvivedFullDisk?.Invoke();
+                return;
+            }
+
+            if (Host.IsPaused || snapshot is { IsOpen: true })
+            {
+                RequireExit(error, snapshot);
                 return;
             }
 

@@ -178,6 +178,7 @@ internal sealed class ServerBeliefs
     private void RequireCleanUp(int looks) => _world.After(TimeSpan.FromTicks(1), () =>
     {
         var canWork = _machine.Server?.Node == _server.Node && !_machine.Host.IsPaused
+            && !_machine.LateShares.Contains(_server.Turns.Applying)
             && _server.Replica is { IsStopped: false, Snapshots.IsStateWhole: true };
         if (!canWork || !_server.StateMachine.History.CanDrop)
             return;

@@ -247,6 +247,7 @@ internal sealed class SimCluster
             if (Leads(machine.Server))
                 Situations.Reach(Situation.DiskOfLeaderFails);
         };
+        machine.SurvivedFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
         _machines.Add(machine);
         _hosts.Add(machine.Host);
         return machine;

@@ -10,6 +10,7 @@ internal sealed class SeedFaults
     private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
     private readonly FaultInjector[] _injectors;
+    private readonly TurnStalls _stalls;
 
     public SeedFaults(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, IWorkload clients)
     {
@@ -17,6 +18,10 @@ internal sealed class SeedFaults
         _cluster = cluster;
         var world = run.World;
         var membership = new MembershipFaults(world, cluster, configuration);
+        var heap = new FullHeapFaults(world, cluster, configuration);
+        var upgrades = new Upgrades(world, cluster, configuration);
+        _stalls = new TurnStalls(world, cluster, configuration);
+        var causes = new PairFaults.Causes(_stalls, membership, upgrades, heap);
         _injectors =
         [
             new PartitionFaults(world, cluster.Hosts, configuration.Faults),
@@ -43,13 +48,15 @@ internal sealed class SeedFaults
             new LateApplyFaults(world, cluster, configuration),
             new SlowReadFaults(world, cluster, configuration),
             new SlowLeaderFaults(world, cluster, configuration),
-            new FullHeapFaults(world, cluster, configuration),
+            heap,
             new MemoryPressureFaults(world, cluster, configuration),
             new PoorLinkFaults(world, cluster, configuration),
             new IdleStretches(world, cluster, configuration),
             new StrangerFaults(world, cluster, configuration),
-            new Upgrades(world, cluster, configuration),
+            upgrades,
+            _stalls,
             new WaitFaults(world, cluster, configuration, clients, membership),
+            new PairFaults(world, cluster, configuration, clients, causes),
             new ReadProbes(world, cluster, configuration),
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
         ];
@@ -58,8 +65,16 @@ internal sealed class SeedFaults
     public void Begin() => _run.Inject(_injectors);
 
     /// <summary>Begins no further fault.</summary>
-    public void Stop() => Array.ForEach(_injectors, injector => injector.Stop());
+    public void Stop()
+    {
+        Array.ForEach(_injectors, injector => injector.Stop());
+        _stalls.EndAll();
+    }
 
     /// <summary>Ends the faults, repairs links, disks and clocks, and starts the hosts that are down.</summary>
-    public void Repair() => _run.Repair(_cluster.Hosts);
+    public void Repair()
+    {
+        _run.Repair(_cluster.Hosts);
+        _stalls.EndAll();
+    }
 }

@@ -39,6 +39,13 @@ internal sealed class Upgrades : FaultInjector
 
     public override void Start() => _older.ForEach(UpgradeLater);
 
+    /// <summary>Whether the cluster can begin its newer format while a machine keeps running.</summary>
+    public bool CanFinishWithout(Machine machine) =>
+        machine.Protocol == _newest && _older.Exists(other => other.Protocol < _newest);
+
+    /// <summary>Upgrades all remaining founders now.</summary>
+    public void Finish(TimeSpan downtime) => _older.ForEach(machine => Upgrade(machine, downtime));
+
     /// <summary>An upgrade is no incident that a reduction could remove: some calls wait for the last one.</summary>
     private void UpgradeLater(Machine machine)
     {
@@ -49,6 +56,8 @@ internal sealed class Upgrades : FaultInjector
 
     private void Upgrade(Machine machine, TimeSpan downtime)
     {
+        if (machine.Protocol == _newest)
+            return;
         var host = machine.Host;
         World.Scheduler.Record(
             null, TraceKind.Fault, host.Index, 0, $"{host} is upgraded from protocol {machine.Protocol}");

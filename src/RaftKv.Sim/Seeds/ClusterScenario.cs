@@ -85,6 +85,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
                 run.Check("the store alone", new StoreDrill(run.World, settings).Run);
             if (run.World.Failure is not null)
                 return;
+            using var spans = settings.TracesRequests ? new SpanCheck(run.World) : null;
             var simulation = new Simulation(run, settings, tested);
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();

@@ -106,6 +106,9 @@ internal static class PropertyText
         Cluster.Holders.Property =>
             "A server keeps memory, pins and slots for its callers. It gives them back however a call ends: with an "
             + "answer, with a lost leader, or because the caller has left.",
+        Checks.SpanCheck.Property =>
+            "A collector joins the spans of a request by the id that its client sends. So a server continues that "
+            + "trace, and names the method of a class in each of its spans.",
         "a server does its duties" =>
             "Each step of a server must follow from what that server knows. A step that breaks a rule is reported "
             + "at once, even if it happens to do no harm in this run.",

@@ -19,18 +19,37 @@ internal sealed record ClassSettings
     /// <summary>The most bytes of history that each server keeps; 0: none.</summary>
     public int HistoryBytes { get; init; }
 
+    /// <summary>Whether a caller that waits for a query is joined by others who wait for the same one.</summary>
+    public bool WaitsInCrowds { get; init; }
+
+    /// <summary>Whether some queries go to any server, if the members are fixed.</summary>
+    public bool AsksFollowers { get; init; }
+
+    /// <summary>Whether the first server's clock may be wrong before the server has ever run.</summary>
+    public bool BeginsWithWrongClock { get; init; }
+
+    /// <summary>Whether the servers have <c>Start=Auto</c>; see <see cref="Clients.AutoStart"/>.</summary>
+    public bool StartsAuto { get; init; }
+
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode)
     {
         // Other kinds count on calm servers.
-        var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members;
+        var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members
+            or SeedKind.ReadLeases;
+        // A server that is removed before it has run takes a new id, and the faults know each machine by its first.
+        var keepsFounders = faults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
         return faults.UpgradesFrom is > 0 and < ProtocolVersions.WithParts ? null : new ClassSettings
         {
-            FirstRelease = Pick(choose, "release", 0, 1, 1, 2),
-            DeployEvery = deploys ? timePerNode / 3 : default,
+            FirstRelease = Pick(choose, "release", 0, 0, 1, 1, 1, 2),
+            DeployEvery = deploys ? timePerNode / 5 : default,
             RoomBytes = Pick(choose, "room", 0, 0, 300, 800),
             HistoryBytes = Pick(choose, "history", 0, 30_000, 1_000_000),
+            WaitsInCrowds = true,
+            AsksFollowers = true,
+            BeginsWithWrongClock = Often(choose, "wrong first clock"),
+            StartsAuto = deploys && keepsFounders && Often(choose, "starts by itself"),
         };
     }
 }

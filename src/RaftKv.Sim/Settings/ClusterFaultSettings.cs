@@ -11,6 +11,15 @@ internal sealed record ClusterFaultSettings
     /// <summary>How rare <see cref="Faults.WaitFaults"/> are: they hit one in so many new waits. 0: none.</summary>
     public int WaitsPerFault { get; init; }
 
+    /// <summary>True for <see cref="Faults.PairFaults"/>.</summary>
+    public bool AimsAtPairs { get; init; }
+
+    /// <summary>Whether a few milliseconds may pass between two slices; see <see cref="Faults.TurnStalls"/>.</summary>
+    public bool TurnsTakeTime { get; init; }
+
+    /// <summary>Mean time between long <see cref="Faults.TurnStalls"/>; zero: none.</summary>
+    public TimeSpan StallsEvery { get; init; }
+
     /// <summary>The oldest protocol that a founder may have; see <see cref="Faults.Upgrades"/>. 0: none.</summary>
     public int UpgradesFrom { get; init; }
 

@@ -52,6 +52,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether a stream's requests may follow each other at once, and arrive in the same turn.</summary>
     public bool SendsBursts { get; init; }
 
+    /// <summary>Whether some ranges come in crowds, which reach one member in the same turn.</summary>
+    public bool ReadsInCrowds { get; init; }
+
     /// <summary>Whether some changes of the users aim at an open watch.</summary>
     public bool RevokesUnderWatch { get; init; }
 
@@ -92,6 +95,7 @@ internal sealed record EtcdSettings
             Faults = faults with
             {
                 PartitionEvery = mix == EtcdMix.LongWaits ? [5] : faults.PartitionEvery,
+                AimsAtPairs = FaultChoices.MostSeeds,
                 TransferEvery = mix == EtcdMix.LongWaits ? [4] : faults.TransferEvery,
             },
             Sizes = general.Sizes with
@@ -128,7 +132,7 @@ internal sealed record EtcdSettings
         // All clocks would skip the time of every lease and token.
         Faults = seed.Faults with { StandsStill = [false], LongTurnsEvery = [0] },
         Mix = WorkloadMix.Unused,
-        ReadProbeEvery = [0],
+        ReadProbeEvery = OneIn(3, 0.5),
         UnlikeServers = [0],
         HistoryBytes = [1 << 26],
     };
@@ -136,7 +140,7 @@ internal sealed record EtcdSettings
     private static EtcdSettings Draw(IDecisions choose, SeedChoices seed, EtcdMix mix, int keys, bool hasShortValues)
     {
         var timeout = seed.ElectionTimeout;
-        var hasSpace = keys <= FewKeys && choose.Choose("etcd's history", 3) == 2;
+        var hasSpace = keys <= FewKeys && choose.Choose("etcd's history", 5) >= 3;
         return new EtcdSettings
         {
             Limits = DrawLimits(choose, timeout, keys),
@@ -154,6 +158,7 @@ internal sealed record EtcdSettings
             EventMemoryBytes = Pick(choose, "event memory", 0, 0, 1, 1, 1_000),
             HasPermissionGaps = Often(choose, "gaps"),
             SendsBursts = true,
+            ReadsInCrowds = true,
             RevokesUnderWatch = true,
             // A quota has room for short keys only.
             HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),

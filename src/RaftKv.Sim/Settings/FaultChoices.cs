@@ -14,6 +14,11 @@ internal sealed record FaultChoices
     /// <summary>A Clerk has up to eight calls at a time. This allows for as many keep-alives.</summary>
     private const int EntriesPerClerk = 16;
 
+    private const double RareFullHeap = 50;
+
+    /// <summary>The choice of <see cref="AimsAtPairs"/> for the kinds whose clients cause the rare waits.</summary>
+    public static bool[] MostSeeds { get; } = [false, true, true];
+
     /// <summary>The faults of messages and clocks.</summary>
     public static FaultChoices Links { get; } = new()
     {
@@ -36,6 +41,8 @@ internal sealed record FaultChoices
         FarRoundTripShare = OneIn(8, 0.25, 0.5),
         LongTurnsEvery = OneIn(12, 4.0),
         FullHeapEvery = OneIn(12, 8.0),
+        TurnsTakeTime = OneIn(2, true),
+        StallsEvery = OneIn(3, 1.0, 3),
     };
 
     public static FaultChoices All { get; } = Background with
@@ -52,6 +59,7 @@ internal sealed record FaultChoices
         DiskLossAfter = OneIn(5, 4.0, 12),
         LeaderFaultPercent = OneIn(2, 50, 75, 90),
         WaitsPerFault = OneIn(2, 8, 24),
+        AimsAtPairs = OneIn(3, true),
         AimsAtMoments = OneIn(2, true),
         StandsStill = OneIn(8, true),
         LosesLinksForGood = OneIn(4, true),
@@ -84,10 +92,13 @@ internal sealed record FaultChoices
     public double[] PoorLinkEvery { get; init; } = [0];
     public double[] LongTurnsEvery { get; init; } = [0];
     public double[] FullHeapEvery { get; init; } = [0];
+    public double[] StallsEvery { get; init; } = [0];
     public double[] FarRoundTripShare { get; init; } = [0];
     public int[] LeaderFaultPercent { get; init; } = [0];
     public int[] RivalPercent { get; init; } = [0];
     public int[] WaitsPerFault { get; init; } = [0];
+    public bool[] AimsAtPairs { get; init; } = [false];
+    public bool[] TurnsTakeTime { get; init; } = [false];
     public bool[] AimsAtMoments { get; init; } = [false];
     public bool[] Upgrades { get; init; } = [false];
     public bool[] StandsStill { get; init; } = [false];
@@ -128,6 +139,11 @@ internal sealed record FaultChoices
         // Release 0.4.0 is the first with versions and timers for a class.
         if (seed is { HostsClass: true, TestsServers: true } && choose.Choose("release with timers", 3) > 0)
             oldest = ProtocolVersions.WithParts;
+        var aimsAtPairs = choose.One(AimsAtPairs);
+        var fullHeapEvery = choose.One(FullHeapEvery);
+        // Aimed faults need a heap that can be full, even if it seldom fills up by chance.
+        if (aimsAtPairs && fullHeapEvery == 0 && Often(choose, "limited heap"))
+            fullHeapEvery = RareFullHeap;
         return Always with
         {
             MembershipEvery = timeout * membershipEvery,
@@ -141,7 +157,11 @@ internal sealed record FaultChoices
             SlowReadsEvery = timeout * choose.One(SlowReadsEvery),
             PoorLinkEvery = timeout * choose.One(PoorLinkEvery),
             LongTurnsEvery = timeout * choose.One(LongTurnsEvery),
-            FullHeapEvery = timeout * choose.One(FullHeapEvery),
+            FullHeapEvery = timeout * fullHeapEvery,
+            // Some waits begin only behind a share that is used up.
+            StallsEvery = timeout * choose.One(aimsAtPairs ? [0, 1, 2, 3] : StallsEvery, "stalls"),
+            TurnsTakeTime = choose.One(TurnsTakeTime),
+            AimsAtPairs = aimsAtPairs,
             StrangerEvery = seed.TestsServers && choose.Choose("strangers", 8) == 7 ? duration / 20 : default,
             FarLatency = longestRoundTrip * choose.One(FarRoundTripShare),
             LeaderFaultPercent = choose.One(LeaderFaultPercent),
@@ -164,6 +184,9 @@ internal sealed record FaultChoices
         FarRoundTripShare = [0],
         FullHeapEvery = [0],
         WaitsPerFault = [0],
+        AimsAtPairs = [false],
+        TurnsTakeTime = [false],
+        StallsEvery = [0],
     };
 
     /// <summary>

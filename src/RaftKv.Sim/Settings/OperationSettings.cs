@@ -57,6 +57,10 @@ internal sealed record OperationSettings
     /// <summary>The memory of a server. Even ids have half as much again. 0: no limit.</summary>
     public int MemoryBytes { get; init; }
 
+    /// <summary>Whether a client lets a shard grow on a large node, and then moves it to a small one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OutgrowsNodes { get; init; }
+
     /// <summary>Whether the clients have certificates, and two of them have users without the role root.</summary>
     public bool HasUsers { get; init; }
 
@@ -86,7 +90,7 @@ internal sealed record OperationSettings
         // Users belong to a node with one store.
         var hasUsers = isOneGroup && !hasManyKeys && Often(choose, "users");
         var hasQuota = !hasManyKeys && choose.Choose("quota", 3) == 0;
-        var hasLittleMemory = hasQuota && Often(choose, "little memory");
+        var hasLittleMemory = hasQuota && choose.Choose("little memory", hasShards ? 4 : 2) > 0;
         var keys = hasManyKeys ? ManyKeys : hasUsers ? KeysOfUsers : Pick(choose, "keys", 3, 13, 13, 40);
         var seed = general with
         {
@@ -111,6 +115,7 @@ internal sealed record OperationSettings
                 Updates = 6,
                 // Memory is full before the quota is.
                 MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
+                OutgrowsNodes = hasShards && hasLittleMemory,
             },
             Nodes = [3, 3, 3, 3, 3, 2, 1, 4, 5],
             Shards = hasShards ? Pick(choose, "shards", 1, 2, 3) : 0,
@@ -122,7 +127,7 @@ internal sealed record OperationSettings
             Clerks = [2, 3],
             ReadProbeEvery = [0],
             HistoryBytes = [1 << 26, 1 << 26, 200, 2_000],
-            Limits = Small(general.Limits) with { StoreBytes = hasQuota ? [4_000, 8_000] : [0] },
+            Limits = Small(general.Limits) with { StoreBytes = QuotaOf(hasQuota, hasShards && hasLittleMemory) },
             Sizes = SmallSizes.DrawLimits(general.Sizes, choose),
         };
         if (isFaultFree || hasManyKeys)
@@ -190,6 +195,7 @@ internal sealed record OperationSettings
             LeaderFaultPercent = OneIn(4, 25, 45),
             StandsStill = OneIn(2, all.StandsStill),
             RivalPercent = OneIn(16, 10),
+            AimsAtPairs = FaultChoices.MostSeeds,
             FullHeapEvery = hasLittleMemory ? [0, 5] : all.FullHeapEvery,
             // With shards, the first group is the controller, whose members the other nodes must find.
             MembershipEvery = hasShards ? [0] : OneIn(2, all.MembershipEvery),
@@ -197,6 +203,10 @@ internal sealed record OperationSettings
             DiskLossAfter = isOneGroup ? OneIn(3, 4.0, 12) : [0],
             LosesLinksForGood = isOneGroup ? all.LosesLinksForGood : [false],
         };
+
+    /// <summary>A shard can outgrow a node only if its quota has room for that.</summary>
+    private static long[] QuotaOf(bool hasQuota, bool outgrowsNodes) =>
+        outgrowsNodes ? [8_000, 32_000, 32_000] : hasQuota ? [4_000, 8_000] : [0];
 
     private static LimitChoices Small(LimitChoices general) => general with
     {

@@ -126,6 +126,7 @@ internal sealed record OperatorSettings
         SlowLinkEvery = OneIn(4, 4.0),
         TransferEvery = OneIn(4, 3.0),
         WaitsPerFault = FaultChoices.All.WaitsPerFault,
+        AimsAtPairs = FaultChoices.All.AimsAtPairs,
         AimsAtMoments = FaultChoices.All.AimsAtMoments,
     };
 }

@@ -100,6 +100,10 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         var roundTrip = FaultChoices.LongestRoundTrip(ElectionTimeout, workload, limits.SessionTimeout);
         var faults = Faults.DrawForCluster(choose, this, nodes, duration, roundTrip);
         var raft = DrawRaft(choose, hasReadLeases, faults);
+        var hosted = HostsClass && TestsServers ? ClassSettings.Draw(choose, Kind, faults, duration / nodes) : null;
+        // The host of a class has no option to turn pre-votes off, and Start=Auto takes any term for a running cluster.
+        if (hosted is { StartsAuto: true })
+            raft = raft with { PreVoters = AllServers };
         var ending = TestsServers ? choose.Choose("last drills", 4) : 0;
         return new SeedConfiguration
         {
@@ -108,7 +112,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Operations = Operations,
             Operator = Operator,
             HostsClass = HostsClass ? true : null,
-            Class = HostsClass && TestsServers ? ClassSettings.Draw(choose, Kind, faults, duration / nodes) : null,
+            Class = hosted,
             Nodes = nodes,
             Shards = Shards,
             SideGroups = choose.One(SideGroups),
@@ -124,6 +128,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             ChecksState = TestsServers,
             // With etcd's flags, the operator attaches new services to a node for each of its calls.
             ChecksLeaks = TestsServers && Operator is not { UsesEtcdFlags: true } && choose.Choose("leaks", 4) == 1,
+            TracesRequests = TestsServers && choose.Choose("request traces", HostsClass ? 3 : 10) == 1,
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
             DrillsStore = TestsServers && Often(choose, "store alone"),

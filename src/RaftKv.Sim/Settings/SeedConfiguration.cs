@@ -49,6 +49,9 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it ends with a <see cref="Cluster.ShrinkDrill"/>, if its limits allow that.</summary>
     public bool ChecksShrinking { get; init; }
 
+    /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>
+    public bool TracesRequests { get; init; }
+
     /// <summary>Whether the run begins with requests to a store without a cluster.</summary>
     public bool DrillsStore { get; init; }
 

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Settings;
 internal static class SeedKinds
 {
     /// <summary>One in this many seeds of the plain kinds hosts the sweep's own class.</summary>
-    private const int SeedsPerClass = 5;
+    private const int SeedsPerClass = 4;
 
     /// <summary>The kinds that suit any state machine, each with its percentage of a sweep's seeds.</summary>
     private static readonly (int Percent, SeedKind Kind)[] _plain =
@@ -32,6 +32,8 @@ internal static class SeedKinds
         var kind = Weighted(choose, "kind", _all);
         var choices = ChoicesOf(kind, choose);
         var hostsClass = kind >= SeedKind.General ? choose.Choose("class", SeedsPerClass) == 0 : choices.HostsClass;
+        if (hostsClass && choices.Faults.AimsAtPairs.Contains(true))
+            choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
         return (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
     }
 
@@ -96,6 +98,7 @@ internal static class SeedKinds
             MembershipEvery = OneIn(6, 4.0),
             LongTurnsEvery = OneIn(3, 4.0),
             WaitsPerFault = general.Faults.WaitsPerFault,
+            AimsAtPairs = general.Faults.AimsAtPairs,
             AimsAtMoments = general.Faults.AimsAtMoments,
             Always = new()
             {

@@ -16,6 +16,9 @@ internal sealed record SpaceSettings
     /// <summary>The quota, which has room for all keys and leases of the clients; 0: none.</summary>
     public int QuotaBytes { get; init; }
 
+    /// <summary>Whether some operations write large values until the store refuses one.</summary>
+    public bool FillsQuota { get; init; }
+
     /// <summary>See <see cref="KeyValue.KvOptions.KeepRevisions"/>.</summary>
     public int KeepRevisions { get; init; }
 
@@ -33,8 +36,9 @@ internal sealed record SpaceSettings
         var mode = choose.Choose("automatic compaction", 3);
         return new SpaceSettings
         {
-            Weight = Pick(choose, "alarms", 0, 5, 12),
-            QuotaBytes = mayHaveQuota ? Pick(choose, "quota", 0, 26_000, 26_000, 40_000) : 0,
+            Weight = Pick(choose, "alarms", 0, 3, 5, 12),
+            FillsQuota = true,
+            QuotaBytes = mayHaveQuota ? Pick(choose, "quota", 0, 26_000, 26_000, 26_000, 40_000) : 0,
             KeepRevisions = mode == 1 ? Pick(choose, "kept revisions", 1, 3, 10) : 0,
             KeepHistoryFor = mode == 2 ? electionTimeout * Pick(choose, "kept time", 1, 2, 5) : default,
             UnlikeServers = Pick(choose, "other history", 0, 0, 0b10, 0b1100),

@@ -23,8 +23,17 @@ public static class Tracing
 
     private static readonly ActivitySource _source = new(SourceName);
 
+    /// <summary>Takes the place of the process's source on this thread. Only the simulator sets it.</summary>
+    [field: ThreadStatic]
+    internal static SimulatedTracing? Substitute { get; set; }
+
     /// <summary>Whether anybody may want to see a request.</summary>
-    internal static bool IsWanted => _source.HasListeners();
+    internal static bool IsWanted => Source.HasListeners();
+
+    private static ActivitySource Source => Substitute?.Source ?? _source;
+
+    /// <summary>The id under which another process continues a span.</summary>
+    internal static string? IdOf(Activity span) => Substitute is { } simulated ? simulated.IdOf(span) : span.Id;
 
     /// <summary>Starts a span.</summary>
     /// <param name="name">What it measures.</param>
@@ -34,7 +43,7 @@ public static class Tracing
     internal static Activity? Start(string name, ActivityKind kind, ActivityContext parent = default)
     {
         var current = Activity.Current;
-        var span = _source.StartActivity(name, kind, parent);
+        var span = Source.StartActivity(name, kind, parent);
         // Many requests take turns on a loop, so none of them is the current one there.
         Activity.Current = current;
         return span is { Recorded: true } ? span : null;

@@ -28,7 +28,7 @@ internal static class CommandCodec
             RequestId = command.RequestId.Value,
             FirstUnacknowledged = command.FirstUnacknowledged.Value,
             Consistency = (Protocol.Command.Types.Consistency)command.Consistency,
-            TraceParent = command.Trace?.Id ?? "",
+            TraceParent = command.Trace is { } span ? Tracing.IdOf(span) ?? "" : "",
         };
         var bytes = message.CalculateSize();
         problem = bytes > frames.MaxBodyBytes

@@ -149,6 +149,8 @@ internal sealed class Evidence
             Possibilities.AddRange(Possibility.Of(call));
         if (refusal is not null || !StoreRules.Knows(call.Request) || IsOverLimit(call))
             return;
+        if (call.LackedMemory(call.Error?.Text))
+            return;
         Possibilities.AddRange(Possibility.Of(call).Select(WithoutUntriedPassword));
         if (call.IsUnknown)
             return;

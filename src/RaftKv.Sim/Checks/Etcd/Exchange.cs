@@ -35,6 +35,9 @@ internal sealed class Exchange(string name, int member, string path)
 
     public long EndedTicks { get; set; } = long.MaxValue;
 
+    /// <summary>Whether the member has answered or refused while it had no memory even for small work.</summary>
+    public bool MetFullAccount { get; set; }
+
     public bool HasEnded => EndedTicks != long.MaxValue;
 
     /// <summary>Why the call has failed; null if it has not.</summary>
@@ -69,6 +72,9 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>A member may have no memory for the response to a write that it has applied.</summary>
     private bool LacksResponse =>
         Error?.Code == (int)GrpcStatus.Unknown && Request is TxnRequest or DeleteRangeRequest;
+
+    /// <summary>Whether a refusal is explained by <see cref="MetFullAccount"/>. It has changed nothing.</summary>
+    public bool LackedMemory(string? refusal) => MetFullAccount && refusal == "etcdserver: too many requests";
 
     /// <summary>A request of somebody who is no client. Its outcome is unknown.</summary>
     public static Exchange Unobserved(string name, Timed request) => new(name, 0, MethodPaths.Of(request.Message))

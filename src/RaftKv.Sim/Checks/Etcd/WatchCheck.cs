@@ -87,6 +87,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
         if (response.Canceled)
         {
             return response.CancelReason == refusal || PermissionFact.RefusalIn(response.CancelReason) is not null
+                || call.LackedMemory(response.CancelReason)
                 ? null
                 : new(EtcdProperties.Cancellation, refusal is null ? "it is valid" : $"etcd says \"{refusal}\"", watch);
         }

@@ -91,7 +91,9 @@ internal sealed class FlowLimits(KvServer server)
         var now = server.Node.Time.GetElapsedTime(_startedAt);
         _paidAt = (_paidAt > now ? _paidAt : now) + TimeSpan.FromSeconds((double)bytes / rate);
         // All followers get a piece at once, and one more may have been on its way from the disk.
-        var burst = 2.0 * _raft.Configuration.Members.Count * _largestPiece;
+        // A removed server is a follower until it knows of its removal.
+        var servers = Math.Max(_raft.Configuration.Members.Count, _raft.Followers.Count + 1);
+        var burst = 2.0 * servers * _largestPiece;
         var excess = (_paidAt - now).TotalSeconds * rate;
         if (excess > burst)
             throw Broken($"has sent {excess:0} bytes of snapshots more than {rate} a second allow");

@@ -13,6 +13,8 @@ namespace RaftKv.Sim.Clients;
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes the Clerk on its loop.")]
 internal sealed class ClassClient : RepeatingFaults
 {
+    private const int LargestCrowd = 3;
+
     private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
     private readonly WorkloadSettings _settings;
@@ -38,6 +40,12 @@ internal sealed class ClassClient : RepeatingFaults
     }
 
     public IEnumerable<string> Waiting => _open.Select(call => $"{call}");
+
+    /// <inheritdoc cref="ClassSettings.WaitsInCrowds"/>
+    public bool WaitsInCrowds { get; init; }
+
+    /// <inheritdoc cref="ClassSettings.AsksFollowers"/>
+    public bool AsksFollowers { get; init; }
 
     public bool IsClosed { get; private set; }
 
@@ -85,14 +93,33 @@ internal sealed class ClassClient : RepeatingFaults
         var incident = World.Trace.Incident;
         var request = Draw();
         var reads = DrawReads();
-        if (request is { IsReadOnly: true } && _history.HasVersion && Choose.Choose("waits", 4) == 0)
-            request = WaitingQuery.Of(request, LatestResultOf(request), _settings.AttemptTimeout);
-        if (request is not null && _open.Count < _settings.CallersPerClerk && !_cluster.DoClientsPause)
-            _host.Post(async () => await CallAsync(request, reads, incident));
+        var waits = request is { IsReadOnly: true } && _history.HasVersion
+            && Choose.Choose("waits", WaitsInCrowds ? 2 : 4) == 0;
+        // A crowd must not keep its own client from changing the state.
+        var busyCallers = _open.Count(call => !WaitsInCrowds || call.Request.Time == TimeSpan.Zero);
+        if (request is null || busyCallers >= _settings.CallersPerClerk || _cluster.DoClientsPause)
+            return;
+        if (!waits)
+            Post(request);
+        else if (_open.Count - busyCallers < LargestCrowd)
+            PostWaiters(request, WaitsInCrowds ? 1 + Choose.Choose("crowd", LargestCrowd) : 1);
+
+        void Post(KvRequest call) => _host.Post(async () => await CallAsync(call, reads, incident));
+
+        // The last one of a full crowd knows no result yet, so it is answered while the others go on waiting.
+        void PostWaiters(KvRequest query, int count)
+        {
+            for (var waiter = 1; waiter <= count; waiter++)
+            {
+                var known = waiter < LargestCrowd ? LatestResultOf(query) : null;
+                Post(WaitingQuery.Of(query, known, _settings.AttemptTimeout));
+            }
+        }
     }
 
     private KvResult? LatestResultOf(KvRequest query) =>
-        _history.Calls.LastOrDefault(call => call.Result is not null && call.Request.Key == query.Key)?.Result;
+        _history.Calls.LastOrDefault(call => call.Result is not null && call.Request.Key == query.Key
+            && call.Request.Value.Span.SequenceEqual(query.Value.Span))?.Result;
 
     /// <summary>Waits for a query, and makes some calls. This ends only if a changed result wakes the waiter.</summary>
     private async Task RequireWakeUpAsync()
@@ -128,6 +155,7 @@ internal sealed class ClassClient : RepeatingFaults
         return new ReadOptions
         {
             Consistency = Swarm.Often(Choose, "by lease") ? ReadConsistency.Lease : ReadConsistency.ReadIndex,
+            Servers = AsksFollowers && Swarm.Often(Choose, "any server") ? _cluster.Addresses : null,
         };
     }
 

@@ -31,6 +31,13 @@ internal sealed class ClassClocks(SimWorld world, SimCluster cluster, SeedConfig
         .Where(server => server.Replica.Raft.Role == Role.Leader && server.Memory.RoomBytes > 0)
         .Select(server => server.StateMachine.State.Class.Object);
 
+    /// <summary>Call this before the servers start.</summary>
+    public void SetFirstClock()
+    {
+        if (KeepsThreeVoters && configuration.Class is { BeginsWithWrongClock: true })
+            Begin(() => SetWrong(Swarm.Pick(Choose, "behind or ahead", -1, 1, 1)));
+    }
+
     public void Applied(KvCommand command)
     {
         _latestMs = Math.Max(_latestMs, command.Parts.Class?.TimeMs ?? 0);
@@ -57,15 +64,19 @@ internal sealed class ClassClocks(SimWorld world, SimCluster cluster, SeedConfig
     {
         if (KeepsThreeVoters && Choose.Choose("wrong clock", 4) == 0)
         {
-            var wrong = Choose.Choose("behind or ahead", 3) - 1;
-            cluster.Hosts[0].Time.JumpWall(_error * (wrong - _wrong));
-            _wrong = wrong;
+            SetWrong(Choose.Choose("behind or ahead", 3) - 1);
         }
         else if (Objects.Min(hosted => hosted.NextTimer?.DueMs) is { } dueMs)
         {
             var aheadMs = dueMs - cluster.Hosts[^1].Time.GetUtcNow().ToUnixTimeMilliseconds();
             JumpAll(Math.Min(aheadMs, (long)_error.TotalMilliseconds));
         }
+    }
+
+    private void SetWrong(int wrong)
+    {
+        cluster.Hosts[0].Time.JumpWall(_error * (wrong - _wrong));
+        _wrong = wrong;
     }
 
     private void JumpAll(long aheadMs)

@@ -98,13 +98,14 @@ internal sealed class ClassServers : RepeatingFaults
     /// <summary>Another thread is a delay, in which the loop goes on. A few jobs are slow.</summary>
     private async Task RunAsideAsync(Action job)
     {
-        var time = _cluster.Hosts.First(host => host.Platform?.Loop.IsCurrent == true).Platform!.Time;
+        var machine = _cluster.Machines.First(each => each.Host.Platform?.Loop.IsCurrent == true);
         var isSlow = _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped
             && _delays.Choose("slow job", 30) == 0;
         if (isSlow)
-            await Task.Delay(_configuration.ElectionTimeout, time);
+            await Task.Delay(_configuration.ElectionTimeout, machine.Host.Platform!.Time);
         else
             await Task.Yield();
+        await machine.WorkerDelay;
         job();
     }
 }

@@ -1,3 +1,4 @@
+using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -15,6 +16,7 @@ internal sealed class ClassWorkload : IWorkload
     private readonly ClassUnderTest _tested;
     private readonly ClassClocks _clocks;
     private readonly ClassReplays _replays;
+    private readonly AutoStart? _autoStart;
     private int _lastClient;
 
     // The position of a visitor's first call, if the state was far beyond its room then.
@@ -30,6 +32,9 @@ internal sealed class ClassWorkload : IWorkload
         Servers = new ClassServers(run, cluster, configuration, tested, _replays);
         var hasTime = configuration.Class is not null || Servers.Code.Newest.Number > 0;
         _clocks = new ClassClocks(run.World, cluster, configuration, hasTime);
+        _clocks.SetFirstClock();
+        if (configuration.Class is { StartsAuto: true })
+            _autoStart = new AutoStart(run.World, cluster);
         BeginHistory();
     }
 
@@ -90,6 +95,8 @@ internal sealed class ClassWorkload : IWorkload
             history.Judge(history == _histories[^1] ? Latest : null);
         if (_run.World.Failure is null && _callWithoutRoom is { } at && _histories[^1].Calls[at].Result is not null)
             _run.Fail("a class stays within its memory", $"a full server has run {_histories[^1].Calls[at]}");
+        if (_run.World.Failure is null && _autoStart is not null)
+            _run.Check("Start=Auto", _autoStart.CheckEmptyDirectories);
     }
 
     public SeedResult Complete(SeedResult result) => result with
@@ -110,13 +117,33 @@ internal sealed class ClassWorkload : IWorkload
         group.CommandApplied += (index, command, result) => history.Applied(index, command, result);
         group.CommandApplied += (_, command, _) => _clocks.Applied(command);
         group.CommandApplied += (index, _, _) => _replays.Applied(index);
+        group.CommandApplied += (index, command, result) =>
+        {
+            // A server that restarts applies old commands again.
+            if (index > group.Applied)
+                NoteSituations(command, result, history);
+        };
         while (_clients.Count < _configuration.Workload.Clerks)
             AddClient(_configuration.Workload);
     }
 
+    private void NoteSituations(KvCommand command, KvResult result, ClassHistory history)
+    {
+        if (command.Operation != KvOperation.Call || result.Status != KvStatus.Ok)
+            return;
+        if (command.Key == LeaderCalls.Upgrade.Key && history.Calls.Any(call => call.Position is not null))
+            _cluster.Situations.Reach(Situation.ClassUpgradedWithData);
+        if (_cluster.Machines.Any(machine => machine.Server?.Class is { Waiters.HasSharedQuery: true }))
+            _cluster.Situations.Reach(Situation.QueryShared);
+    }
+
     private ClassClient AddClient(WorkloadSettings settings)
     {
-        _clients.Add(new ClassClient(_run, _cluster, settings, _tested, _histories[^1], ++_lastClient));
+        _clients.Add(new ClassClient(_run, _cluster, settings, _tested, _histories[^1], ++_lastClient)
+        {
+            WaitsInCrowds = _configuration.Class is { WaitsInCrowds: true },
+            AsksFollowers = _configuration.Class is { AsksFollowers: true } && _configuration.HasFixedMembers(),
+        });
         return _clients[^1];
     }
 }

@@ -74,6 +74,10 @@ internal sealed class ClerkWorkload : IWorkload
 
     public IEnumerable<SimNode> ClerkHosts => _clients.Where(client => client.IsClosed).Select(client => client.Host);
 
+    public bool CanCompact => !_isStopped && _clients.Count > 0 && !Store.IsSharded && Store.Oracle.Present.BeganAt > 0;
+
+    public bool CanChangePermissions => _exchanges is { CanBegin: true };
+
     private IEnumerable<CheckedCalls> Calls => _clients.SelectMany(client => client.Calls);
 
     /// <summary>The remaining background work of the leaders.</summary>
@@ -167,6 +171,10 @@ internal sealed class ClerkWorkload : IWorkload
     }
 
     public void CancelCalls(SimNode server) => _clients.ForEach(client => client.CancelJobs());
+
+    public void Compact(IDecisions choose) => _clients[0].RunInIncident(_clients[0].Mix.WriteAndCompactAsync, choose);
+
+    public void ChangePermissions() => _exchanges!.BeginExchange();
 
     public void Excuse(KvRequest request) => Store.Excuse(request);
 

@@ -62,6 +62,7 @@ internal sealed class OperationMix
             (moves, _shards.ReadAsync), (moves, _shards.JoinAsync), (moves, _shards.LeaveAsync),
             (2 * moves, _shards.MoveAsync), (moves / 3, _shards.BalanceAsync),
             (moves / 3, ShardOperations.IntrudeAsync),
+            (configuration.Operations is { OutgrowsNodes: true } ? 5 * moves : 0, _shards.OutgrowAsync),
             (etcd, KeyOperations.DeleteAsEtcdAsync), (store.Users is null ? 0 : 2, KeyOperations.ReadUsersAsync),
             (tally is null ? 0 : 50, job => tally!.AskAsync(job)),
         ];
@@ -92,6 +93,13 @@ internal sealed class OperationMix
             (2, UpdateOperations.UpdateAsync), (1, Locks.LockAsync),
         ];
         return Swarm.Weighted(choose, "operation", weights);
+    }
+
+    /// <summary>Writes a key, and compacts the history up to the present, so that every reader falls behind.</summary>
+    public async Task WriteAndCompactAsync(Job job)
+    {
+        await (_configuration.Operations is null ? _plain.PutAsync(job) : KeyOperations.WriteAsync(job));
+        await job.ExecuteAsync(KvRequest.Compact(Store.Oracle.Present.Revision));
     }
 
     /// <summary>Reads all keys that the mix may have written.</summary>

@@ -19,16 +19,23 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
 
     public bool IsBusy { get; private set; }
 
-    protected override void Strike()
+    public bool CanBegin => !IsBusy && !IsStopped && users.EnforcedSince is not null;
+
+    /// <summary>Exchanges the roles now. This requires <see cref="CanBegin"/>.</summary>
+    public void BeginExchange()
     {
-        if (IsBusy || users.EnforcedSince is null)
-            return;
         IsBusy = true;
         users.Settled = null;
         users.AreExchanged = !users.AreExchanged;
         World.Scheduler.Record(null, TraceKind.Membership, 0, 0, $"the owner and the viewer exchange their roles");
         _host.StartIfDown();
         _host.Post(() => Exchange(_host.Platform!));
+    }
+
+    protected override void Strike()
+    {
+        if (CanBegin)
+            BeginExchange();
     }
 
     /// <summary>Returns no task, so that an exception fails the seed.</summary>

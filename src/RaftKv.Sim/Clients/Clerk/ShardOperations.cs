@@ -16,12 +16,18 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
 {
     private const string Property = "shards go where they are sent";
 
+    // See OperationSettings.MemoryBytes.
+    private const int SmallNode = 1;
+    private const int LargeNode = 2;
+    private const int MostFillKeys = 200;
+
     private readonly List<ShardMap> _maps = [];
     private LogIndex _index;
 
     // Changes that are under way, or that the nodes may still be carrying out.
     private int _openChanges;
     private int _changes;
+    private bool _isOutgrowing;
 
     /// <summary>Records the maps among the commands of the controller.</summary>
     public void Applied(LogIndex index, KvCommand command, KvResult result)
@@ -31,17 +37,14 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         _index = index;
         if (command.Operation == KvOperation.CompareAndSwap && result is { Status: KvStatus.Ok, Succeeded: true }
             && ShardMap.Decode(command.Value) is { } map && !_maps.Exists(old => old.Version == map.Version))
+        {
             _maps.Add(map);
+            if (map.Refusals is not null)
+                cluster.Situations.Reach(Situation.ShardMoveTakenBack);
+        }
     }
 
-    public Task JoinAsync(Job job)
-    {
-        var node = DrawNode(job);
-        return ChangeAsync(
-            job, $"let n{node} join", administrator => administrator.JoinAsync([new(node, $"n{node}")], job.Token),
-            (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
-            isImpossible: _ => false);
-    }
+    public Task JoinAsync(Job job) => JoinAsync(job, DrawNode(job));
 
     public Task LeaveAsync(Job job)
     {
@@ -63,12 +66,30 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
             : job.Draw.Any([.. Enumerable.Range(1, configuration.Shards)]);
         var joined = _maps is [.., var last] && !job.Draw.OneIn(8) ? Staying(last) : Enumerable.Range(1, 3);
         int[] nodes = [.. joined.Where(_ => job.Draw.OneIn(2))];
-        return ChangeAsync(
-            job, $"move shard {shard} to nodes [{string.Join(' ', nodes)}]",
-            administrator => administrator.MoveAsync(shard, nodes, job.Token),
-            (old, map) => map.Nodes.SequenceEqual(old.Nodes) && map.Shards.Index().All(
-                each => each.Item.SequenceEqual(each.Index == shard - 1 ? nodes : old.Shards[each.Index])),
-            old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any());
+        return MoveAsync(job, shard, nodes);
+    }
+
+    /// <summary>
+    /// Moves the first shard to a node with much memory, fills it there, and sends it to a node with less. Its leader
+    /// must take that move back, or the shard would never arrive.
+    /// </summary>
+    public async Task OutgrowAsync(Job job)
+    {
+        if (_isOutgrowing || configuration.Nodes < LargeNode)
+            return;
+        _isOutgrowing = true;
+        try
+        {
+            if (_maps is not [.., var last] || !Staying(last).Contains(LargeNode))
+                await JoinAsync(job, LargeNode);
+            await MoveAsync(job, shard: 1, [LargeNode]);
+            await FillFirstShardAsync(job);
+            await MoveAsync(job, shard: 1, job.Draw.Any<int[]>([SmallNode], [SmallNode, LargeNode]));
+        }
+        finally
+        {
+            _isOutgrowing = false;
+        }
     }
 
     /// <summary>Reads the map from any node and from the controller. A store without shards has none.</summary>
@@ -126,6 +147,32 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
     private bool IsAmong(ShardMap map, int first) => _maps.Skip(first).Any(each => Text(each) == Text(map));
 
     private int DrawNode(Job job) => job.Draw.Any([.. Enumerable.Range(1, configuration.Nodes)]);
+
+    private static async Task FillFirstShardAsync(Job job)
+    {
+        var keys = Enumerable.Range(0, MostFillKeys).Select(number => (KvKey)$"fill{number}");
+        try
+        {
+            foreach (var key in keys.Where(key => job.Store.OracleOf(key) == job.Store.Oracles[0]))
+                await job.ExecuteAsync(KvRequest.Put(key, "."u8.ToArray()));
+        }
+        catch (KvRejectedException)
+        {
+            // The oracle has agreed that the shard is full.
+        }
+    }
+
+    private Task JoinAsync(Job job, int node) => ChangeAsync(
+        job, $"let n{node} join", administrator => administrator.JoinAsync([new(node, $"n{node}")], job.Token),
+        (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
+        isImpossible: _ => false);
+
+    private Task MoveAsync(Job job, int shard, int[] nodes) => ChangeAsync(
+        job, $"move shard {shard} to nodes [{string.Join(' ', nodes)}]",
+        administrator => administrator.MoveAsync(shard, nodes, job.Token),
+        (old, map) => map.Nodes.SequenceEqual(old.Nodes) && map.Shards.Index().All(
+            each => each.Item.SequenceEqual(each.Index == shard - 1 ? nodes : old.Shards[each.Index])),
+        old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any());
 
     private async Task ChangeAsync(
         Job job, string text, Func<ShardAdministrator, Task<ShardMap>> change, Func<ShardMap, ShardMap, bool> isDone,

@@ -88,6 +88,13 @@ internal sealed class StoreClient : RepeatingFaults
     public void Run(Func<Job, Task> operation) =>
         _host.Post(() => Run(operation, World.Decisions.Stream(Concern.Workload, -_host.Index), null));
 
+    /// <summary>Runs an operation as a part of the present incident.</summary>
+    public void RunInIncident(Func<Job, Task> operation, IDecisions choose)
+    {
+        var incident = World.Trace.Incident;
+        _host.Post(() => Run(operation, choose, incident));
+    }
+
     /// <summary>Disposes the Clerk, which ends its operations, and goes on with one that has other options.</summary>
     public async Task ReconnectAsync(Job job)
     {

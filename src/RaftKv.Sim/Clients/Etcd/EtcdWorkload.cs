@@ -15,6 +15,9 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// </summary>
 internal sealed class EtcdWorkload : IWorkload
 {
+    /// <summary>The lane of the operations that faults ask for. Those of the callers begin at 10.</summary>
+    private const int InterruptionLane = 9;
+
     private readonly ScenarioRun _run;
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
@@ -23,6 +26,8 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly List<SimNode> _hosts = [];
     private Instant _start = Instant.Empty;
     private bool _isVisited;
+    private EtcdClient? _interrupter;
+    private int _interruptions;
 
     /// <summary>Between two histories, no client compacts beyond the first: the second needs those changes.</summary>
     private long _judgedRevision = long.MaxValue;
@@ -46,6 +51,8 @@ internal sealed class EtcdWorkload : IWorkload
                 lane => _notes.Begin(Activity.Caller, () => CallAsync(client, lane)))));
         }
 
+        if (configuration.ClusterFaults.AimsAtPairs)
+            _hosts.Add(AddClient("admin", client => _interrupter = client));
         _hosts.Add(AddClient("witness", client => _witness.Follow(client, () => IsDone)));
         _hosts.Add(AddClient("closer", async client =>
         {
@@ -65,11 +72,19 @@ internal sealed class EtcdWorkload : IWorkload
     /// <summary>Leases may have to expire, and a server may take its time to give a call up.</summary>
     public TimeSpan LongestPause => TimeSpan.FromSeconds(20);
 
+    public bool CanCompact => _interrupter is not null && !_notes.HaveFaultsEnded;
+
+    public bool CanChangePermissions => CanCompact && _notes.Logins.Count > 0;
+
     public void Start() => _hosts.ForEach(host => host.Start());
 
     public void Stop() => _notes.End = _world.Now;
 
     public void CancelCalls(SimNode server) => _notes.Members.BreakCalls(server);
+
+    public void Compact(IDecisions choose) => Interrupt(WriteAndCompactAsync);
+
+    public void ChangePermissions() => Interrupt(operation => new UserOperations(operation).SuspendUserAsync());
 
     /// <summary>The search takes a put for a call whose outcome is unknown.</summary>
     public void Excuse(KvRequest request)
@@ -204,6 +219,10 @@ internal sealed class EtcdWorkload : IWorkload
         }
     }
 
+    private Task ReadAsync(Operation operation, KeyRequests keys) => _notes.Settings.ReadsInCrowds && operation.OneIn(8)
+        ? RangeOperations.RunCrowdAsync(operation, keys)
+        : RangeOperations.RunAsync(operation, keys.Range());
+
     /// <summary>A member that lags shows it only in the moment after a write.</summary>
     private Task ReadBackAsync(Operation operation) => _notes.Settings.Mix.Snapshots > 0 && operation.OneIn(3)
         ? new SnapshotOperations(operation).RunAsync()
@@ -216,6 +235,23 @@ internal sealed class EtcdWorkload : IWorkload
         await new UserOperations(operation).RunAsync();
         if (_notes.Revision > revision && _notes.Settings.Mix.ReadBackPercent > 0)
             await new SnapshotOperations(operation).RunAsync();
+    }
+
+    private void Interrupt(Func<Operation, Task> run)
+    {
+        var operation = new Operation(_interrupter!, new(Concern.Workload, InterruptionLane, ++_interruptions));
+        operation.Client.Host.Post(() => _notes.Begin(Activity.Caller, () => run(operation)));
+    }
+
+    /// <summary>No client may compact what the witness lacks, so this gives the witness a moment.</summary>
+    private async Task WriteAndCompactAsync(Operation operation)
+    {
+        var keys = new KeyRequests(operation);
+        await operation.CallAsync(keys.Put(lease: 0), Login.Root);
+        await operation.CallAsync(keys.Put(lease: 0), Login.Root);
+        if (_witness.Revision < _notes.Revision)
+            await operation.PauseAsync(0.1);
+        await operation.CallAsync(keys.Compaction(Math.Min(_witness.Revision, _judgedRevision)), Login.Root);
     }
 
     /// <summary>Some compactions remove history that was written while a long read goes on.</summary>
@@ -257,7 +293,7 @@ internal sealed class EtcdWorkload : IWorkload
         if (_notes.Configuration.Workload.Keys > EtcdSettings.FewKeys && (incident.Number == 1 || operation.OneIn(12)))
             return keys.FillAsync(incident);
         return operation.Weighted<Func<Task>>(
-            (mix.Ranges, () => RangeOperations.RunAsync(operation, keys.Range())),
+            (mix.Ranges, () => ReadAsync(operation, keys)),
             (mix.Puts, () => operation.CallAsync(keys.Put(operation.Lease()))),
             (mix.Deletes, () => operation.CallAsync(keys.Delete())),
             (mix.Transactions, () => operation.CallAsync(keys.Transaction())),

@@ -25,6 +25,9 @@ internal sealed class Operation(EtcdClient client, Incident incident)
     public long OwnLeaseId => ((incident.Lane * 1_000_000L) + incident.Number)
         * (Notes.Settings.HasAllKeys && incident.Number % 2 == 0 ? -1 : 1);
 
+    /// <summary>The member that gets all further calls; null: each call draws one.</summary>
+    public int? Member { get; set; }
+
     public int Choose(int exclusiveMax) => _choose.Choose("etcd", exclusiveMax);
 
     public bool OneIn(int count) => Choose(count) == count - 1;
@@ -66,14 +69,20 @@ internal sealed class Operation(EtcdClient client, Incident incident)
         return call;
     }
 
-    /// <summary>Begins a call at any member. As real clients do, it mostly avoids members that are gone.</summary>
+    /// <summary>Begins a call.</summary>
     public ClientCall Open(IMessage request, Login? login, string? path = null)
+    {
+        var member = Member ?? DrawMember();
+        return client.Open(request, member, login, requiresLeader: OneIn(2), path);
+    }
+
+    /// <summary>Draws a member. As real clients do, it mostly avoids those that are gone.</summary>
+    public int DrawMember()
     {
         var (hosts, mayBeGone) = (Notes.Members.Hosts, OneIn(8));
         var first = Choose(1 << 20);
-        var member = Enumerable.Range(first, hosts.Count).Select(index => index % hosts.Count).FirstOrDefault(
+        return Enumerable.Range(first, hosts.Count).Select(index => index % hosts.Count).FirstOrDefault(
             index => mayBeGone || (hosts[index].IsRunning && !Notes.Members.IsOutside(index)), first % hosts.Count);
-        return client.Open(request, member, login, requiresLeader: OneIn(2), path);
     }
 
     /// <summary>Chooses who calls, and logs in if that user has no token.</summary>

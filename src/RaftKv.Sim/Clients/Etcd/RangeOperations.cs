@@ -23,6 +23,26 @@ internal static class RangeOperations
         await operation.CallAsync(range, await operation.LogInAsync(), path);
     }
 
+    /// <summary>
+    /// Sends several ranges to a member that is busy for a moment, so that they share a read barrier and its queues.
+    /// One more comes while that barrier is under way, and must not rely on it.
+    /// </summary>
+    public static async Task RunCrowdAsync(Operation operation, KeyRequests keys)
+    {
+        var latency = operation.Notes.Configuration.Faults.Latency;
+        var login = await operation.LogInAsync();
+        operation.Member = operation.DrawMember();
+        operation.Notes.Members.KeepBusy(operation.Member.Value, latency * 3);
+        List<Task> ranges = [.. Enumerable.Range(0, operation.Pick(2, 3)).Select(_ => ReadAsync())];
+        await operation.Client.WaitAsync(latency * operation.Pick(3, 4));
+        ranges.Add(ReadAsync());
+        operation.Member = null;
+        foreach (var range in ranges)
+            await range;
+
+        Task ReadAsync() => operation.CallAsync(keys.Range(), login);
+    }
+
     /// <summary>A stream neither sorts nor filters. The model knows only Range, so it does not see this call.</summary>
     private static async Task RequireRefusalAsync(Operation operation, RangeRequest range)
     {

@@ -26,6 +26,8 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
             alarm.MemberID = operation.Pick(0UL, ulong.MaxValue);
         var fills = operation.Notes.Settings.Space!.QuotaBytes > 0 && !operation.OneIn(3);
         var first = await operation.CallAsync(fills ? Ballast(0) : alarm, Login.Root);
+        if (fills && operation.Notes.Settings.Space.FillsQuota && !operation.OneIn(4))
+            first = await FillQuotaAsync(operation, first);
         if (!AlarmCheck.IsRefused(first) && (fills || alarm.Action != AlarmAction.Activate))
             return;
         await operation.CallAsync(new StatusRequest(), Login.Root);
@@ -90,6 +92,17 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
             await client.WaitAsync(client.ElectionTimeout);
         if (_notes.Space.Compacted < due)
             run.Fail(EtcdProperties.Retention, $"history begins at revision {_notes.Space.Compacted}, not at {due}");
+    }
+
+    /// <summary>Goes on writing large values until one fails. Different keys fill a store that compacts, too.</summary>
+    /// <returns>The last call.</returns>
+    private static async Task<Exchange> FillQuotaAsync(Operation operation, Exchange last)
+    {
+        var mostValues = operation.Notes.Settings.Space!.QuotaBytes / SpaceSettings.BallastBytes;
+        var step = operation.Choose(2);
+        for (var puts = 1; puts <= mostValues && last.Error is null; puts++)
+            last = await operation.CallAsync(Ballast(puts * step), Login.Root);
+        return last;
     }
 
     private static PutRequest Ballast(long number) =>

@@ -74,6 +74,20 @@ internal sealed class UserOperations(Operation operation)
         Note(await (operation.OneIn(4) ? operation.CallAsync(request) : operation.CallAsync(request, Login.Root)));
     }
 
+    /// <summary>Ends the tokens of the busiest user, or takes her role away for a moment.</summary>
+    public async Task SuspendUserAsync()
+    {
+        if (operation.OneIn(3))
+        {
+            await AllAsync(() => new AuthUserChangePasswordRequest { Name = "alice", Password = operation.NewText() });
+            return;
+        }
+
+        await AllAsync(() => new AuthUserRevokeRoleRequest { Name = "alice", Role = "r1" });
+        await operation.PauseAsync(1);
+        await AllAsync(() => new AuthUserGrantRoleRequest { User = "alice", Role = "r1" });
+    }
+
     /// <summary>Random calls seldom change a key after its watcher has lost the permission.</summary>
     private async Task RevokeUnderWatchAsync()
     {

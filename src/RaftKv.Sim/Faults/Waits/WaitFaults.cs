@@ -7,26 +7,25 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Faults;
 
 /// <summary>
-/// Strikes at the end of a turn in which a node has begun to wait. The nth wait of a kind has an nth of the first one's
-/// chance, so that rare waits get nearly as many faults as heartbeats do.
+/// Strikes at the end of a turn in which a node has begun to wait for its platform. The nth wait of a kind has an nth
+/// of the first one's chance, so that rare waits get nearly as many faults as heartbeats do.
 /// </summary>
 internal sealed class WaitFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, MembershipFaults membership)
-    : FaultInjector(world, Concern.Crash, lane: 8)
+    : InterruptingFaults(world, cluster, configuration, clients, lane: 8)
 {
     private readonly PlatformWaits _waits = new();
     private readonly IDecisions _aim = world.Decisions.Stream(Concern.Crash, lane: 9);
-    private readonly TimeSpan _timeout = configuration.ElectionTimeout;
     private (Term Term, LogIndex Index) _lastEntry;
     private object? _target;
     private TimeSpan _pausesUntil;
 
     public override void Start()
     {
-        if (configuration.ClusterFaults.WaitsPerFault == 0)
+        if (Configuration.ClusterFaults.WaitsPerFault == 0)
             return;
         // At first, all waits are new.
-        _pausesUntil = World.Now + _aim.Exponential("first aim", _timeout * 2);
+        _pausesUntil = World.Now + _aim.Exponential("first aim", Timeout * 2);
         World.Scheduler.WaitBegins += Aim;
         World.Scheduler.CallbackEnded += _ => EndTurn();
     }
@@ -34,10 +33,10 @@ internal sealed class WaitFaults(
     /// <summary>The machine whose turn it is; null if no fault may hit it.</summary>
     private Machine? Running()
     {
-        for (var position = 0; !IsStopped && position < cluster.Hosts.Count; position++)
+        for (var position = 0; !IsStopped && position < Cluster.Hosts.Count; position++)
         {
-            if (cluster.Hosts[position].Index == World.Scheduler.Current?.Index)
-                return cluster.Machines[position];
+            if (Cluster.Hosts[position].Index == World.Scheduler.Current?.Index)
+                return Cluster.Machines[position];
         }
 
         return null;
@@ -47,7 +46,7 @@ internal sealed class WaitFaults(
     {
         if (Running() is not { } machine)
             return;
-        var odds = (long)_waits.Count(machine, awaited) * configuration.ClusterFaults.WaitsPerFault;
+        var odds = (long)_waits.Count(machine, awaited) * Configuration.ClusterFaults.WaitsPerFault;
         if (World.Now >= _pausesUntil && _aim.Choose("aim", (int)Math.Min(odds, int.MaxValue)) == 0)
             _target = awaited;
     }
@@ -71,55 +70,38 @@ internal sealed class WaitFaults(
     private void StrikeNow(Machine machine, string awaited)
     {
         // The cluster needs time between these faults, or it would never get to its rare waits.
-        _pausesUntil = World.Now + _aim.Exponential("next aim", _timeout * 2);
+        _pausesUntil = World.Now + _aim.Exponential("next aim", Timeout * 2);
         if (machine.Host.IsRunning)
             Begin(() => Strike(machine.Host, awaited));
     }
 
     private void Strike(SimNode host, string awaited)
     {
-        var length = Choose.Exponential("length", _timeout * 1.5);
+        var length = Choose.Exponential("length", Timeout * 1.5);
         switch (Choose.Choose("fault", 6))
         {
             case 0:
-                Tell("its power fails");
-                host.Crash(isPowerLoss: true);
-                Later(length, host.StartIfDown);
+                Tell(host, awaited, "its power fails");
+                CutPower(host, length);
                 break;
-            case 1 when cluster.Leader(Choose) is { Host: var leader }:
-                Tell("the leader is cut off");
-                cluster.SetLinks(leader, isUp: false);
-                Later(length + _timeout, () => cluster.Reconnect(leader));
+            case 1 when Cluster.Leader(Choose) is { Host: var leader }:
+                Tell(host, awaited, "the leader is cut off");
+                CutOff(leader, length);
                 break;
-            case 2 when cluster.Leader(Choose) is { Host: var leader, Server: { } server }:
-                Tell("the leader is told to hand over");
+            case 2 when Cluster.Leader(Choose) is { Host: var leader, Server: { } server }:
+                Tell(host, awaited, "the leader is told to hand over");
                 leader.Post(() => _ = server.Replica.TransferAsync());
                 Prolong(host, leader);
                 break;
-            case 3 or 4 when configuration.ClusterFaults.MembershipEvery > TimeSpan.Zero:
-                Tell("the members change");
+            case 3 or 4 when Configuration.ClusterFaults.MembershipEvery > TimeSpan.Zero:
+                Tell(host, awaited, "the members change");
                 membership.Change(Choose);
-                Prolong(host, cluster.Leader(Choose)?.Host);
+                Prolong(host, Cluster.Leader(Choose)?.Host);
                 break;
             default:
-                Tell("its callers leave");
-                cluster.Waits.Record(host, InterruptionKind.LostCaller);
-                clients.CancelCalls(host);
-                foreach (var client in World.Nodes.Except(cluster.Hosts))
-                    World.Network.BreakConnections(host.Index, client.Index);
+                Tell(host, awaited, "its callers leave");
+                LoseCallers(host);
                 break;
         }
-
-        void Tell(string fault) => World.Scheduler.Record(
-            null, TraceKind.Fault, host.Index, 0, $"while {host} waits for {awaited}, {fault}");
-    }
-
-    /// <summary>A follower's wait would be over before the leader's news arrives.</summary>
-    private void Prolong(SimNode host, SimNode? leader)
-    {
-        if (host == leader || host.IsPaused)
-            return;
-        host.Pause();
-        Later((configuration.Faults.Latency + configuration.Faults.FlushLatency) * 6, host.Resume);
     }
 }

@@ -45,6 +45,9 @@ internal sealed class ClassWaiters : IDisposable
     /// <summary>The number of different queries that wait.</summary>
     public int Count => _topics.Count;
 
+    /// <summary>Whether several callers wait for the same query.</summary>
+    public bool HasSharedQuery => _topics.Values.Any(topic => topic.Waiters.Count > 1);
+
     /// <summary>Waits for a query that has passed its read barrier. No answer is older than this call.</summary>
     public async Task<KvReply> WaitAsync(KvRequest request, RpcReply? client)
     {

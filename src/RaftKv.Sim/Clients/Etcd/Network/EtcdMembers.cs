@@ -7,6 +7,7 @@ using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -43,6 +44,7 @@ internal sealed class EtcdMembers
         _lastStall = configuration.Faults.Duration - _settings.StallTime;
         _hasEtcdFlags = configuration.Operator is { UsesEtcdFlags: true };
         cluster.ServerStarted += Serve;
+        cluster.Current.Groups[0].CommandApplied += (_, command, _) => NoteAlarm(command);
     }
 
     public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
@@ -91,8 +93,13 @@ internal sealed class EtcdMembers
             {
                 RequireCurrent(exchange, response, port.Server, revision);
                 RequireCounted(port);
+                NoteFullAccount();
             },
-            Failing = failure => backlog.Judge(exchange, failure.Message),
+            Failing = failure =>
+            {
+                backlog.Judge(exchange, failure.Message);
+                NoteFullAccount();
+            },
         };
         call.Receive(request);
         _calls.Add(new Served(call, raft));
@@ -100,9 +107,13 @@ internal sealed class EtcdMembers
         LookLater();
         return call;
 
+        void NoteFullAccount() => exchange.MetFullAccount |= port.Server.Node.Memory.RoomForWork(isSmall: true) < 0;
+
         void Run(object? state)
         {
             exchange.HadLeader = raft.Leader != NodeId.None;
+            if (exchange.Request is RangeRequest { Serializable: false })
+                NoteBarrier(port);
             call.Run(port.Services);
         }
     }
@@ -112,6 +123,15 @@ internal sealed class EtcdMembers
     {
         foreach (var served in _calls.FindAll(each => each.Call.Loop.Index == server.Index && !each.Call.HasEnded))
             served.Call.Client.Break();
+    }
+
+    /// <summary>Gives a member a long turn, so that the calls which arrive meanwhile begin together.</summary>
+    public void KeepBusy(int member, TimeSpan length)
+    {
+        if (!_ports.TryGetValue(member, out var port) || port.Loop.IsPaused)
+            return;
+        port.Loop.Pause();
+        _run.World.After(length, port.Loop.Resume);
     }
 
     /// <summary>Stops a member's services in order, and then its process, which starts again soon.</summary>
@@ -157,6 +177,21 @@ internal sealed class EtcdMembers
             - _settings.EventsOfOthers(account);
         if (counted < untaken)
             _run.Fail("every response is counted", $"{untaken} bytes wait for clients, and the account has {counted}");
+    }
+
+    private void NoteBarrier(Port port)
+    {
+        if (port.LastBarrier == _run.World.Now)
+            _cluster.Situations.Reach(Situation.ReadBarrierShared);
+        port.LastBarrier = _run.World.Now;
+    }
+
+    private void NoteAlarm(KvCommand command)
+    {
+        // The leader's own commands have no client, and the clients' alarms have one.
+        if (command is { Operation: KvOperation.Alarm, ClientId.Value: 0 }
+            && KvAlarm.Read(command.Value.Span) is ({ Kind: KvAlarmKind.NoSpace }, true))
+            _cluster.Situations.Reach(Situation.NoSpaceRaised);
     }
 
     private static void RequireNoPort(string address)
@@ -254,6 +289,9 @@ internal sealed class EtcdMembers
         public Dictionary<int, ClientConnection> Connections { get; } = [];
 
         public TimeSpan NextStall { get; set; }
+
+        /// <summary>When the last linearizable range began.</summary>
+        public TimeSpan? LastBarrier { get; set; }
     }
 
     private sealed record Served(ServedCall Call, Raft Raft)

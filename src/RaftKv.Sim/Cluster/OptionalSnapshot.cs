@@ -1,0 +1,31 @@
+using RaftKv.Server;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Cluster;
+
+/// <summary>
+/// A snapshot that was only meant to free space, and has met a full disk. A node may survive this one error of its data
+/// files, if it deletes the unfinished file.
+/// </summary>
+internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
+{
+    public bool IsDeleted => !volume.Files.ContainsKey(file);
+
+    /// <summary>Whether the server still works on a snapshot, because its disk is slow.</summary>
+    public bool IsOpen => server.Replica is { IsStopped: false, Snapshots.IsSaving: true };
+
+    /// <returns>Null if a fault has hit anything else.</returns>
+    public static OptionalSnapshot? HitBy(InjectedFaultException? fault, Machine machine)
+    {
+        if (fault is not { IsDiskFull: true, File: { } file } || !IsUnfinishedSnapshot(file))
+            return null;
+        var server = KnownCluster.ServersOf(machine)
+            .FirstOrDefault(each => each.Disk.IsRunning && each.Replica.Snapshots.IsSaving);
+        return server is null ? null : new OptionalSnapshot(machine.Disk.Volume, file, server);
+    }
+
+    private static bool IsUnfinishedSnapshot(string file) =>
+        file.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal)
+        && file.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal);
+}

@@ -1,0 +1,73 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Makes a server need a snapshot while its calls stay open. It is cut off from the other servers, but not from its
+/// clients, until the leader has dropped the entries that it lacks.
+/// </summary>
+internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer victim)
+{
+    /// <summary>An entry that changes no key, so that no oracle needs to know it.</summary>
+    private static readonly KvCommand _filler = new(KvRequest.Get("k0"), default, new RequestId(1), new RequestId(1))
+    {
+        Consistency = ReadConsistency.Log,
+    };
+
+    private bool _isCutOff;
+
+    /// <summary>Whether the others can commit without a server.</summary>
+    public static bool IsPossible(Raft raft) =>
+        !raft.IsBlank && (raft.Configuration.Voters.Count >= 3 || !raft.Configuration.IsVoter(raft.Id));
+
+    /// <summary>Takes the next step. Call it again after a round trip.</summary>
+    /// <returns>False if the server needs a snapshot now, or has stopped.</returns>
+    public bool Step()
+    {
+        var raft = victim.Replica.Raft;
+        if (victim.Replica.IsStopped || victim.Node.Loop.IsStopped)
+            return false;
+        if (!_isCutOff && raft.Role == Role.Leader)
+        {
+            // That is faster than an election, and the server keeps a leader.
+            machine.Host.Post(() => _ = victim.Replica.TransferAsync());
+            return true;
+        }
+
+        if (!_isCutOff)
+            cluster.SetLinks(machine.Host, isUp: false);
+        _isCutOff = true;
+        if (FindLeader() is not { } leader)
+            return true;
+        if (leader.Replica.Raft.Log.BaseIndex > raft.LastIndex)
+            return false;
+        leader.Node.Loop.Post(_ => DropLog(leader, raft.LastIndex), null);
+        return true;
+    }
+
+    /// <summary>Connects the server again.</summary>
+    public void End()
+    {
+        if (_isCutOff)
+            cluster.Reconnect(machine.Host);
+    }
+
+    private KvServer? FindLeader() => cluster.Groups.Where(group => group.Id == victim.Group)
+        .SelectMany(cluster.ServersOf).Where(server => server.Replica.Raft.Role == Role.Leader)
+        .MaxBy(server => server.Replica.Raft.Term);
+
+    /// <summary>Appends entries until even the trailing ones begin after an index. Then it takes a snapshot.</summary>
+    private void DropLog(KvServer leader, LogIndex index)
+    {
+        var replica = leader.Replica;
+        var needed = index.Value + 1 + (machine.Node?.Options.Replica.TrailingEntries ?? 0);
+        for (var last = replica.Raft.LastIndex.Value; last < needed; last++)
+            _ = leader.ExecuteAsync(_filler).AsTask();
+        var mayCut = replica is { IsStopped: false, Snapshots: { IsSaving: false, IsStateWhole: true } };
+        if (mayCut && replica.Applied.Value >= needed && replica.Snapshots.LastCut.Index.Value < needed)
+            replica.Snapshots.TakeNow();
+    }
+}
