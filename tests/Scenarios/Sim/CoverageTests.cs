@@ -1,4 +1,6 @@
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Commands;
+using RaftKv.Sim.Seeds;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
@@ -20,6 +22,24 @@ public sealed class CoverageTests
     public void A_folder_below_its_share_or_without_one_is_reported() => Assert.Equal(
         ["A/One has fallen from 34 % to 33 %.", "A/Two has no recorded share; the seeds reach 100 %."],
         _coverage.Shortfalls(Coverage.ParseShares(["# shares", "A 50", "", "A/One\t34 %", "A.B 0 # empty"])));
+
+    [Fact]
+    public void Pairs_are_counted_by_seed_and_those_that_never_met_are_listed()
+    {
+        var pairs = new PairCoverage();
+        var allButOne = Enum.GetValues<InterruptionKind>().Where(kind => kind != InterruptionKind.Upgrade);
+        pairs.Add(allButOne.Select(kind => (WaitKind.IdleWatch, kind)));
+        pairs.Add([(WaitKind.IdleWatch, InterruptionKind.PowerLoss)]);
+        using var output = new StringWriter();
+
+        pairs.Write(output);
+
+        var lines = output.ToString().Split(Environment.NewLine);
+        Assert.Contains(lines, line =>
+            line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["IdleWatch", "2", "1", ..]);
+        Assert.Contains(lines, line => line.StartsWith("9 of ", StringComparison.Ordinal));
+        Assert.Contains("  IdleWatch never met: Upgrade", lines);
+    }
 
     [Theory]
     [InlineData("B")]
