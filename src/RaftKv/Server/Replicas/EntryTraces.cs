@@ -42,7 +42,7 @@ internal sealed class EntryTraces
     /// </summary>
     public void Observe(Raft raft)
     {
-        if (_writing.Count == 0)
+        if (_writing.Count == 0 && _uncommitted.Count == 0)
             return;
         if (raft.Role != Role.Leader)
         {
@@ -55,6 +55,9 @@ internal sealed class EntryTraces
         End(_writing.GetValueOrDefault(raft.Id), raft.DurableIndex);
         foreach (var follower in raft.Followers)
             End(_writing.GetValueOrDefault(follower.Id), follower.Match);
+        // A removed member never reports its entries.
+        foreach (var removed in _writing.Keys.Where(id => raft.Configuration.Find(id) is null).ToArray())
+            _writing.Remove(removed);
         while (_uncommitted.TryPeek(out var next) && next.Index <= raft.CommitIndex)
         {
             _uncommitted.Dequeue();
