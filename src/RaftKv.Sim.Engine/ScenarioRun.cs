@@ -233,6 +233,7 @@ public sealed class ScenarioRun
             Incidents = World.Decisions.Incidents.Recorded,
             Events = World.Scheduler.EventCount,
             Messages = World.Network.MessageCount,
+            Faults = World.Scheduler.Faults.ByName(),
             Operations = _operations.Sum(operation => operation.Begun),
             UnknownOperations = _operations.Sum(operation => operation.Begun - operation.Ended),
             SimulatedTime = World.Now,

@@ -31,6 +31,7 @@ internal sealed class Sweep(
     private readonly TimeSpan _cpuBefore = Environment.CpuUsage.TotalTime;
     private readonly List<SeedResult> _notPassed = [];
     private readonly OrderedDictionary<string, int> _situations = [];
+    private readonly OrderedDictionary<string, long> _faults = [];
     private readonly SortedDictionary<string, int> _assertions = new(StringComparer.Ordinal);
     private ulong _begun;
     private ulong _ended;
@@ -77,6 +78,7 @@ internal sealed class Sweep(
         WallSeconds = Math.Round(Wall.TotalSeconds, 3),
         Hash = SweepResult.HashOf(Digest),
         Situations = new(_situations),
+        Faults = new(_faults),
         Assertions = _assertions.Count == 0 ? null : new(_assertions),
         Range = range,
         Shard = _shard,
@@ -191,6 +193,8 @@ internal sealed class Sweep(
         SimulatedTime += result.SimulatedTime;
         foreach (var (name, isReached) in result.Situations)
             _situations[name] = _situations.GetValueOrDefault(name) + (isReached ? 1 : 0);
+        foreach (var (name, count) in result.Faults)
+            _faults[name] = _faults.GetValueOrDefault(name) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
         _cpuElsewhere += result.CpuElsewhere;

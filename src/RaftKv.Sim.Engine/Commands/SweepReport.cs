@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Commands;
 /// <summary>Prints the result of a sweep.</summary>
 internal static partial class SweepReport
 {
-    /// <summary>Prints the failures and a paragraph, and on request the result as JSON in the last line.</summary>
+    /// <summary>Prints the failures, the figures and the verdict, and on request the result as JSON.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Print(
         SweepResult result, bool json, TextWriter output, Func<ulong, string> replayCommand, Action? explain = null,
@@ -29,11 +29,10 @@ internal static partial class SweepReport
             output.WriteLine($"The report could not be written: {problem.Message}");
         }
 
-        var paragraph = Paragraph(result).Split(':', 2);
-        output.WriteLine($"{ScenarioCommandLine.Paint(output, paragraph[0], result.Verdict)}:{paragraph[1]}");
-        if (result.Verdict == SeedVerdict.Passed && listsUnreached
-            && NeverReached(result) is { Length: > 0 } situations)
-            output.WriteLine($"No seed reached these situations: {string.Join(", ", situations)}.");
+        foreach (var line in SweepFigures.Of(result, listsUnreached))
+            output.WriteLine(line);
+        var parts = Verdict(result).Split(':', 2);
+        output.WriteLine($"{ScenarioCommandLine.Paint(output, parts[0], result.Verdict)}:{parts[1]}");
         if (json)
             output.WriteLine(result.ToJson());
         return result.Verdict switch
@@ -44,34 +43,14 @@ internal static partial class SweepReport
         };
     }
 
-    /// <summary>The result as a paragraph.</summary>
-    public static string Paragraph(SweepResult sweep)
-    {
-        var cpu = Math.Max(sweep.CpuSeconds, 1e-9);
-        // The simulator cannot count these for most programs.
-        var counted = sweep is { Operations: 0, Elections: 0 } ? ""
-            : $"{Count(sweep.Operations, "operation")} ({sweep.UnknownOperations} of unknown outcome)"
-                + $"{Elections(sweep.Elections)} and ";
-        // A seed of compiled programs may take several CPU-seconds.
-        var schedules = sweep.Seeds / cpu is > 0 and < 0.95 and var few
-            ? string.Create(CultureInfo.InvariantCulture, $"{few:G2} schedules")
-            : Count(Math.Round(sweep.Seeds / cpu), "schedule");
-        return string.Create(CultureInfo.InvariantCulture,
-            $"{Outcome(sweep)} {(sweep.Seeds == 1 ? "It" : "They")} simulated {sweep.SimSeconds:F0} s with "
-            + $"{counted}{Count(sweep.Events, "event")}, "
-            + $"in {sweep.WallSeconds:F1} s of wall time and {cpu:F1} s of CPU: "
-            + $"{Count(Math.Round(sweep.SimSeconds / cpu), "simulated second")} and "
-            + $"{schedules} per CPU-second. Digest {sweep.Hash}.");
-    }
+    /// <summary>The last line of the text: the outcome, and the digest.</summary>
+    public static string Verdict(SweepResult sweep) => $"{Outcome(sweep)} Digest {sweep.Hash}.";
 
     /// <summary>The elections as a further item of a list; nothing for a scenario without elections.</summary>
     public static string Elections(long count) => count == 0 ? "" : $", {Count(count, "election")}";
 
     /// <summary>A situation in words.</summary>
     public static string NameOf(string situation) => Words().Replace(situation, " $0").Trim().ToLowerInvariant();
-
-    private static string[] NeverReached(SweepResult sweep) =>
-        [.. sweep.Situations.Where(each => each.Value == 0).Select(each => NameOf(each.Key))];
 
     [GeneratedRegex("[A-Z]|[0-9]+")]
     private static partial Regex Words();

@@ -49,6 +49,9 @@ internal sealed record SweepResult
     /// <summary>How many seeds reached each rare situation. Empty if the seeds did not look for them.</summary>
     public OrderedDictionary<string, int> Situations { get; init; } = [];
 
+    /// <summary>How often each kind of fault has struck. Empty in the results of releases before 0.5.0.</summary>
+    public OrderedDictionary<string, long> Faults { get; init; } = [];
+
     /// <summary>In how many seeds each assertion of a program was true that must be true in some; null: none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public OrderedDictionary<string, int>? Assertions { get; init; }
@@ -108,6 +111,8 @@ internal sealed record SweepResult
             Hash = HashOf(shards.Aggregate(UInt128.Zero, (sum, shard) => unchecked(
                 sum + UInt128.Parse(shard.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture)))),
             Situations = new(shards.SelectMany(shard => shard.Situations).GroupBy(pair => pair.Key)
+                .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
+            Faults = new(shards.SelectMany(shard => shard.Faults).GroupBy(pair => pair.Key)
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
             Range = first.Range,
             Shard = Shard.Whole,

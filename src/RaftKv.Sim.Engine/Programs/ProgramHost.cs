@@ -26,7 +26,7 @@ internal sealed class ProgramHost
         Switches = world.Decisions.Stream(Concern.Threads, index);
         var storage = new SimStorage(world.Scheduler, _disk);
         Files = new FileTree(storage.Volume, code.Folder);
-        storage.Volume.Faults.Reported = () => _hasDiskFailed = true;
+        storage.Volume.Faults.Reported += () => _hasDiskFailed = true;
         Node = world.AddNode(name, Boot, storage);
     }
 

@@ -61,8 +61,6 @@ internal static class FailureReport
             .. NamedEntry.SectionOf(timeline),
             Incidents(file, minimizer.WasStopped),
             .. Operations(failure),
-            new("The last events", "", [.. LastSteps.Of(failure.Trace, failure.Vocabulary)]),
-            .. Logs(failure),
         ];
         // The searches take many runs. If the process is killed meanwhile, the page has everything else.
         WritePage([], isComplete: false);
@@ -110,10 +108,6 @@ internal static class FailureReport
                 .Select(line => Timeline.Describe(line, failure.Vocabulary)),
         ]);
     }
-
-    private static IEnumerable<Timeline.Section> Logs(SeedResult failure) => failure.Logs.Count == 0
-        ? []
-        : [new("The logs at the end", "Each server as it was after its last complete turn.", failure.Logs)];
 
     private static Timeline.Section[] Settings(Minimizer minimizer, Func<bool> mustStop, out bool isComplete)
     {

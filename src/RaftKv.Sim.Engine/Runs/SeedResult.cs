@@ -51,6 +51,9 @@ internal sealed record SeedResult
 
     public TimeSpan SimulatedTime { get; init; }
 
+    /// <summary>How often each <see cref="CountedFault"/> has struck.</summary>
+    public OrderedDictionary<string, long> Faults { get; init; } = [];
+
     /// <summary>The names of the scenario's rare situations, and whether this run has reached each.</summary>
     public OrderedDictionary<string, bool> Situations { get; init; } = [];
 
@@ -89,9 +92,6 @@ internal sealed record SeedResult
     /// <summary>Chooses the lines about the part of the system that violated the property.</summary>
     [JsonIgnore]
     public Func<TraceLine, bool> ConcernsFailure { get; init; } = _ => true;
-
-    /// <summary>The logs of this part's servers at the end, if the trace was recorded.</summary>
-    public IReadOnlyList<string> Logs { get; init; } = [];
 
     /// <summary>The incidents that repeat the run, if they were recorded.</summary>
     public IReadOnlyList<PlannedIncident> Incidents { get; init; } = [];

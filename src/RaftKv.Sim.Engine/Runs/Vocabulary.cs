@@ -42,9 +42,6 @@ internal partial class Vocabulary
         || line.IsHeartbeat
         || RoutineText().IsMatch(line.Text);
 
-    /// <summary>Whether a routine line says why a server has ended itself.</summary>
-    public virtual bool SaysWhyServerStops(in TraceLine line) => false;
-
     /// <summary>Describes an incident that has no line in the trace.</summary>
     public virtual string DescribeSilent(Incident incident) => incident.Concern == Concern.Crash
         // This concern also has pauses and changes of the leader, so its name would mislead.

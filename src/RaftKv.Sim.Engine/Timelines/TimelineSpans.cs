@@ -14,9 +14,12 @@ internal static class TimelineSpans
             if (what is null)
                 continue;
             var at = Timeline.Micros(line.TimeTicks);
-            // A second partition replaces the first.
-            if (open.Remove((lane, what), out var before))
-                yield return new Timeline.Span(lane, before.From, at, what, before.Text);
+            foreach (var ended in open.Keys.Where(key => Ends(line, lane, what, key)).ToList())
+            {
+                open.Remove(ended, out var before);
+                yield return new Timeline.Span(ended.Lane, before.From, at, ended.What, before.Text);
+            }
+
             if (begins)
                 open.Add((lane, what), (at, line.Text));
         }
@@ -24,6 +27,14 @@ internal static class TimelineSpans
         foreach (var ((lane, what), (from, text)) in open)
             yield return new Timeline.Span(lane, from, end, what, text);
     }
+
+    /// <summary>Whether a line ends an open span. A second span of the same kind replaces the first.</summary>
+    private static bool Ends(TraceLine line, int lane, string what, (int Lane, string What) span) => line switch
+    {
+        { Kind: TraceKind.Partition, First: 0 } => span.What is "partition" or "cut off",
+        { Kind: TraceKind.Crash } => span.Lane == lane && span.What is "down" or "paused",
+        _ => span == (lane, what),
+    };
 
     private static (int Lane, string? What, bool Begins) Change(in TraceLine line, string[] hosts)
     {

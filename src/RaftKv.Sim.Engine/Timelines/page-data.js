@@ -44,6 +44,8 @@ function describeChange({lane, entries}) {
 const isCluster = run.states.some(state => roles.has(state.role));
 const hiddenKinds = new Set(['beat', 'lost', ...isCluster ? ['note'] : []]);
 const isDrawn = event => !hiddenKinds.has(event.kind);
+// Even a heartbeat matters if the run fails when it arrives.
+const isFatal = event => Boolean(run.violation && event.message) && event.at === run.end;
 // Log lines crowd the picture, but they explain the list.
-const isListed = event => event.kind === 'note' || isDrawn(event);
+const isListed = event => event.kind === 'note' || isDrawn(event) || isFatal(event);
 let from = 0, to = 1, chosen = events.at(-1);

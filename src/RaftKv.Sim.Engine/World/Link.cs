@@ -18,7 +18,20 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     public int To { get; } = to;
 
     /// <summary>When false, messages are lost, both when they are sent and when they would arrive.</summary>
-    public bool IsUp { get; set; } = true;
+    public bool IsUp
+    {
+        get;
+        set
+        {
+            var comesUp = value && !field;
+            field = value;
+            if (comesUp)
+                CameUp?.Invoke();
+        }
+    } = true;
+
+    /// <summary>Called when the link was down, and is up again.</summary>
+    public Action? CameUp { private get; init; }
 
     /// <summary>When true, a firewall refuses new connections as if nothing listened.</summary>
     public bool Refuses { get; set; }

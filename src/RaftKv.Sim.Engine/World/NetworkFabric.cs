@@ -42,6 +42,7 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     private readonly Dictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
     private readonly Stack<Packet> _packets = [];
     private LinkConditions _conditions = options.Conditions;
+    private bool _isPartitioned;
 
     public NetworkOptions Options { get; } = options;
 
@@ -98,6 +99,7 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
             }
         }
 
+        _isPartitioned = true;
         var (before, between) = isOneWay ? ("from", "to") : ("between", "and");
         Scheduler.Record(
             null,
@@ -110,6 +112,7 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>Takes all links up and releases held messages.</summary>
     public void Heal()
     {
+        _isPartitioned = false;
         foreach (var link in Links)
         {
             (link.IsUp, link.Refuses) = (true, false);
@@ -224,5 +227,14 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     private string Names(IEnumerable<int> hosts) => string.Join(' ', hosts.Select(host => _names[host]));
 
     private Link MakeLink(int from, int to) =>
-        new(Scheduler, from, to, _conditions, decisions);
+        new(Scheduler, from, to, _conditions, decisions) { CameUp = TraceEndOfPartition };
+
+    /// <summary>The repair of another fault may take up the last links of a partition.</summary>
+    private void TraceEndOfPartition()
+    {
+        if (!_isPartitioned || !Scheduler.Trace.IsRecording || Links.Any(link => !link.IsUp))
+            return;
+        _isPartitioned = false;
+        Scheduler.Remark(null, TraceKind.Partition, "all links work again");
+    }
 }

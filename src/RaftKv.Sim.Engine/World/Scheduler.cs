@@ -22,6 +22,8 @@ internal sealed class Scheduler(Trace trace)
 
     public Trace Trace { get; } = trace;
 
+    public FaultCounts Faults { get; } = new();
+
     /// <summary>The virtual time since the start, in ticks of 100 ns.</summary>
     public long NowTicks { get; private set; }
 
@@ -45,6 +47,9 @@ internal sealed class Scheduler(Trace trace)
 
     /// <summary>Called before each callback of a node.</summary>
     public Action<SimLoop>? CallbackBegins { get; set; }
+
+    /// <summary>Called before time moves on. All work of this instant has run, except that of paused nodes.</summary>
+    public Action? InstantEnds { get; set; }
 
     /// <summary>Ends the run at the first trace line with this text; null: nothing does.</summary>
     public string? Until { get; set; }
@@ -122,6 +127,7 @@ internal sealed class Scheduler(Trace trace)
         long sentTicks = 0)
     {
         Trace.Hash.Add(NowTicks, ((long)kind << 32) | (uint)(loop?.Index ?? -1), first, second);
+        Faults.AddLine(kind, first, second);
         if (Trace.IsRecording)
             Add(loop, new TraceLine(NowTicks, loop?.Name, kind, text.ToStringAndClear())
             {
@@ -216,7 +222,11 @@ internal sealed class Scheduler(Trace trace)
     private void Advance(in DueEvent due)
     {
         if (due.TimeTicks > NowTicks)
+        {
+            InstantEnds?.Invoke();
             _eventsBeforeNow = EventCount;
+        }
+
         NowTicks = due.TimeTicks;
         var where = ((long)TraceKind.Event << 32) | (uint)(due.Loop?.Index ?? -1);
         Trace.Hash.Add(NowTicks, where, due.Argument, _order);

@@ -116,7 +116,12 @@ public sealed class SimNode
     /// Ends the process between two callbacks. A power loss also stops the host and loses writes that were not flushed.
     /// </summary>
     /// <param name="isPowerLoss">True for a power loss, false for a crash of the process.</param>
-    public void Crash(bool isPowerLoss) => End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
+    public void Crash(bool isPowerLoss)
+    {
+        if (IsRunning)
+            _scheduler.Faults.Add(isPowerLoss ? CountedFault.PowerLosses : CountedFault.Crashes);
+        End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
+    }
 
     /// <summary>Starts the process, unless somebody else has started it again.</summary>
     internal void StartIfDown()

@@ -73,6 +73,8 @@ public sealed class SimWorld
     internal SimNode AddNode(string name, Action<NodePlatform> boot, IStorageDevice storage)
     {
         Network.AddHost(name);
+        if (storage is SimStorage disk)
+            disk.Volume.Faults.Reported += () => Scheduler.Faults.Add(CountedFault.DiskErrors);
         var node = new SimNode(this, name, _nodes.Count, storage, boot, _logging);
         _nodes.Add(node);
         return node;

@@ -36,7 +36,7 @@ internal sealed class Machine
             Ended(Host.Platform!.Loop, failure);
             return true;
         };
-        Host.DiskFaults.Reported = RequireExit;
+        Host.DiskFaults.Reported += RequireExit;
         world.Log?.Logged += line =>
         {
             if (world.Scheduler.Current?.Index != Host.Index || _service is null)

@@ -48,9 +48,6 @@ internal sealed partial class ClusterVocabulary : Vocabulary
 
     public override bool IsRoutine(in TraceLine line) => base.IsRoutine(line) || RoutineLine().IsMatch(line.Text);
 
-    public override bool SaysWhyServerStops(in TraceLine line) =>
-        line.Text.Contains(" stops: ", StringComparison.Ordinal);
-
     // The lane of a user is ten times the number of its client, plus its own number.
     public override string DescribeSilent(Incident incident) =>
         incident is { Concern: Concern.Workload, Lane: >= 10 and var user }

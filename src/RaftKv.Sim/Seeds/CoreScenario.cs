@@ -66,7 +66,6 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
             Servers = trace.Names,
             Messages = cluster.Network.SentMessages,
             Elections = cluster.Checks.LedTerms,
-            Logs = [.. cluster.Checks.DescribeLogs()],
         };
         world.After(TimeSpan.Zero, Step);
         world.RunToEnd();

@@ -197,7 +197,6 @@ internal sealed class Simulation
         var group = Culprit(result);
         return result with
         {
-            Logs = [.. group.Checks.DescribeLogs()],
             States = [.. result.States.Where(change => change.Part == group.Id.Value)],
             ConcernsFailure = line => GroupLines.Concerns(group.Id, line),
         };

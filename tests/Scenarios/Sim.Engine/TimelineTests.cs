@@ -164,12 +164,38 @@ public sealed class TimelineTests
     }
 
     [Fact]
-    public void The_last_events_say_why_a_server_stopped_earlier()
+    public void A_link_is_drawn_as_cut_only_while_it_is()
     {
-        var stop = _result.Trace.First(line => line.Kind == TraceKind.Node) with { Text = "n1 stops: a full disk" };
-        var failure = stop with { TimeTicks = stop.TimeTicks + 1, Text = "n2 stops: election safety" };
+        var world = new SimWorld(1, new WorldOptions { RecordsTrace = true });
+        SimNode[] nodes = [world.AddNode("n1", _ => { }), world.AddNode("n2", _ => { })];
+        var second = TimeSpan.FromSeconds(1);
+        world.Scheduler.Record(null, TraceKind.CutOff, 0, 0, $"n1 is cut off");
+        world.After(second, world.Heal);
+        world.After(second * 2, () => world.Partition([nodes[0]], [nodes[1]]));
+        world.After(second * 3, () => world.Network.Link(0, 1).IsUp = true);
+        world.After(second * 4, () => world.Network.Link(1, 0).IsUp = true);
+        world.RunFor(second * 9);
 
-        Assert.Equal([Timeline.Describe(stop, _result.Vocabulary)], LastSteps.Of([stop, failure], _result.Vocabulary));
+        var spans = TimelineSpans.Of([.. world.Trace.Lines], ["n1", "n2"], end: 9_000_000);
+
+        Assert.Equal(
+            [("cut off", 0L, 1_000_000L), ("partition", 2_000_000L, 4_000_000L)],
+            spans.Select(span => (span.What, span.From, span.To)));
+    }
+
+    [Fact]
+    public void A_crash_ends_a_pause()
+    {
+        var world = new SimWorld(1, new WorldOptions { RecordsTrace = true });
+        var node = world.AddNode("n1", _ => { });
+        node.Start();
+        node.Pause();
+        world.After(TimeSpan.FromSeconds(1), () => node.Crash(isPowerLoss: false));
+        world.RunFor(TimeSpan.FromSeconds(9));
+
+        var spans = TimelineSpans.Of([.. world.Trace.Lines], ["n1"], end: 9_000_000);
+
+        Assert.Equal(1_000_000, spans.Single(span => span.What == "paused").To);
     }
 
     [Fact]

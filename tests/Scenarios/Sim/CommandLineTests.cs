@@ -4,6 +4,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
@@ -81,16 +82,15 @@ public sealed class CommandLineTests
             failed, json: false, output, _ => "", () => throw new IOException("The disk is full."));
 
         Assert.Equal(ExitCode.Violation, exitCode);
-        Assert.Matches(@"The disk is full\.\s+FAILED: ", $"{output}");
+        Assert.Matches(@"(?s)The disk is full\..*\nFAILED: ", $"{output}");
     }
 
     [Fact]
     public void The_speed_of_slow_seeds_is_not_rounded_to_zero()
     {
         var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
-        Assert.Contains(
-            "0.12 schedules per CPU-second", SweepReport.Paragraph(empty with { Seeds = 5, CpuSeconds = 42 }),
-            StringComparison.Ordinal);
+        var lines = SweepFigures.Of(empty with { Seeds = 5, CpuSeconds = 42 }, listsUnreached: true);
+        Assert.EndsWith("0.12 seeds per CPU-second", lines.Last(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -101,18 +101,44 @@ public sealed class CommandLineTests
         Assert.True(sweep.Result.IsInterrupted);
         Assert.Equal(SeedVerdict.Undecided, sweep.Result.Verdict);
         Assert.StartsWith(
-            "UNDECIDED: interrupted; ", SweepReport.Paragraph(sweep.Result), StringComparison.Ordinal);
+            "UNDECIDED: interrupted; ", SweepReport.Verdict(sweep.Result), StringComparison.Ordinal);
         Assert.Equal(1_000_000UL, (ulong)sweep.Finished + sweep.Unrun);
     }
 
     [Theory]
-    [InlineData("7..7", "PASSED: 1 seed, no property violated. It simulated ")]
-    [InlineData("7..8", "PASSED: 2 seeds, no property violated. They simulated ")]
-    public void The_verdict_of_a_sweep_is_a_sentence(string seeds, string beginning)
+    [InlineData("7..7", "PASSED: 1 seed, no property violated.")]
+    [InlineData("7..8", "PASSED: 2 seeds, no property violated.")]
+    public void A_sweep_ends_with_its_figures_and_then_its_verdict(string seeds, string beginning)
     {
         using var output = new StringWriter();
         Assert.Equal(ExitCode.Good, SimCommandLine.Run(["sweep", "--seeds", seeds], output, TextWriter.Null));
-        Assert.StartsWith(beginning, output.ToString(), StringComparison.Ordinal);
+        var lines = $"{output}".TrimEnd().Split(Environment.NewLine);
+        Assert.Matches($@"^{beginning} Digest [0-9a-f]{{32}}\.$", lines[^1]);
+        var labels = lines.SkipLast(1).Select(line => line.Split(' ')[0]).Where(label => label.Length > 0);
+        Assert.Equal(["Simulated", "Faults", "Reached", "Took"], labels);
+        Assert.All(lines.SkipLast(1), line => Assert.InRange(line.Length, 1, 80));
+    }
+
+    [Fact]
+    public void The_figures_name_the_faults_that_have_struck()
+    {
+        var world = new SimWorld(1);
+        var node = world.AddNode("n1", _ => { });
+        var other = world.AddNode("n2", _ => { });
+        node.Start();
+        node.Crash(isPowerLoss: true);
+        node.Crash(isPowerLoss: true);
+        node.Start();
+        node.Crash(isPowerLoss: false);
+        node.Time.SetRate(1, 1);
+        world.Partition([node], [other]);
+        world.Heal();
+        world.Partition([node], [other]);
+        var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
+
+        var lines = SweepFigures.Of(empty with { Faults = world.Scheduler.Faults.ByName() }, listsUnreached: true);
+
+        Assert.Contains("Faults      1 crash, 1 power loss, 2 partitions", lines);
     }
 
     [Theory]

@@ -106,7 +106,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
             WorkerProcess.Factory(Options("asserts misses"), _ => { }), new SeedRange(1, 10), 1, TimeSpan.MaxValue);
         sweep.Run(null);
         Assert.Equal(SeedVerdict.Failed, sweep.Result.Verdict);
-        Assert.Contains("\"a refund\" true", SweepReport.Paragraph(sweep.Result), StringComparison.Ordinal);
+        Assert.Contains("\"a refund\" true", SweepReport.Verdict(sweep.Result), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -70,13 +70,6 @@ internal sealed class ClusterChecks
         _logMatching.BeginAt(snapshot, members);
     }
 
-    /// <summary>Describes the committed entries, and each log as it was after the server's last turn.</summary>
-    public IEnumerable<string> DescribeLogs() =>
-    [
-        $"committed  {LogText.Of(LastCommitted, _committed.TermAt)}",
-        .. _nodes.Where(node => node.LastIndex > LogIndex.Zero).Select(LogText.Of),
-    ];
-
     /// <summary>Checks a node that has recovered from its disk.</summary>
     /// <param name="raft">Its core.</param>
     /// <param name="state">The state of its state machine.</param>

@@ -1,0 +1,106 @@
+using System.Globalization;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>The lines above the verdict of a sweep: what was simulated, which faults struck, and the cost.</summary>
+internal static class SweepFigures
+{
+    private const int Columns = 80;
+    private const int LabelColumns = 12;
+
+    /// <param name="sweep">The result.</param>
+    /// <param name="listsUnreached">Whether a sweep that has passed names the rare situations that it lacks.</param>
+    public static IEnumerable<string> Of(SweepResult sweep, bool listsUnreached) =>
+    [
+        .. Wrap("Simulated", Simulated(sweep)),
+        .. Wrap("Faults", Faults(sweep)),
+        .. listsUnreached && sweep.Verdict == SeedVerdict.Passed ? RareSituations(sweep) : [],
+        .. Wrap("Took", Cost(sweep)),
+    ];
+
+    private static IEnumerable<string> Simulated(SweepResult sweep)
+    {
+        yield return $"{Number(sweep.SimSeconds)} s";
+        // The simulator cannot count operations and elections for most programs.
+        if (sweep.Operations > 0)
+        {
+            var unknown = Number(sweep.UnknownOperations);
+            yield return $"{Count(sweep.Operations, "operation")} ({unknown} of unknown outcome)";
+        }
+
+        if (sweep.Elections > 0)
+            yield return Count(sweep.Elections, "election");
+        yield return Count(sweep.Events, "event");
+    }
+
+    private static IEnumerable<string> Faults(SweepResult sweep)
+    {
+        if (sweep.Faults.Count == 0)
+            return [];
+        return sweep.Faults.Where(fault => fault.Value > 0)
+            .Select(fault => CountFaults(fault.Value, SweepReport.NameOf(fault.Key)))
+            .DefaultIfEmpty("none");
+    }
+
+    private static IEnumerable<string> RareSituations(SweepResult sweep)
+    {
+        var all = sweep.Situations.Count;
+        if (all == 0)
+            return [];
+        var others = sweep.Situations.Where(each => each.Value == 0)
+            .Select(each => SweepReport.NameOf(each.Key)).ToList();
+        if (others.Count == 0)
+            return Wrap("Reached", [$"all {all} rare situations that the sweep looks for"]);
+        var reached = $"{all - others.Count} of {all} rare situations. More seeds may also reach:";
+        return [.. Wrap("Reached", [reached]), .. Wrap("", others)];
+    }
+
+    private static IEnumerable<string> Cost(SweepResult sweep)
+    {
+        var cpu = Math.Max(sweep.CpuSeconds, 1e-9);
+        yield return string.Create(CultureInfo.InvariantCulture, $"{sweep.WallSeconds:N1} s");
+        yield return string.Create(CultureInfo.InvariantCulture, $"{cpu:N1} s of CPU");
+        // A seed of compiled programs may take several CPU-seconds.
+        var rate = sweep.Seeds / cpu;
+        var seeds = rate is > 0 and < 0.95
+            ? string.Create(CultureInfo.InvariantCulture, $"{rate:G2} seeds")
+            : Count(rate, "seed");
+        yield return $"{seeds} per CPU-second";
+    }
+
+    /// <summary>Lists items after a label, on as many lines as they need. Without items, there is no line.</summary>
+    private static List<string> Wrap(string label, IEnumerable<string> items)
+    {
+        List<string> lines = [];
+        foreach (var item in items)
+        {
+            if (lines.Count == 0)
+            {
+                lines.Add(label.PadRight(LabelColumns) + item);
+                continue;
+            }
+
+            lines[^1] += ",";
+            if ($"{lines[^1]} {item},".Length <= Columns)
+                lines[^1] += $" {item}";
+            else
+                lines.Add(new string(' ', LabelColumns) + item);
+        }
+
+        return lines;
+    }
+
+    private static string CountFaults(long count, string plural)
+    {
+        if (count > 1)
+            return $"{Number(count)} {plural}";
+        var hasLongEnding = plural.EndsWith("shes", StringComparison.Ordinal)
+            || plural.EndsWith("sses", StringComparison.Ordinal);
+        return $"1 {plural[..^(hasLongEnding ? 2 : 1)]}";
+    }
+
+    private static string Count(double number, string noun) =>
+        Number(number) == "1" ? $"1 {noun}" : $"{Number(number)} {noun}s";
+
+    private static string Number(double number) => number.ToString("N0", CultureInfo.InvariantCulture);
+}
