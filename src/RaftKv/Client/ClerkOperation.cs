@@ -17,6 +17,9 @@ public sealed record ClerkOperation(long Number, KvRequest Request)
     /// <summary>See <see cref="ReadOptions.Timeout"/>.</summary>
     internal TimeSpan? Timeout { get; init; }
 
+    /// <summary>The time stamp from which its time-out counts; <see langword="null"/>: its first attempt.</summary>
+    internal long? BeganAt { get; init; }
+
     /// <summary>The span of the operation; <see langword="null"/> if it is not traced.</summary>
     internal Activity? Trace { get; init; }
 

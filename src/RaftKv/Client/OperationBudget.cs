@@ -33,7 +33,8 @@ internal sealed class OperationBudget
         _roundFailed = options.RoundFailed;
         _backoff = new Backoff(options.MinBackoff, options.MaxBackoff, platform.Entropy);
         _triesUntilPause = TriesPerRound;
-        _began = platform.Time.GetTimestamp();
+        // An operation may have asked for the map of the shards first, and that time counts, too.
+        _began = operation?.BeganAt ?? platform.Time.GetTimestamp();
         if (operation?.Servers is { } some)
             Servers = new ServerTurn(some, (int)(operation.Number % some.Count));
     }

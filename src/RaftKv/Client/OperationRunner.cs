@@ -47,6 +47,7 @@ internal sealed class OperationRunner(
                 Consistency = reads?.Consistency ?? ReadConsistency.Log,
                 Servers = reads?.Servers,
                 Timeout = reads?.Timeout ?? timeout,
+                BeganAt = platform.Time.GetTimestamp(),
                 Trace = trace,
             },
             cancellationToken);
