@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Services;
@@ -35,13 +36,14 @@ internal sealed class EtcdServices : IDisposable
     /// <param name="hasher">Hashes passwords off the loop.</param>
     /// <param name="url">Where clients reach this member.</param>
     /// <param name="peers">The form of the members' URLs; <see langword="null"/>: any address, without TLS.</param>
+    /// <param name="observer">Sees the requests of the member's own Clerk; <see langword="null"/>: nobody does.</param>
     public EtcdServices(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, IPasswordHasher hasher,
-        string url = "", PeerUrls? peers = null)
+        string url = "", PeerUrls? peers = null, IClerkObserver? observer = null)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         _member = new MemberState(server, node.Replica.Raft.ElectionTimeout);
-        _store = new Store(server, node, platform, limits, _member);
+        _store = new Store(server, node, platform, limits, _member, observer);
         _endings = new EndingQueue(server.Turns.Watches);
         var memory = new ExitMemory(server.Node.Memory, server.Evictor, server.Node.Rpc.RefusalCounts, limits);
         _answers = new ExitQueue(MemoryUse.Answers, memory, platform, node.Rpc.StallTimeout, limits);

@@ -21,7 +21,9 @@ internal sealed class Store
     // The revision for which a wait has timed out.
     private long _givenUp;
 
-    public Store(KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member)
+    public Store(
+        KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member,
+        IClerkObserver? observer)
     {
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
@@ -35,6 +37,7 @@ internal sealed class Store
                 ClusterId = node.ClusterId,
                 Founding = () => server.Node.Founding,
                 IsEtcdApi = true,
+                Observer = observer,
                 AttemptTimeout = AttemptTimeout,
                 Life = () => server.Node.Life,
                 OperationTimeout = limits.RequestTimeout,

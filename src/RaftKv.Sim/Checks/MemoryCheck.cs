@@ -11,6 +11,9 @@ internal static class MemoryCheck
     /// <summary>Counting takes a step for each key, so not every command is followed by it.</summary>
     private const int EntriesBetweenCounts = 16;
 
+    /// <summary>A session or a lease takes at least so much, in its objects and its place in a table.</summary>
+    private const int LeastObjectBytes = 100;
+
     /// <summary>Checks a server as long as it runs.</summary>
     public static void Watch(KvServer server)
     {
@@ -46,6 +49,10 @@ internal static class MemoryCheck
                     "a server knows its memory", $"a value of {entry.Length} bytes keeps {bytes} in memory");
         }
     }
+
+    /// <summary>Counts the keys and values in the results that sessions remember.</summary>
+    public static long RememberedBytes(KvState state) => state.Sessions.Groups.SelectMany(group => group.OldestFirst)
+        .SelectMany(session => session.Results).Sum(remembered => SessionModel.Weigh(remembered.Result, perPart: 0));
 
     /// <summary>A leader that knows the whole state admits no write that takes the keys beyond their share.</summary>
     private static void WatchLimit(KvServer server)
@@ -85,6 +92,11 @@ internal static class MemoryCheck
         Require(state.Memory.EntriesBytes, EntriesOf(server, state.Store).Sum(entry => entry.ResidentBytes), "keys");
         var deletedBytes = EntriesOf(server, state.Deleted).Sum(entry => (long)entry.Key.Length);
         Require(state.Deleted.KeyBytes, deletedBytes, "deleted keys");
+        var remembered = RememberedBytes(state);
+        Require(state.Sessions.FoundBytes, remembered, "remembered values");
+        var least = state.Memory.EntriesBytes + state.Store.ResidentBytes + state.Class.MemoryBytes + remembered
+            + (LeastObjectBytes * (state.Sessions.Count + state.Leases.Count));
+        Require(state.Memory.KeysBytes, Math.Max(state.Memory.KeysBytes, least), "keys, sessions and leases");
         foreach (var use in Enum.GetValues<MemoryUse>())
         {
             var bytes = server.Node.Memory.BytesOf(use);

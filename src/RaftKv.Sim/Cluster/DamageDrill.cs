@@ -32,10 +32,11 @@ internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer serv
             if (TryRead(copy) is not { } found)
                 continue;
             // The changes that lead to the same entry stand in for a lost whole snapshot, with other bytes.
-            if (!copy.ContainsKey(name) && copy.ContainsKey($"{name}-changes"))
-                found = found with { SnapshotHash = intact.SnapshotHash };
-            if ($"{found}" != $"{intact}")
-                world.Fail("damage is noticed", $"if {damage}, {machine.Address} would find {found}, not {intact}");
+            var hasOtherBytes = !copy.ContainsKey(name) && copy.ContainsKey($"{name}-changes");
+            var actual = hasOtherBytes ? DiskContent.DescribeRestored(server, copy) : $"{found}";
+            var expected = hasOtherBytes ? DiskContent.DescribeRestored(server, files) : $"{intact}";
+            if (actual != expected)
+                world.Fail("damage is noticed", $"if {damage}, {machine.Address} would find {actual}, not {expected}");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -18,14 +19,17 @@ internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
     /// <exception cref="IOException">The server would refuse to start.</exception>
     public static DiskContent Read(KvServer server, IReadOnlyDictionary<string, SimFile> files, bool readsSnapshot)
     {
-        // Faults must not aim at the moments of this start.
-        var listener = Moments.Listener;
-        Moments.Listener = null;
-        var reading = ReadAsync(server, new ReadOnlyDisk(files), readsSnapshot);
-        Moments.Listener = listener;
-        return reading.IsCompleted
-            ? reading.GetAwaiter().GetResult()
-            : throw new InvalidOperationException("The storage waits for something other than its disk.");
+        var content = readsSnapshot ? new HashedContent() : null;
+        return new DiskContent(Read(server, files, content), content?.Hash.GetCurrentHashAsUInt64() ?? 0);
+    }
+
+    /// <summary>Describes the content by the state that its snapshot restores, and not by the bytes.</summary>
+    /// <exception cref="IOException">The server would refuse to start.</exception>
+    public static string DescribeRestored(KvServer server, IReadOnlyDictionary<string, SimFile> files)
+    {
+        var store = new KvStateMachine(new KvOptions { Sizes = server.StateMachine.Sizes });
+        var log = Read(server, files, store.BeginRestore());
+        return $"{new DiskContent(log, store.StateHash)} at revision {store.Revision}";
     }
 
     public override string ToString()
@@ -37,18 +41,29 @@ internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
             + $"#{entries.GetCurrentHashAsUInt64():x}";
     }
 
-    private static async Task<DiskContent> ReadAsync(KvServer server, ReadOnlyDisk disk, bool readsSnapshot)
+    private static RecoveredState Read(
+        KvServer server, IReadOnlyDictionary<string, SimFile> files, ISnapshotRestore? restore)
+    {
+        // Faults must not aim at the moments of this start.
+        var listener = Moments.Listener;
+        Moments.Listener = null;
+        var reading = ReadAsync(server, new ReadOnlyDisk(files), restore);
+        Moments.Listener = listener;
+        return reading.IsCompleted
+            ? reading.GetAwaiter().GetResult()
+            : throw new InvalidOperationException("The storage waits for something other than its disk.");
+    }
+
+    private static async Task<RecoveredState> ReadAsync(KvServer server, ReadOnlyDisk disk, ISnapshotRestore? restore)
     {
         var options = server.Node.Options;
         var owner = new StorageIdentity(options.ClusterId, options.Id);
         using var storage = await NodeStorage.OpenAsync(disk, options.Storage, owner, isNew: false);
         var stored = options.StoredAs(server.Group, server.Replica.Raft.Id);
         var (persister, log) = await storage.OpenGroupAsync(stored, FirstStart.Refused);
-        if (!readsSnapshot || log.Snapshot == SnapshotId.None)
-            return new DiskContent(log, 0);
-        var content = new HashedContent();
-        await persister.RestoreSnapshotAsync(log.Snapshot, content);
-        return new DiskContent(log, content.Hash.GetCurrentHashAsUInt64());
+        if (restore is not null && log.Snapshot != SnapshotId.None)
+            await persister.RestoreSnapshotAsync(log.Snapshot, restore);
+        return log;
     }
 
     private sealed class HashedContent : ISnapshotRestore

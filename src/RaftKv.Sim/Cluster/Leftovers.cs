@@ -40,7 +40,7 @@ internal static class Leftovers
         if (servers.Length == 0)
             return null;
         var machine = cluster.Machines[host];
-        var found = servers.Select(InServer).FirstOrDefault(each => each is not null)
+        var found = servers.Select(server => InServer(server, cluster)).FirstOrDefault(each => each is not null)
             ?? InAccount(servers)
             ?? FirstOf(((machine.Services as EtcdServices)?.ChangesOfUsers ?? 0, "changes of users that wait"))
             ?? OnDisk(machine, servers, cluster.Machines.Count)
@@ -65,7 +65,7 @@ internal static class Leftovers
         return found is null ? OnClient(machine.Host) : $"{machine.Address} has {found}";
     }
 
-    private static string? InServer(KvServer server)
+    private static string? InServer(KvServer server, SimCluster cluster)
     {
         var store = server.StateMachine;
         var overdue = store.State.Sessions.Groups.Select(group => group.Oldest!)
@@ -86,16 +86,18 @@ internal static class Leftovers
             (server.Replica.WaitingReads, "reads that wait"),
             (server.Memory.PendingBytes, "bytes set aside for writes in progress"));
         found ??= store.History.CanDrop ? "compacted history that nobody needs" : null;
-        found ??= OfDeletedData(server);
+        found ??= OfDeletedData(server, cluster);
         return found is null ? null : $"{found} in {server.Group}";
     }
 
     /// <summary>A store that has shrunk to less than half gives its disk back, if that has room.</summary>
-    private static string? OfDeletedData(KvServer server)
+    private static string? OfDeletedData(KvServer server, SimCluster cluster)
     {
         var store = server.StateMachine;
         // A server that was removed during a transfer keeps the files of a state that it never had.
-        if (server.Replica.Snapshots.Newest.Index > server.Replica.Applied)
+        var isMember = cluster.Groups.First(group => group.Id == server.Group).Members?.Find(server.Replica.Raft.Id)
+            is not null;
+        if (!isMember && server.Replica.Snapshots.Newest.Index > server.Replica.Applied)
             return null;
         var stored = server.Replica.Snapshots.NewestWholeBytes;
         var members = Consensus.ConfigurationCodec.Encode(server.Replica.Raft.Configuration).Length;
@@ -107,7 +109,10 @@ internal static class Leftovers
             : null;
     }
 
-    /// <summary>The account has exactly the memory of the running servers.</summary>
+    /// <summary>
+    /// The account has exactly the memory of the running servers. <see cref="MemoryCheck"/> compares their own figures
+    /// with their content.
+    /// </summary>
     private static string? InAccount(KvServer[] servers)
     {
         var account = servers[0].Node.Memory;

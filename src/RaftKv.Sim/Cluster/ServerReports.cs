@@ -52,9 +52,11 @@ internal sealed class ServerReports
 
         var members = cluster.Groups.Where(group => group.Id == server.Group).SelectMany(cluster.ServersOf)
             .Where(other => status.Configuration.IsVoter(other.Replica.Raft.Id));
-        var share = MemoryAccount.StoreShareOf(members.Min(member => member.Node.Memory.LimitBytes));
-        // The values that sessions remember may exceed the share for a while.
-        var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys) + server.StateMachine.State.Sessions.FoundBytes;
+        var heap = members.Min(member => member.Node.Memory.LimitBytes);
+        var share = MemoryAccount.StoreShareOf(heap);
+        // The values that sessions remember may exceed the share, by a tenth of the heap.
+        var excess = Math.Min(MemoryCheck.RememberedBytes(server.StateMachine.State), heap / 10);
+        var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys) + excess;
         return share > 0 && server.Memory.RoomBytes > room
             ? $"{status.Id} sees room for {server.Memory.RoomBytes} bytes, but its smallest voter has {room}"
             : null;

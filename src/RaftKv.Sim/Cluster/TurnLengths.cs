@@ -22,6 +22,7 @@ internal sealed class TurnLengths(SimWorld world)
     // The budget of the node whose callback runs, and its total before.
     private TurnBudget? _budget;
     private long _totalBefore;
+    private long _hurriedBefore;
     private int _searchWork;
     private bool _isHeapFull;
 
@@ -42,6 +43,7 @@ internal sealed class TurnLengths(SimWorld world)
         _budget = server is { StateMachine.HasHistory: true } ? server.Turns : null;
         _isHeapFull = server is { Node.Memory.IsHeapFull: true };
         _totalBefore = _budget?.Total ?? 0;
+        _hurriedBefore = _budget?.HurriedWork ?? 0;
         _searchWork = server?.StateMachine.State.Store is SkipListStore ? SkipListSearchWork : SearchWork;
     }
 
@@ -51,9 +53,10 @@ internal sealed class TurnLengths(SimWorld world)
             return;
         var work = _budget.Total - _totalBefore;
         var most = _budget.TurnWork + _searchWork;
-        // Without the memory to wait, a large reply is encoded at once. That uses up the share of long reads.
-        var mayHaveHurried = _isHeapFull && !_budget.LongReads.HasRoom;
-        if (work > most && !mayHaveHurried)
+        // Without the memory to wait, a large reply is encoded at once. All other work keeps to the budget.
+        if (_isHeapFull)
+            most += _budget.HurriedWork - _hurriedBefore;
+        if (work > most)
             world.Fail(Property, $"{loop} has done {work} units of work at once, but may do {most}");
     }
 }

@@ -112,6 +112,31 @@ internal static class PropertyText
         "nothing waits in vain" =>
             "In a calm cluster, a request takes only the time of its messages and flushes. So a server sends what is "
             + "due at once, and does not leave it to the next heartbeat or retry.",
+        Checks.LeaseTimeCheck.StandsStill =>
+            "A client cannot renew its lease or its session without a leader. So a new leader goes on from the last "
+            + "time in the log, and adds only the time for which it has led.",
+        Checks.LeaseTimeCheck.Recorded =>
+            "A new leader goes on from the last time in the log. So an idle leader writes the time now and then: "
+            + "otherwise each election would give every lease its time again.",
+        Checks.OverloadCheck.Property =>
+            "A leader that has applied nothing for an election time-out accepts only renewals, and one with a full "
+            + "heap no puts. A leader that keeps up refuses nothing as too slow.",
+        Checks.LeaderChecks.HandOver =>
+            "A hand-over interrupts all clients. So the successor must have applied more than the leader, and the "
+            + "pause between two hand-overs of one server doubles.",
+        Checks.PendingRequests.Property =>
+            "Each write tells the servers the oldest request whose call still runs. They forget the results before "
+            + "it, and keep all others for retries.",
+        Checks.LockWatches.Property =>
+            "Only the earliest of a Clerk's waiters watches the lock, so that thousands of them cost one request.",
+        Checks.ChosenLeases.Property =>
+            "The owner of a lost lease must not renew or revoke a new one. So no id repeats, even after a restore.",
+        Checks.TimerCheck.Property =>
+            "An entry runs the timers that are due, the earliest first, and removes them. A new version keeps all.",
+        Checks.HistoryCheck.Property =>
+            "A server moves each old file into its history, and deletes the oldest ones when that exceeds its limit.",
+        "a call ends within its time-out" =>
+            "OperationTimeout limits a call with all its retries, pauses and questions for the map of the shards.",
         _ => Checks.Promise.Explain(property),
     };
 }

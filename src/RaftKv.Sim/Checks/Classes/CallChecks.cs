@@ -12,6 +12,8 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
 {
+    public const string Input = "a class's time never goes back, and its chance never repeats";
+
     private const string Copy = "a server that has just loaded its snapshot";
 
     /// <summary>One in this many calls is also tried with an awkward argument, on a copy.</summary>
@@ -20,6 +22,7 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private readonly ClassMistakes _mistakes = new(tested);
     private readonly Dictionary<Start, (string Server, ObservedCall Call)> _first = [];
     private readonly SortedDictionary<string, KvRequest> _latestCalls = new(StringComparer.Ordinal);
+    private readonly Dictionary<ulong, (long Commands, long TimeMs)> _seeds = [];
     private readonly IDecisions _choose = run.World.Decisions.Stream(Concern.Workload, 1);
 
     private string Server => run.World.Scheduler.Current?.Name ?? "a server";
@@ -72,6 +75,25 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
 
         string Step() =>
             $"{(call.IsReadOnly ? "the query" : $"command {input.Commands + 1},")} {tested.Describe(call)}";
+    }
+
+    /// <summary>Checks the time and the seed of a command, for a class with a version.</summary>
+    /// <param name="input">The input of the command.</param>
+    /// <param name="earlierMs">The time of an earlier command of the same instance.</param>
+    public void CheckInput(CallInput input, long earlierMs)
+    {
+        var command = (input.Commands, input.TimeMs);
+        if (input.TimeMs < earlierMs)
+            run.Fail(Input, $"command {input.Commands + 1} has the time {input.TimeMs} ms, after {earlierMs} ms");
+        else if (!_seeds.TryAdd(input.Seed, command) && _seeds[input.Seed] != command)
+            run.Fail(Input, $"command {input.Commands + 1} has the random numbers of an earlier command");
+    }
+
+    /// <summary>Fails the run if <see cref="TimerCheck"/> has found a problem.</summary>
+    public void ReportTimers(string? problem)
+    {
+        if (problem is not null)
+            run.Fail(TimerCheck.Property, problem);
     }
 
     private void Judge(ObservedCall observed, InstanceState before, KvRequest call, Func<string> step)

@@ -35,6 +35,9 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
     private sealed class CheckedInstance(ClassInstance instance, CallChecks checks, long heapBytesPerByte)
         : IHostedInstance
     {
+        // The time of the last command.
+        private long _timeMs;
+
         public InstanceState State { get; private set; } = new(instance);
 
         public int OldestReader => instance.OldestReader;
@@ -44,7 +47,16 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
         public CallOutcome Run(KvRequest request, CallInput input)
         {
             var before = State;
+            PendingTimer[]? timers = request.Key == LeaderCalls.Timers.Key ? [.. instance.Timers.All] : null;
             (var outcome, State) = checks.Run(instance, before, request, input with { IsReplay = false });
+            if (timers is not null)
+                checks.ReportTimers(TimerCheck.ProblemOfRun(timers, outcome, [.. instance.Timers.All], input.TimeMs));
+            if (!request.IsReadOnly && before.Version.Number > 0)
+            {
+                checks.CheckInput(input, _timeMs);
+                _timeMs = input.TimeMs;
+            }
+
             var addedBytes = Math.Max(0, State.Snapshot.Length - before.Snapshot.Length);
             return outcome with { GrowthBytes = addedBytes * (heapBytesPerByte + 1) };
         }
@@ -53,8 +65,13 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
         public StateSurvey Survey() => instance.Survey() with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
 
-        public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers) =>
-            new CheckedInstance(instance.Upgrade(version, convertsTimers), checks, heapBytesPerByte);
+        public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers)
+        {
+            PendingTimer[] timers = [.. instance.Timers.All];
+            var upgraded = instance.Upgrade(version, convertsTimers);
+            checks.ReportTimers(TimerCheck.ProblemOfUpgrade(timers, upgraded));
+            return new CheckedInstance(upgraded, checks, heapBytesPerByte) { _timeMs = _timeMs };
+        }
 
         public string? WhyTimerIsLost(HostedVersion version) => instance.WhyTimerIsLost(version);
     }

@@ -20,6 +20,9 @@ internal sealed record Call(string Name, ClerkOperation Operation, TimeSpan At, 
     /// <summary>The request as text.</summary>
     public string Text => field ??= CallText.Of(Request);
 
+    /// <summary>The last command that the Clerk has made of a write; null until it has a session.</summary>
+    public KvCommand? Command { get; set; }
+
     /// <summary>The answer, when there is one.</summary>
     public KvResult Result { get; set; }
 

@@ -12,7 +12,6 @@ internal sealed class RequestModel
     private KvRefusal? _refusal;
     private long _keyBytes;
     private long _valueBytes;
-    private bool _readsPast;
 
     /// <summary>Runs a request.</summary>
     /// <param name="state">The state before it.</param>
@@ -44,7 +43,8 @@ internal sealed class RequestModel
 
     public KvResult Result { get; }
 
-    private bool MayCutPages => _readsPast && _sizes.VisitedRecords < Sizes.Default.VisitedRecords;
+    /// <summary>Whether a read of the past may pass over more keys, deleted ones too, than one page visits.</summary>
+    private bool MayCutPages { get; set; }
 
     /// <summary>
     /// Whether a server may give an answer. The manual leaves two things open: how exactly a transaction's reads are
@@ -155,7 +155,8 @@ internal sealed class RequestModel
             Refuse(KvReason.Compacted, revision, State.Oldest);
         if (_refusal is not null)
             return new KvPage([], null);
-        _readsPast |= revision > 0;
+        MayCutPages |= revision > 0 && !range.CountOnly && _sizes.VisitedRecords < Sizes.Default.VisitedRecords
+            && State.CountEverWritten(range) > _sizes.VisitedRecords;
         var (items, count, bytes) = (new List<KvItem>(), State.Count(range, revision), 0L);
         foreach (var item in range.CountOnly ? [] : State.In(range, revision))
         {

@@ -113,7 +113,7 @@ internal sealed class SessionModel(Action<string, string> fail)
     private static long BytesOf(Session session) => 200 + session.Results.Values.Sum(each => Weigh(each, perPart: 200));
 
     /// <summary>The bytes of keys and values in a result, and some more for each of its parts.</summary>
-    private static long Weigh(KvResult result, int perPart) =>
+    public static long Weigh(KvResult result, int perPart) =>
         (perPart * (1L + (result.Leases?.Count ?? 0))) + (result.Value?.Length ?? 0)
         + (result.Page?.Items.Sum(item => perPart + item.Key.Length + item.Value.Length) ?? 0)
         + (result.Results?.Sum(part => Weigh(part, perPart)) ?? 0);

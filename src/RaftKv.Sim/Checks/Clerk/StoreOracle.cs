@@ -44,6 +44,8 @@ internal sealed class StoreOracle
 
     public SessionModel Sessions { get; }
 
+    public ChosenLeases ChosenLeases { get; } = new();
+
     public Sizes Sizes => _configuration.Sizes;
 
     /// <summary>Whether all clocks may skip some time, those of the clients too.</summary>
@@ -219,7 +221,9 @@ internal sealed class StoreOracle
 
     private StoreState Write(StoreState state, KvCommand command, in KvResult result, SessionModel.Session session)
     {
-        var request = CallText.Of(StoredFormats.AsCalled(command));
+        var request = CallText.Of(ChosenLeases.AsCalled(command));
+        if (!ChosenLeases.TryAdd(command))
+            Fail(ChosenLeases.Property, $"the leader chooses the id {command.Request.Lease:x} a second time");
         var chosen = result.Leases is [var lease] ? lease.Id : 0;
         RequestModel? model = null;
         var isRight = false;

@@ -43,6 +43,8 @@ internal sealed record StoreState
 
     private KeySpace Keys { get; init; } = KeySpace.Empty;
 
+    private ImmutableHashSet<KvKey> EverWritten { get; init; } = [];
+
     public static int Compare(KvKey left, KvKey right) => left.Span.SequenceCompareTo(right.Span);
 
     public static bool IsIn(KvScan range, ReadOnlySpan<byte> key) =>
@@ -55,6 +57,9 @@ internal sealed record StoreState
     public IEnumerable<KvItem> In(KvScan range, long revision = 0) => Shown(range, revision).Select(ItemOf);
 
     public int Count(KvScan range, long revision = 0) => Shown(range, revision).Count();
+
+    /// <summary>Counts the keys of a range, with those that are deleted.</summary>
+    public int CountEverWritten(KvScan range) => EverWritten.Count(key => IsIn(range, key.Span));
 
     public KvKey[] KeysOf(long lease) =>
         [.. Pairs(new KvScan(), 0).Where(pair => pair.Lease == lease).Select(pair => new KvKey(pair.Key.Span))];
@@ -77,8 +82,11 @@ internal sealed record StoreState
     }
 
     /// <summary>Stages a put.</summary>
-    public StoreState Put(KvKey key, ReadOnlySpan<byte> value, long lease) =>
-        this with { Keys = Keys.Put(Wrap(key), ByteString.CopyFrom(value), lease) };
+    public StoreState Put(KvKey key, ReadOnlySpan<byte> value, long lease) => this with
+    {
+        Keys = Keys.Put(Wrap(key), ByteString.CopyFrom(value), lease),
+        EverWritten = EverWritten.Add(key),
+    };
 
     /// <summary>Stages a deletion.</summary>
     public StoreState Delete(KvKey key) => this with { Keys = Keys.Delete(Wrap(key), ByteString.Empty) };

@@ -18,15 +18,6 @@ internal static class StoredFormats
         _ => part.Operation > KvOperation.CloseSession ? 5 : 4,
     });
 
-    /// <summary>The request of a command without the id of a lease that the leader has chosen for it.</summary>
-    public static KvRequest AsCalled(KvCommand command)
-    {
-        if (command.Operation != KvOperation.GrantLease)
-            return command.Request;
-        var chosen = LeaseIds.OfRequest(command.ClientId, command.RequestId);
-        return command.Request.Lease == chosen ? command.Request with { Lease = 0 } : command.Request;
-    }
-
     /// <summary>The hash at the end of a snapshot, for a store with history, but no alarm or class.</summary>
     public static ulong HashOf(StoreState state, ulong sessions)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
@@ -19,10 +20,10 @@ internal static class AlarmCheck
     /// <summary>Whether an alarm or the quota has refused a call.</summary>
     public static bool IsRefused(Exchange call) => call.Error == _noSpace || call.Error == _corrupt;
 
-    /// <summary>The calls for the model. A refused lock stays, because it may have got its lease before.</summary>
-    public static IEnumerable<Exchange> WithoutRefusals(IEnumerable<Exchange> calls) =>
+    /// <summary>The calls for the model. A refused lock stays if it may have written before the alarm.</summary>
+    public static IEnumerable<Exchange> WithoutRefusals(IEnumerable<Exchange> calls, SpaceLog log) =>
         from call in calls
-        where !IsRefused(call) || Line.Of(call.Request) is not null
+        where !IsRefused(call) || (Line.Of(call.Request) is not null && AlarmsDuring(call, log).Exists(IsCalm))
         select IsRefused(call) ? WithUnknownOutcome(call) : call;
 
     /// <returns>The first wrong answer; null if there is none.</returns>
@@ -35,10 +36,17 @@ internal static class AlarmCheck
             $"{call} is answered {CallText.Of(new Answer(call.Response, call.Error))}, but {problem}"))
         .MinBy(finding => finding.Ticks);
 
+    private static bool IsCalm(ImmutableHashSet<(AlarmType Kind, ulong Member)> raised) => raised.IsEmpty;
+
+    private static List<ImmutableHashSet<(AlarmType Kind, ulong Member)>> AlarmsDuring(Exchange call, SpaceLog log) =>
+    [
+        .. log.Alarms.Skip(log.Alarms.FindLastIndex(state => state.Ticks < call.CalledTicks))
+            .TakeWhile(state => state.Ticks <= call.EndedTicks).Select(state => state.Raised),
+    ];
+
     private static string? Problem(Exchange call, SpaceLog log)
     {
-        var states = log.Alarms.Skip(log.Alarms.FindLastIndex(state => state.Ticks < call.CalledTicks))
-            .TakeWhile(state => state.Ticks <= call.EndedTicks).Select(state => state.Raised).ToList();
+        var states = AlarmsDuring(call, log);
         var corrupt = states.Count(state => state.Any(alarm => alarm.Kind == AlarmType.Corrupt));
         var grows = KeyCalls.PartsOf(call.Request).Any(
             part => part is PutRequest or LeaseGrantRequest or LockRequest or CampaignRequest or ProclaimRequest);

@@ -86,6 +86,16 @@ internal sealed class Evidence
     public bool MayRenewNextLease(Fact fact) => fact.Renews != 0 && _namedGrants[fact.Renews].Any(
         grant => grant.CalledTicks <= fact.UntilTicks && (grant.IsUnknown || grant.EndedTicks >= fact.FromTicks));
 
+    /// <summary>A request that reads a line, and puts the caller's key on a lease.</summary>
+    private static TxnRequest ForJoining(Line line, long lease) => new()
+    {
+        Success =
+        {
+            new RequestOp { RequestRange = line.Range },
+            new RequestOp { RequestPut = new PutRequest { Key = line.KeyOf(line.Lease), Lease = lease } },
+        },
+    };
+
     /// <summary>A request that needs the same permissions; null if the model cannot tell.</summary>
     private IMessage? ForPermissions(Exchange call) => call.Request switch
     {
@@ -97,14 +107,7 @@ internal sealed class Evidence
         ResignRequest { Leader: { } leader } => new DeleteRangeRequest { Key = leader.Key, PrevKv = true },
         ProclaimRequest { Leader: { } leader } =>
             new PutRequest { Key = leader.Key, Lease = leader.Lease, PrevKv = true },
-        var request when Line.Of(request) is { Range: var range } line => new TxnRequest
-        {
-            Success =
-            {
-                new RequestOp { RequestRange = range },
-                new RequestOp { RequestPut = new PutRequest { Key = line.KeyOf(line.Lease), Lease = line.Lease } },
-            },
-        },
+        var request when Line.Of(request) is { } line => ForJoining(line, line.Lease),
         MemberAddRequest or MemberRemoveRequest or MemberUpdateRequest or MemberPromoteRequest or HashRequest
             or HashKVRequest or DefragmentRequest or MoveLeaderRequest or SnapshotRequest => new AuthUserListRequest(),
         ResignRequest or ProclaimRequest or AuthenticateRequest => null,
@@ -145,8 +148,8 @@ internal sealed class Evidence
         if (!call.IsUnknown && ForPermissions(call) is { } request)
             AddPermission(call, new Timed(call.CalledTicks, request), refusal, call.EndedTicks);
         // The permission may end after the server has granted the lease of a lock, or while the call waits in line.
-        if (refusal is not null && Line.Of(call.Request) is not null)
-            Possibilities.AddRange(Possibility.Of(call));
+        if (refusal is not null && Line.Of(call.Request) is { } joined)
+            AddWritesOfRefused(call, joined);
         if (refusal is not null || !StoreRules.Knows(call.Request) || IsOverLimit(call))
             return;
         Possibilities.AddRange(Possibility.Of(call).Select(WithoutUntriedPassword));
@@ -175,6 +178,14 @@ internal sealed class Evidence
         });
     }
 
+    /// <summary>A refused Lock or Campaign has written only if its user had the permission at first.</summary>
+    private void AddWritesOfRefused(Exchange call, Line line)
+    {
+        var request = new Timed(call.CalledTicks, ForJoining(line, lease: 0));
+        var permitted = new PermissionFact(call, request, refusal: null, call.EndedTicks, KnownRevision(call, request));
+        Possibilities.AddRange(Possibility.Of(call).Select(write => write with { Needs = permitted }));
+    }
+
     /// <summary>Attempts to add a user differ only in their passwords. Those that nobody tried are all alike.</summary>
     private Possibility WithoutUntriedPassword(Possibility possibility)
     {
@@ -196,6 +207,9 @@ internal sealed class Evidence
         {
             if (_configuration.Etcd!.Mix.Users > 0)
                 Facts.AddRange(WatchPermissionFact.Of(call));
+            if (call is { IsUnknown: false, Request: WatchRequest { CreateRequest: { } opening } }
+                && PermissionFact.RefusalIn(call.Error?.Text) is { } ending)
+                AddPermission(call, new Timed(call.CalledTicks, opening), ending, call.EndedTicks);
             var requests = call.Requests.Where(request => request.Message is WatchRequest { CreateRequest: not null });
             var answers = call.Responses.Where(response => response.Message is WatchResponse { Created: true });
             foreach (var (request, (ticks, response)) in requests.Zip(answers))
@@ -211,6 +225,8 @@ internal sealed class Evidence
         else if (call.Responses is [var first, ..])
         {
             AddPermission(call, new Timed(call.CalledTicks, ForPermissions(call)!), null, first.Ticks);
+            if (_configuration.Etcd!.Mix.Users > 0)
+                Facts.AddRange(WatchPermissionFact.OfObserver(call));
         }
     }
 
@@ -222,18 +238,28 @@ internal sealed class Evidence
             || (refusal == EtcdError.InvalidToken.Text && (isOldToken || _configuration.Faults.ClockFaults))
             || _rules.IsMalformed(request.Message))
             return;
-        var known = _shown[call.Server].Where(shown => shown.Ticks <= request.Ticks)
+        Facts.Add(new PermissionFact(call, request, refusal, untilTicks, KnownRevision(call, request)));
+    }
+
+    /// <summary>
+    /// A revision whose users the member knew when it judged a request. It checks a read again when it has the result,
+    /// so it knew the revision of that, too.
+    /// </summary>
+    private long KnownRevision(Exchange call, Timed request)
+    {
+        var before = _shown[call.Server].Where(shown => shown.Ticks <= request.Ticks)
             .Select(shown => shown.Revision).DefaultIfEmpty().Max();
-        Facts.Add(new PermissionFact(call, request, refusal, untilTicks, known));
+        var isRead = call.Request is RangeRequest || (call.Request is TxnRequest && EtcdModel.IsReadOnly(call.Request));
+        return isRead ? Math.Max(before, call.Response?.Header.Revision ?? 0) : before;
     }
 
     /// <summary>Whether a call has exceeded a limit that etcd does not have. It has changed nothing.</summary>
     private bool IsOverLimit(Exchange call) => call.Error?.Text switch
     {
         _ when call.Error?.Code == (int)GrpcStatus.ResourceExhausted && !StoreRules.Writes(call.Request)
-            && _configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero => true,
-        "etcdserver: too many requests" =>
-            EtcdModel.IsReadOnly(call.Request) && _configuration.Etcd!.Limits.MaxRangeMemoryBytes < 1_000_000,
+            && call.MetFullHeap => true,
+        "etcdserver: too many requests" => EtcdModel.IsReadOnly(call.Request) && call.MetLongAnswer
+            && _configuration.Etcd!.Limits.MaxRangeMemoryBytes < 1_000_000,
         "etcdserver: request is too large" => KeyCalls.PartsOf(call.Request).Any(part =>
             ((part as PutRequest)?.Value ?? (part as Compare)?.Value)?.Length
                 > _configuration.Storage.Limits.MaxValueBytes),

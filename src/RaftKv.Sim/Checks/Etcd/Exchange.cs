@@ -55,6 +55,12 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>How many snapshots the member had received when the call began, and when it last answered.</summary>
     public (int Before, int After) Snapshots { get; set; }
 
+    /// <summary>Whether the heap of the member was full at some moment of the call.</summary>
+    public bool MetFullHeap { get; set; }
+
+    /// <summary>Whether the member held another call's answer of more than a page at some moment of the call.</summary>
+    public bool MetLongAnswer { get; set; }
+
     public long CalledTicks => Requests[0].Ticks;
 
     public IMessage Request => Requests[0].Message;

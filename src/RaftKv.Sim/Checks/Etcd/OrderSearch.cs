@@ -163,7 +163,8 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
             var possibility = evidence.Possibilities[index];
             if (possibility.FromTicks >= position.Deadline)
                 break;
-            if (position.Used.Contains(index) || tried.Contains(possibility.Cause))
+            if (position.Used.Contains(index) || tried.Contains(possibility.Cause)
+                || (possibility.Needs is { } condition && condition.Apply(instant) is null))
                 continue;
             tried.Add(possibility.Cause);
             foreach (var chosen in possibility.ChoosesLease ? leases.Except(evidence.ClaimedLeases) : [0])

@@ -13,6 +13,9 @@ internal sealed record Possibility(long FromTicks, IMessage Cause, Func<long, IM
     /// <summary>Whether the server chooses a lease, and no answer has told which one.</summary>
     public bool ChoosesLease { get; init; }
 
+    /// <summary>What must be true when the write happens; null: nothing.</summary>
+    public Fact? Needs { get; init; }
+
     /// <summary>The writes that a call may have made without telling its client.</summary>
     public static IEnumerable<Possibility> Of(Exchange call)
     {

@@ -38,6 +38,15 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
 
     public void Applied(LogIndex index) => _committed = index > _committed ? index : _committed;
 
+    public override void Start()
+    {
+        base.Start();
+        if (MaxBytes == 0)
+            return;
+        cluster.ServerStarted += (host, server, _, _) =>
+            FolderOf(cluster.Machines[host]).Check!.Observe(server.StateMachine);
+    }
+
     protected override void Strike()
     {
         var host = Choose.Choose("server", cluster.Machines.Count);
@@ -57,9 +66,14 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
     {
         var key = (cluster.Current, machine, machine.Directory);
         if (!_folders.TryGetValue(key, out var folder))
-            _folders.Add(key, folder = new SimHistoryFolder(machine.Files, Fails));
+            _folders.Add(key, folder = new SimHistoryFolder(machine.Files, Fails) { Check = CheckOf(machine) });
         return folder;
     }
+
+    private HistoryCheck CheckOf(Machine machine) => new(
+        MaxBytes,
+        () => machine.Host.DiskFaults.CapacityBytes < long.MaxValue,
+        problem => World.Fail(HistoryCheck.Property, $"on {machine.Address}, {problem}"));
 
     private async Task<string?> FindProblemAsync(SimHistoryFolder folder, KvServer server)
     {
@@ -69,7 +83,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         var first = Choose.Choose("from the oldest", 2) == 0 ? 1 : 1 + Choose.Choose("first", (int)running.Commands);
         var log = new ClassLog(files, ((CheckedClass)running.Object.Class).Release, warn: _ => { });
         InstanceState? reached = null;
-        List<(LogIndex, long)> replayed = [];
+        List<(LogIndex Index, long Number)> replayed = [];
         await foreach (var step in log.ReadAsync(first))
         {
             replayed.Add((step.Index, step.Number));
@@ -81,6 +95,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
                 reached = new InstanceState((ClassInstance)log.State.Object.Instance);
         }
 
+        folder.Check!.Replayed(replayed.ConvertAll(step => step.Number));
         if (reached is null)
             return $"the replay does not come to command {running.Commands}";
         if (reached.DifferenceFrom(CheckedClass.StateOf(server.StateMachine)) is { } difference)

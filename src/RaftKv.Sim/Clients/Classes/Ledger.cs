@@ -67,9 +67,8 @@ internal class Ledger
     {
         if (Replicated.Version == 0)
             return default;
-        // Its note may be null, which only the rules of release 0.4.0 accept.
         if (delayMs % 4 == 0)
-            Replicated.CallAt(Replicated.Time.GetUtcNow().AddMilliseconds(delayMs), () => Remind(_notes[delayMs % 3]!));
+            RemindAt(Replicated.Time.GetUtcNow().AddMilliseconds(delayMs), _notes[delayMs % 3]);
         if (_orders.Count > 1 && _orders.Remove(_orders.Keys.First(), out var oldest) && !Replicated.Cancel(oldest))
             throw new InvalidOperationException($"timer {oldest} is lost");
         var id = Replicated.NewGuid();
@@ -110,9 +109,25 @@ internal class Ledger
     private static ClassUnderTest Releases() => new(typeof(Second))
     {
         Older = [new(typeof(Ledger)), new(typeof(First))],
-        Exceptions = [typeof(DivideByZeroException), typeof(ArgumentException)],
+        Exceptions = [typeof(DivideByZeroException), typeof(NoteRefusedException)],
         DrawsAwkward = false,
     };
+
+    /// <summary>Sets a timer. Its note may be null, which only the rules of release 0.4.0 accept.</summary>
+    private void RemindAt(DateTimeOffset time, string? note)
+    {
+        try
+        {
+            Replicated.CallAt(time, () => Remind(note!));
+        }
+        catch (ArgumentException) when (note is null)
+        {
+            throw new NoteRefusedException();
+        }
+    }
+
+    /// <summary>The test accepts this exception, so that it need not accept every wrong argument.</summary>
+    private sealed class NoteRefusedException : Exception;
 
     [ClassVersion(1)]
     private sealed class First : Ledger;

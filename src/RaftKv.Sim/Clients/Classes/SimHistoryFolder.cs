@@ -1,4 +1,5 @@
 using RaftKv.Platform;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
@@ -16,6 +17,9 @@ internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHist
 
     public IReadOnlyDictionary<string, byte[]> Files => _files;
 
+    /// <summary>Judges what the node does with the folder; null: nothing does.</summary>
+    public HistoryCheck? Check { get; init; }
+
     /// <summary>Opens the node's directory and this folder, as a tool does while the node runs.</summary>
     public (IDisk Data, IDisk History) OpenForReading() =>
         (new ReadOnlyFiles(data.DataNames, data.Read), new ReadOnlyFiles([.. _files.Keys], name => _files[name]));
@@ -26,18 +30,28 @@ internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHist
     /// <remarks>This copies the file. The node deletes its own afterwards in any case.</remarks>
     public Task MoveInAsync(string name, string keptName)
     {
-        if (fails() || !data.Names.Contains(name))
+        if (Fails(isDeletion: false) || !data.Names.Contains(name))
             return Task.FromException(new IOException("no space left on device"));
         _files.Add(keptName, data.Read(name));
+        Check?.Added(_files);
         return Task.CompletedTask;
     }
 
     public Task DeleteAsync(string keptName)
     {
-        if (fails())
+        if (Fails(isDeletion: true))
             return Task.FromException(new IOException("input/output error"));
+        Check?.Deleting(_files, keptName);
         _files.Remove(keptName);
         return Task.CompletedTask;
+    }
+
+    private bool Fails(bool isDeletion)
+    {
+        var hasFailed = fails();
+        if (hasFailed)
+            Check?.OperationFailed(isDeletion);
+        return hasFailed;
     }
 
     /// <summary>Each attempt to write ends the run.</summary>

@@ -126,6 +126,7 @@ internal sealed class ClerkWorkload : IWorkload
         foreach (var (shard, number) in _cluster.Current.Stores.Index())
         {
             var oracle = mix.Store.Oracles[shard];
+            oracle.ChosenLeases.AddAll(old.Oracle.ChosenLeases);
             var reached = keepsRevisions ? old.Oracles[shard].Present.Revision : 0;
             _cluster.Current.Groups[number].Inherited += origin =>
             {

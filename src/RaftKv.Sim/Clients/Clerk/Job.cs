@@ -101,5 +101,18 @@ internal sealed record Job(
             Require(timeout > TimeSpan.Zero && waited >= timeout, Property, $"{call} gives up too early");
             throw;
         }
+        finally
+        {
+            RequireInTime(call, Client.Platform.Time.GetElapsedTime(calledAt));
+        }
+    }
+
+    /// <summary>A call ends within its time-out, plus the time for which a server may hold a watch.</summary>
+    private void RequireInTime(Call call, TimeSpan waited)
+    {
+        var timeout = call.Operation.Timeout ?? Connection.Options.OperationTimeout;
+        var held = call.Request.Operation == KvOperation.Watch ? call.Request.Time : TimeSpan.Zero;
+        if (timeout > TimeSpan.Zero && !Store.Oracle.ClocksSkip && waited - timeout - LeaseLife.Rounding > held)
+            Require(false, "a call ends within its time-out", $"{call} ends after {waited} instead of {timeout}");
     }
 }

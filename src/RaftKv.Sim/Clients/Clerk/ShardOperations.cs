@@ -120,8 +120,12 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         : $"map {map.Version} with nodes {string.Join(' ', map.Nodes.Select(n => $"{n.Id}{(n.IsLeaving ? "-" : "")}"))}"
             + $" and shards on {string.Join(", ", map.Shards.Select(nodes => string.Join(' ', nodes)))}";
 
-    /// <summary>Whether a leader has taken a move back. It may only if the nodes differ in their memory.</summary>
-    private bool LacksMemory(ShardMap map) => map.Refusals is not null && configuration.Operations!.MemoryBytes > 0;
+    /// <summary>
+    /// Whether a leader has taken back a move that a map asks for. It may only if the nodes differ in their memory.
+    /// </summary>
+    private bool IsTakenBack(ShardMap wanted) => configuration.Operations!.MemoryBytes > 0 && _maps.Exists(
+        later => later.Version > wanted.Version && later.Refusals is not null
+            && wanted.Shards.Zip(later.Shards).Any(shard => shard.First.Except(shard.Second).Any()));
 
     private bool IsAmong(ShardMap map, int first) => _maps.Skip(first).Any(each => Text(each) == Text(map));
 
@@ -151,7 +155,8 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         catch (KvRejectedException)
         {
             _openChanges--;
-            job.MayBeRejected = _maps.Skip(first).Any(isImpossible) || _maps.Skip(first + 1).Any(LacksMemory);
+            job.MayBeRejected = _maps.Skip(first).Any(isImpossible) || _maps.Skip(first).Zip(_maps.Skip(first + 1))
+                .Any(pair => isDone(pair.First, pair.Second) && IsTakenBack(pair.Second));
             throw;
         }
     }

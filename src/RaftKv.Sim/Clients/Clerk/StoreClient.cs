@@ -155,6 +155,7 @@ internal sealed class StoreClient : RepeatingFaults
             OperationTimeout = Timeout.InfiniteTimeSpan,
             MaxPendingPerSession = _configuration.Storage.Limits.MaxPendingPerSession,
             Observer = history is null ? calls : history.ObserverOf(_number, calls),
+            Sending = calls.Sending,
         };
         if (!IsAuditor)
             options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);

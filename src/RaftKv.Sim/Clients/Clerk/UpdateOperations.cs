@@ -17,20 +17,36 @@ internal static class UpdateOperations
         var began = oracle.Present.Revision;
         ReadOnlyMemory<byte> value = Encoding.UTF8.GetBytes(job.Draw.UniqueText());
         ReadOnlyMemory<byte>? seen = null;
+        var calledAt = job.Client.Platform.Time.GetTimestamp();
         job.Announce($"update {key}");
         // The model judges the refusal of each request.
         job.MayBeRejected = true;
-        await job.Clerk.UpdateAsync(key, Change, job.Token);
+        try
+        {
+            var returned = await job.Clerk.UpdateAsync(key, Change, job.Token);
+            job.Require(Same(returned, value), Property, "returns another value than it has written");
+        }
+        catch (ClerkException failure) when (failure is not ClerkOutcomeUnknownException)
+        {
+            job.Require(Writes().Count == 0, Property, "is said to have failed, but has written its value");
+            var timeout = job.Connection.Options.OperationTimeout;
+            var mayGiveUp = timeout > TimeSpan.Zero && job.Client.Platform.Time.GetElapsedTime(calledAt) >= timeout;
+            job.Require(failure is not ClerkUnavailableException || mayGiveUp, Property, "gives up too early");
+            throw;
+        }
+
         if (oracle.IsRetired)
             return;
-        var writes = oracle.Changes(KvScan.Of(key), began + 1).Select(change => change.Event)
-            .Where(change => Same(change.Item.Value, value)).ToList();
+        var writes = Writes();
         job.Require(writes.Count > 0, Property, "has not written its value");
         // Another operation may put the key again, and keep its value.
         if (writes is not [var write, ..])
             return;
         job.Require(Same(write.Previous?.Value, seen), Property, "has replaced a value that it has not seen");
         job.Require(write.Item.Lease == (write.Previous?.Lease ?? 0), Property, "has changed the key's lease");
+
+        List<KvEvent> Writes() => oracle.Changes(KvScan.Of(key), began + 1).Select(change => change.Event)
+            .Where(change => Same(change.Item.Value, value)).ToList();
 
         ReadOnlyMemory<byte>? Change(ReadOnlyMemory<byte>? present)
         {

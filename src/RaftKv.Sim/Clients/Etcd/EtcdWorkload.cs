@@ -155,7 +155,7 @@ internal sealed class EtcdWorkload : IWorkload
         _run.NoteCheck("the etcd API against the oracle");
         var calls = _notes.Calls.FindAll(call => call.CalledTicks > _notes.Members.ReplacedTicks);
         var judgement = AlarmCheck.Run(calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
-            [.. AlarmCheck.WithoutRefusals(calls)], _witness.Changes, _notes.Configuration,
+            [.. AlarmCheck.WithoutRefusals(calls, _notes.Space)], _witness.Changes, _notes.Configuration,
             _notes.Space.Compactions(_witness.Revision), _start);
         if (judgement.First is not var (ticks, property, details))
             return judgement.Last;

@@ -11,6 +11,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
 {
     private readonly List<LoggedLine> _audit = [];
     private readonly HashSet<string> _requests = [];
+    private readonly HashSet<PortTap> _readers = [];
     private int _linesAtLastAnswer;
     private int _openBackupReads;
     private long _lastBackupSeconds;
@@ -31,9 +32,10 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
             _openBackupReads++;
     }
 
-    public void Answered(string client, AdministrationRequest request, KvReply reply, IReplica replica)
+    public void Answered(PortTap connection, AdministrationRequest request, KvReply reply, IReplica replica)
     {
-        CheckAudit(client, request, reply);
+        var isNewReader = request is SnapshotRequest && reply.Status == KvStatus.Ok && _readers.Add(connection);
+        CheckAudit(connection.Remote, request, reply, isNewReader);
         if (request is SnapshotRequest { IsFirst: false } read)
             CheckBackupTime(read, reply);
         else if (request is MembershipRequest membership && reply.Status == KvStatus.Ok)
@@ -42,7 +44,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
             CheckStatus(reply.Server!, replica);
     }
 
-    private void CheckAudit(string client, AdministrationRequest request, KvReply reply)
+    private void CheckAudit(string client, AdministrationRequest request, KvReply reply, bool isNewReader)
     {
         // A client that waits repeats its request, and only the first one is logged, with the reason of that time.
         var waits = reply.Status == KvStatus.Busy;
@@ -51,13 +53,13 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
         var isLogged = lines.Any(line => $"{line["Client"]}".Contains(client, StringComparison.Ordinal)
             && Equals(line["Request"], $"{request}")
             && Equals(line["Outcome"], $"{reply.Status}") && (waits || Equals(line["Detail"], reply.Detail ?? "")));
-        var isStep = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest
-        {
-            IsFirst: true,
-        };
-        var mayBeSkipped = reply.Status == KvStatus.NotLeader || _audit.Count >= AuditLog.Burst;
-        // The beginning of a snapshot has the same text as its pieces, and the first piece of a connection is logged.
-        var mayBeOthers = request is SnapshotRequest { IsFirst: false };
+        var isStep = isNewReader || request is TransferRequest or MembershipRequest { Changes.Count: > 0 }
+            or SnapshotRequest { IsFirst: true };
+        // Only failures have a rate limit.
+        var mayBeSkipped = reply.Status == KvStatus.NotLeader
+            || (reply.Status != KvStatus.Ok && _audit.Count >= AuditLog.Burst);
+        // A later piece has the same text as the request that was logged, and may be refused.
+        var mayBeOthers = !isStep && request is SnapshotRequest && reply.Status != KvStatus.Ok;
         if (isLogged != isStep && !mayBeSkipped && !mayBeOthers)
             monitor.Fail($"{(isLogged ? "audits" : "does not audit")} '{request}' of {client}: {reply.Status}");
     }

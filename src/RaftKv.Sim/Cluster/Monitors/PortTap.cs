@@ -124,7 +124,7 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
         if (reply is { Status: KvStatus.NotLeader, Detail: null } && !node.Options.NodesReturn)
             CheckReferral(reply, replica.Raft);
         if (request is not null)
-            monitor.Administration.Answered(remote, request, reply, replica);
+            monitor.Administration.Answered(this, request, reply, replica);
     }
 
     private void CheckReferral(KvReply reply, Raft raft)

@@ -51,6 +51,9 @@ internal sealed class TurnBudget
     /// <summary>All work so far, in the unit of <see cref="WorkMeter"/>, inside slices or not.</summary>
     public long Total { get; private set; }
 
+    /// <summary>The part of <see cref="Total"/> that replies without memory have done beyond their share.</summary>
+    public long HurriedWork { get; set; }
+
     /// <summary>Whether the running work must pause after its present step. Outside a slice, it never must.</summary>
     public bool IsSliceOver => Total >= _sliceEnd;
 

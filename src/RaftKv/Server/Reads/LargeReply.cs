@@ -31,7 +31,10 @@ internal static class LargeReply
             if (!share.HasRoom && scope.TryReserve(resultBytes + encoder.Capacity))
                 await share.WaitAsync(caller.Connection);
             using var slice = share.BeginSlice();
-            server.Turns.Add(ItemWork + Math.Min(WorkMeter.OfBytes(bytes), server.Turns.SliceWork));
+            var work = ItemWork + Math.Min(WorkMeter.OfBytes(bytes), server.Turns.SliceWork);
+            server.Turns.Add(work);
+            if (!share.HasRoom)
+                server.Turns.HurriedWork += work;
         }
 
         if (encoder.Body.Length > mostBytes)

@@ -37,4 +37,9 @@ public abstract class ReplicaObserver
     public virtual void TurnEnded()
     {
     }
+
+    /// <summary>The leader gives way to another voter, because it applies too slowly.</summary>
+    internal virtual void HandsOver(NodeId successor)
+    {
+    }
 }

@@ -82,6 +82,7 @@ internal sealed class EtcdMembers
             port.Connections[client.Host] = connection = new ClientConnection();
         var call = new ServedCall(client, port.Loop, connection, _settings.Window)
         {
+            Monitor = port.Monitor,
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);
@@ -183,9 +184,10 @@ internal sealed class EtcdMembers
         {
             Duration = _settings.HashTime > TimeSpan.Zero ? _settings.HashTime : QuickHasher.UsualDuration,
         };
+        var monitor = new MemberMonitor(_run.World, (SimLoop)platform.Loop, server, _settings);
         var services = new EtcdServices(
             server, options, platform, _settings.Limits, hasher,
-            $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort));
+            $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort), monitor);
         _cluster.Machines[host].Services = services;
         _cluster.Machines[host].OpenCalls =
             from served in _calls
@@ -195,7 +197,7 @@ internal sealed class EtcdMembers
             from served in _calls
             where served.Call.Loop == platform.Loop && !served.Call.HasEnded && served.Call.Reserved is not null
             select served.Call.Reserved;
-        var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop);
+        var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop, monitor);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)
             server.Turns.LongReads.PostTurn = turn =>
@@ -245,7 +247,7 @@ internal sealed class EtcdMembers
         return false;
     }
 
-    private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop)
+    private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop, MemberMonitor Monitor)
     {
         public int Snapshots { get; set; }
 

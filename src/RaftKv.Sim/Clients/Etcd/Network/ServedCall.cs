@@ -3,6 +3,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.World;
 
@@ -35,6 +36,8 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, ClientConnecti
     /// <summary>The server's work on the call; null until it has begun.</summary>
     public Task<EtcdException?>? Work { get; private set; }
 
+    public required MemberMonitor Monitor { private get; init; }
+
     /// <summary>Called before responses leave the server.</summary>
     public required Action Sending { private get; init; }
 
@@ -50,13 +53,17 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, ClientConnecti
 
     public override bool RequiresLeader => client.Exchange.RequiresLeader;
 
+    private OpenCall Monitored => field ??= new OpenCall(client.Exchange, this);
+
     /// <summary>Runs the call. An exception fails the seed, as any other on the loop.</summary>
     public async void Run(EtcdServices services)
     {
         using var cancellation = Cancellation.Register(_changed.Set);
+        Monitor.Began(Monitored);
         Work = services.RunAsync(client.Exchange.Path, this);
         var failure = await Work;
         HasEnded = true;
+        Monitor.Ended(Monitored, failure);
         if (failure is not null)
             Failing(failure);
         Sending();
@@ -90,6 +97,7 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, ClientConnecti
     {
         UntakenBytes = Math.Max(UntakenBytes, response.CalculateSize());
         Writing(response);
+        Monitor.Responded(Monitored, response);
         if (response is not RangeStreamResponse { RangeResponse: var part })
         {
             _responses.Add(response.Descriptor.Parser.ParseFrom(response.ToByteArray()));
@@ -118,6 +126,10 @@ internal sealed class ServedCall(ClientCall client, SimLoop loop, ClientConnecti
     {
         while (_requests.Count == 0 && !Cancellation.IsCancellationRequested)
             await _changed.WaitAsync();
-        return _requests.TryDequeue(out var bytes) && bytes is not null ? parser.ParseFrom(bytes) : null;
+        if (!_requests.TryDequeue(out var bytes) || bytes is null)
+            return null;
+        var request = parser.ParseFrom(bytes);
+        Monitor.Read(Monitored, request);
+        return request;
     }
 }
