@@ -84,6 +84,23 @@ public sealed class ShardedClerkTests
         Assert.Null(await clerk.GetStringAsync("a"));
     });
 
+    [Fact]
+    public void The_wait_for_the_map_counts_towards_the_time_out() => ShardLab.Run(1, lab =>
+    {
+        var client = lab.NewClient();
+        lab.SetReachable(client, false);
+        var read = client.Begin(() => Assert.ThrowsAnyAsync<ClerkException>(async () =>
+            await client.Clerk.ReadAsync(KvRequest.Get("a"), new ReadOptions { Timeout = TimeSpan.FromSeconds(10) })));
+        lab.Sleep(3000);
+
+        // The last node still has the map, but no shard has a quorum.
+        lab.Crash(2);
+        lab.Crash(3);
+        lab.SetReachable(client, true);
+
+        lab.Await("the time-out", () => read.IsDone, TimeSpan.FromSeconds(8));
+    });
+
     private static void Use(Func<Clerk, Task> use) => ShardLab.Run(1, lab =>
     {
         var job = lab.User.Begin(() => use(lab.User.Clerk));
