@@ -23,7 +23,7 @@ internal sealed class Store
 
     public Store(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member,
-        IClerkObserver? observer)
+        IClerkObserver? observer = null)
     {
         (Server, Platform, Limits, _member) = (server, platform, limits, member);
         _heartbeatInterval = node.Replica.Raft.HeartbeatInterval;
