@@ -18,7 +18,8 @@ public interface IDisk
     ValueTask<IDiskFile> OpenAsync(string name);
 
     /// <summary>
-    /// Renames a file and replaces any existing file. Durable after <see cref="FlushDirectoryAsync"/>.
+    /// Renames a file and replaces any existing file. Durable after <see cref="FlushDirectoryAsync"/>. Close the
+    /// replaced file first, because Windows cannot replace an open one.
     /// </summary>
     ValueTask RenameAsync(string from, string to);
 

@@ -59,13 +59,14 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
     {
         try
         {
+            // The options that a system is most likely to lack come last.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeSeconds);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             // Otherwise a socket takes megabytes at once, and then nothing until a slow client seems stalled.
             if (OperatingSystem.IsLinux())
                 socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentOption, BitConverter.GetBytes(UnsentBytes));
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {

@@ -94,15 +94,21 @@ internal sealed class FileDisk : IDisk, IDisposable
     {
         if (IsSegment(to))
             BeginStage();
-        File.Move(PathOf(from), PathOf(to), overwrite: true);
+        HeldFiles.Rename(PathOf(from), PathOf(to));
     });
 
     /// <inheritdoc/>
+    /// <remarks>
+    /// This never waits for another program, because the log would wait, too. A segment must vanish before the next one
+    /// is deleted: otherwise a power loss could leave a gap.
+    /// </remarks>
     public async ValueTask DeleteAsync(string name)
     {
         var freed = Task.CompletedTask;
-        await _thread.RunAsync(() => freed = LargeFile.Delete(PathOf(name), () => File.Delete(PathOf(name)), Freeing));
+        await _thread.RunAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
         await freed;
+
+        void Delete() => HeldFiles.DeleteNow(PathOf(name), mustVanish: IsSegment(name));
     }
 
     /// <inheritdoc/>

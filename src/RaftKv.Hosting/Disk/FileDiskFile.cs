@@ -22,7 +22,7 @@ internal sealed class FileDiskFile : IDiskFile
         _thread = thread;
         _beforeWrite = beforeWrite;
         // Windows renames or deletes an open file only if its handle allows that.
-        _file = PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete);
+        _file = HeldFiles.Open(() => PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete));
         _handle = _file.SafeFileHandle;
         Length = RandomAccess.GetLength(_handle);
     }

@@ -105,7 +105,7 @@ internal sealed class LogStage(string data, string log)
             return;
         }
 
-        using var stream = PrivateFiles.Open(file, FileShare.ReadWrite);
+        using var stream = HeldFiles.Open(() => PrivateFiles.Open(file, FileShare.ReadWrite));
         stream.Write(Encoding.UTF8.GetBytes(text));
         UnixFile.Flush(stream.SafeFileHandle, file);
     }

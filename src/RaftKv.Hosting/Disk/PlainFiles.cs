@@ -38,22 +38,21 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
         var path = _paths.Of(name);
-        return new(new PlainFile(path, BytesRead, isReadOnly
-            ? File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)
-            : File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete)));
+        var handle = HeldFiles.Open(() => isReadOnly ? OpenForReading(path) : OpenForWriting(path));
+        return new(new PlainFile(path, BytesRead, handle));
     }
 
     /// <inheritdoc/>
     public ValueTask RenameAsync(string from, string to)
     {
-        File.Move(_paths.Of(from), _paths.Of(to), overwrite: true);
+        HeldFiles.Rename(_paths.Of(from), _paths.Of(to));
         return ValueTask.CompletedTask;
     }
 
     /// <inheritdoc/>
     public ValueTask DeleteAsync(string name)
     {
-        File.Delete(_paths.Of(name));
+        HeldFiles.Delete(_paths.Of(name));
         return ValueTask.CompletedTask;
     }
 
@@ -62,6 +61,15 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     {
         _paths.Flush();
         return ValueTask.CompletedTask;
+    }
+
+    private static SafeFileHandle OpenForReading(string path) =>
+        File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+
+    private static SafeFileHandle OpenForWriting(string path)
+    {
+        PrivateFiles.Prepare(path);
+        return File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
     }
 
     private sealed class PlainFile(string path, Action<int>? bytesRead, SafeFileHandle handle) : IDiskFile

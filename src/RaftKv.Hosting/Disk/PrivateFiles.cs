@@ -56,27 +56,46 @@ internal static partial class PrivateFiles
         path = Path.GetFullPath(path);
         if (Directory.Exists(path))
             return;
-        var parent = Path.GetDirectoryName(path)!;
+        var parent = Path.GetDirectoryName(path) ?? throw new DirectoryNotFoundException($"There is no drive {path}.");
         CreateDirectory(parent);
         if (OperatingSystem.IsWindows())
-            Directory.CreateDirectory(path);
+            WindowsAccess.CreateDirectory(path);
         else
             Directory.CreateDirectory(path, OfDirectory);
-        UnixFile.FlushDirectory(parent);
+        try
+        {
+            UnixFile.FlushDirectory(parent);
+        }
+        catch (UnauthorizedAccessException) when (OperatingSystem.IsWindows())
+        {
+            // In a folder such as C:\, users may create folders but no files, so they cannot open it for writing.
+            UnixFile.FlushDirectory(path);
+        }
+    }
+
+    /// <summary>
+    /// Creates a private file on Windows, where it would otherwise inherit the rights of its folder. Other systems get
+    /// that from <see cref="Open"/> or <see cref="ForWholeProcess"/>.
+    /// </summary>
+    public static void Prepare(string path)
+    {
+        if (OperatingSystem.IsWindows())
+            WindowsAccess.CreateFile(path);
     }
 
     /// <summary>Replaces a text file atomically: after a crash it has either the old text or the new text.</summary>
     public static void Replace(string path, string text)
     {
         var temporary = path + ".tmp";
-        File.Delete(temporary);
-        using (var file = Open(temporary, FileShare.None))
+        HeldFiles.Delete(temporary);
+        Prepare(temporary);
+        using (var file = HeldFiles.Open(() => Open(temporary, FileShare.None)))
         {
             file.Write(Encoding.UTF8.GetBytes(text));
             UnixFile.Flush(file.SafeFileHandle, temporary);
         }
 
-        File.Move(temporary, path, overwrite: true);
+        HeldFiles.Rename(temporary, path);
         UnixFile.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
 
@@ -84,7 +103,11 @@ internal static partial class PrivateFiles
     public static void Restrict(string directory)
     {
         if (OperatingSystem.IsWindows())
+        {
+            WindowsAccess.Restrict(directory);
             return;
+        }
+
         Restrict(directory, OfDirectory);
         foreach (var file in Directory.EnumerateFiles(directory))
             Restrict(file, OfFile);

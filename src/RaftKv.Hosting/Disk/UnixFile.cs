@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using RaftKv.Storage;
 
 namespace RaftKv.Hosting.Disk;
 
@@ -15,7 +16,6 @@ internal static partial class UnixFile
     private const int WouldBlockOnMac = 35;
     private const int NotSupportedOnMac = 45;
     private const int FullSyncOnMac = 51;
-    private const int SharingViolationOnWindows = unchecked((int)0x80070020);
     private const int ExclusiveWithoutWaiting = 2 | 4;
     private const int PunchHoleAndKeepSize = 2 | 1;
 
@@ -37,20 +37,23 @@ internal static partial class UnixFile
             ThrowUnlessInterrupted("flush", path);
     }
 
-    /// <summary>
-    /// Makes the names in a directory durable. Does nothing on Windows, which cannot flush a directory.
-    /// </summary>
+    /// <summary>Makes the names in a directory durable.</summary>
     /// <exception cref="IOException">The directory could not be opened or flushed.</exception>
     public static void FlushDirectory(string directory)
     {
         if (OperatingSystem.IsWindows())
+        {
+            WindowsDirectory.Flush(directory);
             return;
+        }
+
         int descriptor;
         while ((descriptor = Open(directory, ReadOnly)) < 0)
             ThrowUnlessInterrupted("open the directory", directory);
         try
         {
-            while (Sync(descriptor) != 0)
+            using var handle = new SafeFileHandle(descriptor, ownsHandle: false);
+            while ((OperatingSystem.IsMacOS() ? FullSync(handle) : Sync(descriptor)) != 0)
                 ThrowUnlessInterrupted("flush the directory", directory);
         }
         finally
@@ -88,7 +91,7 @@ internal static partial class UnixFile
 
     /// <summary>Whether a file could not be opened or locked because another process has locked it.</summary>
     public static bool IsInUse(Exception failure) =>
-        failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolationOnWindows;
+        failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolation.Code;
 
     /// <summary>Some file systems of macOS, such as network shares, offer only <c>fsync</c>.</summary>
     private static int FullSync(SafeFileHandle file)

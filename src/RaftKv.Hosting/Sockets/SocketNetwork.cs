@@ -158,8 +158,7 @@ internal sealed partial class SocketNetwork(
     /// <summary>Wraps a connected socket.</summary>
     internal SocketConnection Adopt(Socket socket)
     {
-        socket.NoDelay = true;
-        DetectDeadPeer(socket);
+        SocketTuning.ForConnection(socket, PeerTimeout);
         SocketConnection connection = loop.Sockets is { } poller
             ? new PolledConnection(loop, poller, this, socket, maxUnsentBytes)
             : new PortableConnection(loop, this, socket, maxUnsentBytes);
@@ -197,6 +196,7 @@ internal sealed partial class SocketNetwork(
             socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             if (FileHandles.Of(socket) > (highestHandle ?? FileHandles.HighestForDialled))
                 throw new SocketException((int)SocketError.TooManyOpenSockets, FileHandles.NearlyAllInUse);
+            SocketTuning.ForDial(socket, endPoint.Address);
             if (loop.Sockets is { } poller)
                 await PolledDial.ConnectAsync(poller, socket, endPoint, cancellationToken);
             else
@@ -237,23 +237,6 @@ internal sealed partial class SocketNetwork(
         IPAddress.TryParse(address.Host, out var ip)
             ? new IPEndPoint(ip, address.Port)
             : new IPEndPoint(Dns.GetHostAddresses(address.Host)[0], address.Port);
-
-    /// <summary>TCP_USER_TIMEOUT does it where it exists, and keep-alive probes do it on idle connections.</summary>
-    private void DetectDeadPeer(Socket socket)
-    {
-        const int linuxTcpUserTimeout = 18;
-        const int longestKeepAliveSeconds = 32_767;
-        var seconds = Math.Clamp((int)PeerTimeout.TotalSeconds / 2, 3, longestKeepAliveSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, seconds / 3);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
-        if (OperatingSystem.IsLinux())
-            socket.SetRawSocketOption(
-                (int)SocketOptionLevel.Tcp,
-                linuxTcpUserTimeout,
-                BitConverter.GetBytes((int)PeerTimeout.TotalMilliseconds));
-    }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Peer} has left during the TLS handshake: {Reason}")]
     private static partial void LogLeftHandshake(ILogger logger, string peer, string reason);

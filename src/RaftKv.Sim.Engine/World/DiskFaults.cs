@@ -37,6 +37,12 @@ internal sealed class DiskFaults
     /// </summary>
     public bool IsReadOnly { get; set; }
 
+    /// <summary>Whether a rename cannot replace a file that the process has open, as on Windows.</summary>
+    public bool FollowsWindows { get; set; }
+
+    /// <summary>The files that another program holds open. As on Windows, they cannot be renamed or deleted.</summary>
+    public List<SimFile> HeldFiles { get; } = [];
+
     /// <summary>
     /// Called after an awaited operation has taken effect, before its caller continues. Tests crash the node at this
     /// moment.
@@ -60,5 +66,6 @@ internal sealed class DiskFaults
         CapacityBytes = long.MaxValue;
         HangsUntilTicks = FlushesHangUntilTicks = 0;
         NextWriteFails = NextReadFails = NextFlushFails = NextNameOperationFails = IsReadOnly = false;
+        HeldFiles.Clear();
     }
 }

@@ -15,12 +15,13 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
 {
     private readonly Queue<Operation> _queue = [];
     private readonly Stack<DiskCompletion> _completions = [];
+    private readonly List<SimFile> _open = [];
     private Operation _running;
     private bool _isBusy;
     private bool _isStopped;
 
     /// <summary>The handles that the process has opened and not disposed, also those of deleted files.</summary>
-    public int OpenFiles { get; set; }
+    public int OpenFiles => _open.Count;
 
     public async ValueTask<IReadOnlyList<string>> ListAsync()
     {
@@ -33,15 +34,15 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     {
         SimFile? file = null;
         await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name), name);
-        OpenFiles++;
+        _open.Add(file!);
         return new SimDiskFile(this, volume, file!);
     }
 
     public ValueTask RenameAsync(string from, string to) =>
-        WaitForNames($"rename {from}", isChange: true, () => volume.Rename(from, to), from);
+        WaitForNames($"rename {from}", isChange: true, () => Rename(from, to), from);
 
     public ValueTask DeleteAsync(string name) =>
-        WaitForNames($"delete {name}", isChange: true, () => volume.Delete(name), name);
+        WaitForNames($"delete {name}", isChange: true, () => Delete(name), name);
 
     public ValueTask FlushDirectoryAsync() => WaitForNames("flush the directory", isChange: false, () =>
     {
@@ -68,6 +69,9 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
             Start(next);
     }
 
+    /// <summary>Forgets a handle that the process has disposed.</summary>
+    internal void Close(SimFile file) => _open.Remove(file);
+
     /// <summary>Adds a line to the trace.</summary>
     internal void Tell(string what, string name, int sectors) =>
         scheduler.Record(loop, TraceKind.Disk, sectors, 0, $"{what} {name}, {sectors} sectors");
@@ -83,6 +87,23 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     {
         scheduler.WaitBegins?.Invoke(effect);
         return Queue(effect, isFlush);
+    }
+
+    /// <remarks>A real disk waits some seconds for the other program. Here, that wait has always run out.</remarks>
+    private void Rename(string from, string to)
+    {
+        if (volume.IsHeld(from) || volume.IsHeld(to))
+            throw InjectedFaultException.DiskError($"Cannot rename {from}: another program holds a file open", from);
+        if (volume.Faults.FollowsWindows && volume.Files.TryGetValue(to, out var replaced) && _open.Contains(replaced))
+            throw new IOException($"Cannot rename {from} to {to}: Windows replaces no open file.");
+        volume.Rename(from, to);
+    }
+
+    private void Delete(string name)
+    {
+        if (volume.IsHeld(name))
+            throw volume.RefuseDeletion(name);
+        volume.Delete(name);
     }
 
     private ValueTask Queue(Action effect, bool isFlush)

@@ -51,7 +51,7 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
     public void Dispose()
     {
         if (!_isDisposed)
-            disk.OpenFiles--;
+            disk.Close(file);
         _isDisposed = true;
     }
 

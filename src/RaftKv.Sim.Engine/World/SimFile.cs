@@ -31,6 +31,9 @@ internal sealed class SimFile(string name)
 
     public int Length { get; private set; }
 
+    /// <summary>Whether a process has tried to delete the file while another program held it open.</summary>
+    public bool HasOutlivedDeletion { get; set; }
+
     /// <summary>The number of sectors whose durable content may differ from the page cache.</summary>
     public int UnflushedSectors => _latest.Count + _dropped.Count;
 

@@ -49,6 +49,16 @@ internal sealed class SimVolume
     public bool IsDurable(string name) =>
         _names.GetValueOrDefault(name) is { UnflushedSectors: 0 } file && _durable.GetValueOrDefault(name) == file;
 
+    /// <summary>Whether a file exists, and is one of the <see cref="DiskFaults.HeldFiles"/>.</summary>
+    public bool IsHeld(string name) => _names.TryGetValue(name, out var file) && Faults.HeldFiles.Contains(file);
+
+    /// <summary>Records an attempt to delete a held file, and returns its error.</summary>
+    public IOException RefuseDeletion(string name)
+    {
+        _names[name].HasOutlivedDeletion = true;
+        return InjectedFaultException.RefusedDeletion(name);
+    }
+
     public SimFile OpenOrCreate(string name)
     {
         if (_names.TryGetValue(name, out var file))
@@ -94,6 +104,7 @@ internal sealed class SimVolume
     /// <summary>Simulates a power loss. No process may be using the disk.</summary>
     public void LosePower(IDecisions decisions)
     {
+        Faults.HeldFiles.Clear();
         KeepSomeChanges(_durable, decisions);
         _unflushed.Clear();
         _names = new SortedDictionary<string, SimFile>(_durable, StringComparer.Ordinal);

@@ -32,6 +32,9 @@ internal enum Situation
     /// <summary>The disk of a leader reports an error.</summary>
     DiskOfLeaderFails,
 
+    /// <summary>A server cannot delete an old file, because another program holds it open.</summary>
+    OldFileHeld,
+
     /// <summary>A server with a damaged log gets new data from the others.</summary>
     DamagedLogRepaired,
 

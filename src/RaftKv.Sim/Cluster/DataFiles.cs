@@ -33,11 +33,18 @@ internal sealed class DataFiles(SimVolume volume, string directory)
     /// <summary>Whether a file exists, and a power loss would leave it as it is.</summary>
     public bool IsDurable(string name) => volume.IsDurable(_prefix + name);
 
-    /// <summary>Counts the snapshots of a group that need no other file.</summary>
+    /// <inheritdoc cref="SimVolume.IsHeld"/>
+    public bool IsHeld(string name) => volume.IsHeld(_prefix + name);
+
+    /// <inheritdoc cref="SimVolume.RefuseDeletion"/>
+    public IOException RefuseDeletion(string name) => volume.RefuseDeletion(_prefix + name);
+
+    /// <summary>Counts the snapshots of a group that need no other file, and that the node has not given up.</summary>
     public int WholeSnapshotsOf(GroupId group) => Names.Count(name =>
         SnapshotHeader.TryParseName(name, out var owner, out var id)
         && owner == group
-        && name == SnapshotHeader.FileName(group, id));
+        && name == SnapshotHeader.FileName(group, id)
+        && !volume.Files[_prefix + name].HasOutlivedDeletion);
 
     public int LengthOf(string name) => volume.Files[_prefix + name].Length;
 

@@ -127,6 +127,10 @@ internal sealed class Machine
     /// <summary>The files in the data directory.</summary>
     public DataFiles Files => FilesIn(Directory);
 
+    /// <summary>Whether a failure only says that another program holds a file that the node wants to delete.</summary>
+    public static bool IsRefusedDeletion(Exception? failure) =>
+        failure?.GetBaseException() is InjectedFaultException { IsRefusedDeletion: true };
+
     public DataFiles FilesIn(string directory) => new(Disk.Volume, directory);
 
     /// <summary>A directory, for the process that runs now.</summary>
@@ -302,7 +306,8 @@ internal sealed class Machine
     {
         if (loop.IsStopped)
             return;
-        if (IsPassing(failure))
+        // Only a start may need to delete a file at once.
+        if (IsPassing(failure) && !(Node is not null && IsRefusedDeletion(failure)))
             Exit(failure.Message);
         else
             _world.Scheduler.Fail((SimLoop)loop, failure);
@@ -312,6 +317,8 @@ internal sealed class Machine
     private void RequireExit()
     {
         var error = Host.DiskFaults.ReportedError;
+        if (IsRefusedDeletion(error))
+            return;
         var file = (error?.InnerException as InjectedFaultException)?.File;
         // The file of the health check holds no data, so the node only reports its error.
         if (_service is not null && file?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) != true)

@@ -137,6 +137,7 @@ internal sealed class SimCluster
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
+        machine.Host.DiskFaults.FollowsWindows = _configuration.HeldFileEvery > TimeSpan.Zero;
         (_turnLengths ??= new(_world)).Add(machine);
         machine.Serving += (node, platform) =>
         {
@@ -240,7 +241,9 @@ internal sealed class SimCluster
         machine.Serving += (node, platform) => OnServing(position, node, platform);
         machine.Host.DiskFaults.Reported += () =>
         {
-            if (Leads(machine.Server))
+            if (Machine.IsRefusedDeletion(machine.Host.DiskFaults.ReportedError))
+                Situations.Reach(Situation.OldFileHeld);
+            else if (Leads(machine.Server))
                 Situations.Reach(Situation.DiskOfLeaderFails);
         };
         _machines.Add(machine);

@@ -38,6 +38,7 @@ internal sealed class SeedFaults
             },
             new DiskHangFaults(world, cluster, configuration, clients),
             new DiskLossFaults(world, cluster, configuration),
+            new HeldFileFaults(world, cluster, configuration),
             membership,
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),

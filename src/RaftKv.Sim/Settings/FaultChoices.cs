@@ -36,6 +36,7 @@ internal sealed record FaultChoices
         FarRoundTripShare = OneIn(8, 0.25, 0.5),
         LongTurnsEvery = OneIn(12, 4.0),
         FullHeapEvery = OneIn(12, 8.0),
+        HeldFileEvery = OneIn(3, 0.5, 1.5),
     };
 
     public static FaultChoices All { get; } = Background with
@@ -84,6 +85,7 @@ internal sealed record FaultChoices
     public double[] PoorLinkEvery { get; init; } = [0];
     public double[] LongTurnsEvery { get; init; } = [0];
     public double[] FullHeapEvery { get; init; } = [0];
+    public double[] HeldFileEvery { get; init; } = [0];
     public double[] FarRoundTripShare { get; init; } = [0];
     public int[] LeaderFaultPercent { get; init; } = [0];
     public int[] RivalPercent { get; init; } = [0];

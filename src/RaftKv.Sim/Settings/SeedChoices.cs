@@ -127,6 +127,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
             DrillsStore = TestsServers && Often(choose, "store alone"),
+            HeldFileEvery = TestsServers ? ElectionTimeout * choose.One(Faults.HeldFileEvery) : default,
         };
     }
 

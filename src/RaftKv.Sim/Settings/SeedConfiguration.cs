@@ -40,6 +40,9 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether damage to a file may be a <see cref="Sim.Faults.MisplacedWrite"/>.</summary>
     public bool MisplacesWrites { get; init; }
 
+    /// <summary>Mean time between <see cref="Sim.Faults.HeldFileFaults"/>; zero: the disks are not Windows'.</summary>
+    public TimeSpan HeldFileEvery { get; init; }
+
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
     public bool ChecksState { get; init; }
 

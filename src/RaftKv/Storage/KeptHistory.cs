@@ -82,6 +82,7 @@ internal sealed partial class KeptHistory : IDisk
             && oldest == name;
     }
 
+    /// <exception cref="IOException">Another program holds the file open, so the caller must try again.</exception>
     private async Task KeepAsync(string name)
     {
         try
@@ -96,7 +97,7 @@ internal sealed partial class KeptHistory : IDisk
             await _options.Folder.MoveInAsync(name, HistoryNames.Of(_lastNumber.Value, name));
             _hasFailed = false;
         }
-        catch (IOException failure)
+        catch (IOException failure) when (!SharingViolation.IsCauseOf(failure))
         {
             if (!_hasFailed)
                 LogGap(_log, name, failure.Message);

@@ -21,16 +21,20 @@ internal sealed class NodeStorage : IDisposable
     private bool _isMaintaining;
 
     private NodeStorage(
-        OpenDisk disk, StorageOptions options, WriteAheadLog log, SortedDictionary<GroupId, LogReplay> recovered,
-        Dictionary<GroupId, List<string>> snapshots)
+        OpenDisk disk, DeferredDeletions deletions, StorageOptions options, WriteAheadLog log,
+        SortedDictionary<GroupId, LogReplay> recovered, Dictionary<GroupId, List<string>> snapshots)
     {
         (_disk, Options, _log, _recovered, _snapshots) = (disk, options, log, recovered, snapshots);
+        Deletions = deletions;
         foreach (var group in recovered.Values)
             KeepMoving(group);
     }
 
     /// <summary>Sizes of files and pieces.</summary>
     public StorageOptions Options { get; }
+
+    /// <summary>The directory as the log and the snapshots use it.</summary>
+    public DeferredDeletions Deletions { get; }
 
     /// <summary>Whether the directory had the format of the first release when it was opened.</summary>
     public bool WasConverted { get; private set; }
@@ -95,6 +99,8 @@ internal sealed class NodeStorage : IDisposable
         {
             if (!firstStart.IsAllowed)
                 throw new MissingStorageException();
+            // A start could take a snapshot of a deleted group for one of its successor.
+            await Deletions.RequireDeletedAsync(PrefixOfSnapshots(id));
             group = new LogReplay(_log.Add(id));
         }
 
@@ -103,7 +109,7 @@ internal sealed class NodeStorage : IDisposable
         var entries = group.Entries;
         if (!group.Log.Exists || (group.Log.Durable == default && firstStart.Configuration is not null))
             entries = await FoundAsync(group.Log, firstStart.Configuration);
-        var disk = new OpenDisk(_disk);
+        var disk = new OpenDisk(Deletions);
         var snapshots = new SnapshotStore(disk, Options, group.Log);
         await snapshots.RecoverAsync(_snapshots.GetValueOrDefault(id) ?? []);
         _snapshots.Remove(id);
@@ -118,10 +124,10 @@ internal sealed class NodeStorage : IDisposable
     public async Task CloseGroupAsync(GroupId id, IEnumerable<LogEntry> entries)
     {
         await FlushAsync();
-        var names = await _disk.ListAsync();
-        var prefix = SnapshotHeader.FileName(id, default)[..SnapshotHeader.GroupNameLength];
+        var names = await Deletions.ListAsync();
+        var prefix = PrefixOfSnapshots(id);
         await TemporaryFiles.DeleteAsync(
-            _disk, [.. names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))]);
+            Deletions, [.. names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))]);
         _snapshots[id] = [.. SnapshotsIn(names).Where(snapshot => snapshot.Group == id).Select(found => found.Name)];
         var group = new LogReplay(_log.Find(id), entries);
         if (group.Gap() is { } gap)
@@ -186,6 +192,13 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
+    /// <inheritdoc cref="DeferredDeletions.RetryAsync"/>
+    public async Task RetryDeletionsAsync() => await Watch(async () =>
+    {
+        await Deletions.RetryAsync();
+        return true;
+    });
+
     /// <summary>
     /// Runs an operation on files. After its first <see cref="IOException"/>, the storage has failed.
     /// </summary>
@@ -233,11 +246,12 @@ internal sealed class NodeStorage : IDisposable
                 SegmentHeader.FileName(1), "there are snapshots but no log, so term and vote are lost");
         if (segments.Count == 0 && !isNew)
             throw new MissingStorageException();
+        var deletions = new DeferredDeletions(open);
         WriteAheadLog log;
         SortedDictionary<GroupId, LogReplay> groups;
         try
         {
-            (log, groups) = await WriteAheadLog.OpenAsync(open, options, identity, segments);
+            (log, groups) = await WriteAheadLog.OpenAsync(deletions, options, identity, segments);
         }
         catch (FirstReleaseLogException)
         {
@@ -248,7 +262,7 @@ internal sealed class NodeStorage : IDisposable
         }
 
         await FirstReleaseStorage.DeleteSnapshotsAsync(open, names);
-        var storage = new NodeStorage(open, options, log, groups, snapshots);
+        var storage = new NodeStorage(open, deletions, options, log, groups, snapshots);
         // A crash may have come between the deletion of a group and that of its snapshots.
         foreach (var deleted in snapshots.Keys.Where(id => !groups.ContainsKey(id)).Order().ToArray())
             await storage.DeleteSnapshotsAsync(deleted);
@@ -259,8 +273,11 @@ internal sealed class NodeStorage : IDisposable
     {
         _snapshots.Remove(group, out var snapshots);
         foreach (var snapshot in snapshots ?? [])
-            await _disk.DeleteAsync(snapshot);
+            await Deletions.DeleteAsync(snapshot);
     }
+
+    private static string PrefixOfSnapshots(GroupId group) =>
+        SnapshotHeader.FileName(group, default)[..SnapshotHeader.GroupNameLength];
 
     private static IEnumerable<(GroupId Group, string Name)> SnapshotsIn(IReadOnlyList<string> names)
     {

@@ -100,7 +100,7 @@ public sealed class FileDiskTests : IDisposable
             Assert.Equal(0, await file.ReadAsync(6, bytes));
         }
 
-        using var other = await disk.OpenAsync("b");
+        (await disk.OpenAsync("b")).Dispose();
         Assert.Equal(["a", "b"], await disk.ListAsync());
         await disk.RenameAsync("a", "b");
         await disk.FlushDirectoryAsync();

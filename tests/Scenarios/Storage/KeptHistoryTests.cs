@@ -45,6 +45,17 @@ public sealed class KeptHistoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_held_file_is_kept_by_a_retry()
+    {
+        var deletions = new DeferredDeletions(Open(maxBytes: 1000));
+        _folder.IsFileHeld = true;
+        await deletions.DeleteAsync(Snapshot(1));
+        _folder.IsFileHeld = false;
+        await deletions.RetryAsync();
+        Assert.EndsWith(Snapshot(1), Assert.Single(_folder.Names), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Files_that_cannot_be_deleted_do_not_pile_up()
     {
         _folder.FailsToDelete = true;
@@ -89,10 +100,14 @@ public sealed class KeptHistoryTests : IDisposable
 
         public bool FailsToDelete { get; set; }
 
+        public bool IsFileHeld { get; set; }
+
         public Task<IReadOnlyList<(string Name, long Bytes)>> ListAsync() =>
             Task.FromResult<IReadOnlyList<(string, long)>>([.. Names.Select(name => (name, (long)FileBytes))]);
 
-        public Task MoveInAsync(string name, string keptName) => Change(FailsToMove, () => Names.Add(keptName));
+        public Task MoveInAsync(string name, string keptName) => IsFileHeld
+            ? Task.FromException(new IOException("the file is held", SharingViolation.Code))
+            : Change(FailsToMove, () => Names.Add(keptName));
 
         public Task DeleteAsync(string keptName) => Change(FailsToDelete, () => Names.Remove(keptName));
 

@@ -26,6 +26,8 @@ internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHist
     /// <remarks>This copies the file. The node deletes its own afterwards in any case.</remarks>
     public Task MoveInAsync(string name, string keptName)
     {
+        if (data.IsHeld(name))
+            return Task.FromException(data.RefuseDeletion(name));
         if (fails() || !data.Names.Contains(name))
             return Task.FromException(new IOException("no space left on device"));
         _files.Add(keptName, data.Read(name));

@@ -28,6 +28,7 @@ public sealed class RaftNode : IDisposable
     private readonly NodeIdentity _identity;
     private readonly PeerAdmission _peers;
     private Task<NodeStorage>? _storage;
+    private DeletionRetries? _deletionRetries;
     private LeaderBalance? _balance;
     private ClusterLife? _life;
     private bool _disposed;
@@ -283,6 +284,7 @@ public sealed class RaftNode : IDisposable
             return;
         _disposed = true;
         _balance?.Dispose();
+        _deletionRetries?.Dispose();
         foreach (var group in Groups)
             _groups[group].Dispose();
         Rpc.Dispose();
@@ -348,9 +350,16 @@ public sealed class RaftNode : IDisposable
             var log = _platform.Logging.CreateLogger("RaftKv.Storage");
             if (storage.WasConverted)
                 UpgradeLog.Converted(log);
+            _deletionRetries = new DeletionRetries(storage, Time, log, FailGroups);
             _identity.Opened(storage);
             return storage;
         }
+    }
+
+    private void FailGroups(Exception fault)
+    {
+        foreach (var replica in Groups.Select(Find))
+            replica?.Fail(fault);
     }
 
     private string? Receive(GroupId group, in Message message, Hello sender, LifeStamp stamp)

@@ -44,6 +44,9 @@ internal interface IReplica : IDisposable
     /// <summary>See <see cref="Input.Gone"/>.</summary>
     void Gone(NodeId server);
 
+    /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
+    void Fail(Exception fault);
+
     /// <summary>Waits for a read barrier; see <see cref="Replica{TResult}.ReadAsync"/>.</summary>
     Task<ReadOutcome> ReadAsync(bool byLease = false);
 

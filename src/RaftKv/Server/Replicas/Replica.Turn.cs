@@ -10,6 +10,8 @@ public sealed partial class Replica<TResult>
 
     void IReplica.Gone(NodeId server) => _inbox.Add(Input.Gone(server));
 
+    void IReplica.Fail(Exception fault) => Fail(fault);
+
     void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();
 
     void IReplicaLoop.Fail(Exception fault) => Fail(fault);

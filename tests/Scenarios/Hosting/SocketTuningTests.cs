@@ -1,0 +1,30 @@
+using System.Net.Sockets;
+using RaftKv.Hosting.Sockets;
+using Xunit;
+
+namespace RaftKv.Scenarios.Hosting;
+
+public sealed class SocketTuningTests
+{
+    private static readonly TimeSpan _peerTimeout = TimeSpan.FromSeconds(10);
+
+    [Fact]
+    public void A_connection_sends_at_once_and_probes_its_peer()
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+        SocketTuning.ForConnection(socket, _peerTimeout);
+
+        Assert.True(socket.NoDelay);
+        Assert.NotEqual(0, socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive));
+    }
+
+    /// <remarks>A socket of UDP stands for a system without the options of TCP.</remarks>
+    [Fact]
+    public void An_option_that_the_system_lacks_is_no_failure()
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+
+        Assert.Null(Record.Exception(() => SocketTuning.ForConnection(socket, _peerTimeout)));
+    }
+}
