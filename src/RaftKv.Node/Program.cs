@@ -1,7 +1,9 @@
 using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Terminals;
 
+Utf8Console.Use();
 if (args is [JobGuard.Argument])
     return JobGuard.Run();
 CollectorSettings.FitHeapToContainer();

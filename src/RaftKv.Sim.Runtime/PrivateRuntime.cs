@@ -16,6 +16,15 @@ internal static class PrivateRuntime
 
     private const string Framework = "Microsoft.NETCore.App";
 
+    /// <summary>Refuses other systems. Call it before any long preparation.</summary>
+    /// <exception cref="PlatformNotSupportedException">This is not Linux.</exception>
+    public static void RequireLinux()
+    {
+        if (!OperatingSystem.IsLinux())
+            throw new PlatformNotSupportedException(
+                "The simulator runs unmodified programs on Linux only. Use WSL, a container or a virtual machine.");
+    }
+
     /// <summary>Makes the copy, unless there is one.</summary>
     /// <param name="progress">Receives a line if the copy has to be made.</param>
     /// <returns>The program that starts .NET programs on the copy, like <c>dotnet</c>.</returns>
@@ -23,8 +32,7 @@ internal static class PrivateRuntime
     /// <exception cref="RuntimeChangedException">The installed runtime has changed too much.</exception>
     public static string Prepare(Action<string>? progress = null)
     {
-        if (!OperatingSystem.IsLinux())
-            throw new PlatformNotSupportedException("The simulator runs unmodified programs on Linux only.");
+        RequireLinux();
         var installed = RuntimeEnvironment.GetRuntimeDirectory().TrimEnd('/');
         var version = Path.GetFileName(installed);
         var name = $"{version}-{Cache.KeyOf(Cache.PatcherVersion, installed)[..8]}";

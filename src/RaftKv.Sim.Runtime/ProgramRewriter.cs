@@ -58,10 +58,13 @@ internal sealed class ProgramRewriter : IDisposable
     {
         try
         {
+            // Cecil would leave a damaged file open.
+            var symbols = Path.ChangeExtension(file, ".pdb");
             return ModuleDefinition.ReadModule(file, new ReaderParameters
             {
                 AssemblyResolver = resolver,
                 InMemory = true,
+                SymbolStream = File.Exists(symbols) ? new MemoryStream(File.ReadAllBytes(symbols)) : null,
                 SymbolReaderProvider = new DefaultSymbolReaderProvider(throwIfNoSymbol: false),
             });
         }

@@ -12,13 +12,13 @@ namespace RaftKv.Sample;
 /// </summary>
 public sealed class CounterTests
 {
-    [Fact]
+    [ProgramFact]
     public void A_counter_never_goes_back() => ProgramTest.Of<CounterServer>(nodes: 1)
         .WithArguments("counter {i} {n}")
         .Client(UseCounterAsync)
         .Run(firstSeed: 1, lastSeed: 10);
 
-    [Fact]
+    [ProgramFact]
     public void A_counter_that_does_not_flush_its_file_goes_back_after_a_power_loss()
     {
         var careless = ProgramTest.Of<CounterServer>(nodes: 1)

@@ -13,24 +13,24 @@ public sealed class PropertyTests
     private static int _highest;
     private static int _failures;
 
-    [Fact]
+    [ProgramFact]
     public void A_counter_has_all_three_properties() => Counter()
         .Always("the counter never goes back", IsHigherAsync)
         .Sometimes("a request fails", static async () => _failures > 0)
         .Eventually("the counter answers", static async () => await CounterTests.CountAsync() > 0)
         .Run(lastSeed: 10);
 
-    [Fact]
+    [ProgramFact]
     public void Always_fails_even_if_the_condition_becomes_true_again() => Fails(
         "seed 1 failed: not in the teens: the condition is false",
         Counter().Always("not in the teens", static async () => _highest is < 13 or > 19));
 
-    [Fact]
+    [ProgramFact]
     public void A_condition_can_say_what_it_saw() => Fails(
         "seed 1 failed: small: the condition is false: the counter is at 1",
         Counter().Always("small", static async () => (_highest < 10, $"the counter is at {_highest}")));
 
-    [Fact]
+    [ProgramFact]
     public void A_handler_plays_an_outside_API_and_its_exception_fails_the_seed() => Fails(
         "seed 1 failed: the handler of api.example.com succeeds: GET https://api.example.com/rates throws",
         Counter()
@@ -41,32 +41,32 @@ public sealed class PropertyTests
             })
             .WithHttpApi("api.example.com", static _ => throw new InvalidOperationException()));
 
-    [Fact]
+    [ProgramFact]
     public void Always_fails_if_the_condition_never_has_a_result() => Fails(
         "seed 1 failed: answers: 60 s after everything was repaired, the condition throws TimeoutException",
         Counter().Always("answers", static () => throw new TimeoutException()));
 
-    [Fact]
+    [ProgramFact]
     public void A_failed_assertion_in_a_condition_fails_the_seed() => Fails(
         "seed 1 failed: asserts: the condition throws SingleException",
         Counter().Sometimes("asserts", static async () => Assert.Single<bool>([])));
 
-    [Fact]
+    [ProgramFact]
     public void Eventually_fails_if_the_condition_is_true_only_at_the_start() => Fails(
         "seed 1 failed: small: 60 s after everything was repaired, the condition is false",
         Counter().Eventually("small", static async () => _highest < 10));
 
-    [Fact]
+    [ProgramFact]
     public void Sometimes_fails_if_no_seed_reaches_the_condition() => Fails(
         "negative: the condition was never true in seeds 1 to 2",
         Counter().Sometimes("negative", static async () => _highest < 0));
 
-    [Fact]
+    [ProgramFact]
     public void A_404_is_an_answer_and_fails_the_seed() => Fails(
         "seed 1 failed: found: the condition throws HttpRequestException",
         Counter().Always("found", static () => throw new HttpRequestException("", null, HttpStatusCode.NotFound)));
 
-    [Fact]
+    [ProgramFact]
     public void A_client_cannot_skip_its_properties_by_ending_the_process() => Fails(
         "seed 1 failed: the client succeeds: it has called Environment.Exit",
         Counter().Client(static async () => Environment.Exit(0)).Eventually("never", static async () => false));

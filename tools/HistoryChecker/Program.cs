@@ -1,1 +1,5 @@
-return RaftKv.HistoryChecker.Commands.CommandLine.Run(args, Console.Out, Console.Error);
+using RaftKv.HistoryChecker.Commands;
+using RaftKv.Terminals;
+
+Utf8Console.Use();
+return CommandLine.Run(args, Console.Out, Console.Error);

@@ -48,11 +48,11 @@ internal sealed class NodeMetrics : IDisposable
             () => new Measurement<double>(1, new KeyValuePair<string, object?>("version", Release.Version)),
             description: "Always 1. The label says which release the node runs.");
         Gauge("process_max_fds", "Files that the process may open.", () => FileHandles.Limit);
-        if (Directory.Exists(OpenFiles))
-            Gauge("process_open_fds", "Files that are open.", () => Directory.GetFileSystemEntries(OpenFiles).Length);
+        if (OperatingSystem.IsWindows() || Directory.Exists(OpenFiles))
+            Gauge("process_open_fds", "Files that are open.", () => CountOpenFiles());
     }
 
-    private static string OpenFiles => "/proc/self/fd";
+    private static string OpenFiles => OperatingSystem.IsLinux() ? "/proc/self/fd" : "/dev/fd";
 
     /// <summary>Adds the metrics of the store when the node has read its log.</summary>
     public void Show(KvServer server) => _server = new KvServerMeter(server, scope: this);
@@ -66,6 +66,15 @@ internal sealed class NodeMetrics : IDisposable
         _server?.Dispose();
         _meter.Dispose();
         _text.Dispose();
+    }
+
+    /// <summary>On Windows, this counts all handles, as Prometheus' own library does.</summary>
+    private static int CountOpenFiles()
+    {
+        if (!OperatingSystem.IsWindows())
+            return Directory.GetFileSystemEntries(OpenFiles).Length;
+        using var process = Process.GetCurrentProcess();
+        return process.HandleCount;
     }
 
     private void Gauge(string name, string description, Func<double> read) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
 using Serilog;
 using Serilog.Core;
@@ -68,6 +69,7 @@ internal static class NodeLogging
     {
         try
         {
+            PrivateFiles.Prepare(file);
             File.AppendAllText(file, "");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

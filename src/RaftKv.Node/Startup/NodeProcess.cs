@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Text;
 
 namespace RaftKv.Node.Startup;
 
@@ -54,6 +55,8 @@ internal sealed partial class NodeProcess : IDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardOutputEncoding = Encoding.UTF8,
+            StandardErrorEncoding = Encoding.UTF8,
         };
         foreach (var (name, value) in variables ?? new Dictionary<string, string>())
             start.Environment[name] = value;
@@ -80,6 +83,8 @@ internal sealed partial class NodeProcess : IDisposable
         // .NET follows the convention of shells: 128 plus the number of the signal.
         return _process.ExitCode switch
         {
+            // Process.Kill gives this code on Windows.
+            -1 => "was killed",
             128 + 9 => "was killed (SIGKILL)",
             > 128 and < 128 + 65 and var code => $"was ended by signal {code - 128}",
             var code => $"ended with exit code {code}",

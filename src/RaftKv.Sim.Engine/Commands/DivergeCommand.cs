@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using System.Text;
 
 namespace RaftKv.Sim.Commands;
 
@@ -29,6 +30,7 @@ internal static class DivergeCommand
         using var process = Process.Start(new ProcessStartInfo("dotnet", [program, "replay", run, "--trace"])
         {
             RedirectStandardOutput = true,
+            StandardOutputEncoding = Encoding.UTF8,
         })!;
         // Older builds print their settings first. Each begins with a capital, and no event does.
         var hasBegun = false;

@@ -35,6 +35,8 @@ internal static class ScenarioCommandLine
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Run(RootCommand root, string[] arguments, TextWriter? output, TextWriter? error)
     {
+        if (output is null)
+            Utf8Console.Use();
         error ??= Console.Error;
         var configuration = new ParserConfiguration { ResponseFileTokenReplacer = null };
         var parsed = root.Parse(arguments.Length == 0 ? ["sweep"] : CommandHelp.Translate(arguments), configuration);
@@ -66,6 +68,11 @@ internal static class ScenarioCommandLine
             when (problem is IOException or UnauthorizedAccessException or ArgumentException { ParamName: "path" })
         {
             error.WriteLine($"Cannot use a file: {problem.Message}");
+            return ExitCode.WrongUsage;
+        }
+        catch (PlatformNotSupportedException refusal)
+        {
+            error.WriteLine(refusal.Message);
             return ExitCode.WrongUsage;
         }
         catch (Exception failure)

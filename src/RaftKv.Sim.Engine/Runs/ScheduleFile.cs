@@ -18,6 +18,7 @@ internal sealed record ScheduleFile
     internal static readonly JsonSerializerOptions Json = new()
     {
         WriteIndented = true,
+        NewLine = "\n",
         IgnoreReadOnlyProperties = true,
         RespectNullableAnnotations = true,
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
@@ -98,7 +99,8 @@ internal sealed record ScheduleFile
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
             (content["programs"] as JsonObject)?.TryAdd("hasThirdRules", false);
             var read = content.Deserialize<ScheduleFile>(Json)!;
-            var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each, FolderOf(path)));
+            // On Windows, release 0.4.0 wrote backslashes.
+            var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each.Replace('\\', '/'), FolderOf(path)));
             if (programs is not null)
                 scenario = new ProgramScenario(programs, scenario.Command);
             scenario = scenario.Related(read.Scenario) ?? scenario;
@@ -130,8 +132,9 @@ internal sealed record ScheduleFile
     public void Write(string path)
     {
         var folder = Directory.CreateDirectory(FolderOf(path)).FullName;
-        // Paths are relative to the file, so that it replays from any folder and in any clone.
-        var programs = Programs?.WithPaths(each => Path.GetRelativePath(folder, each));
+        // Paths are relative to the file, so that it replays from any folder, in any clone and on any system.
+        var programs = Programs?.WithPaths(
+            each => Path.GetRelativePath(folder, each).Replace(Path.DirectorySeparatorChar, '/'));
         // The file keeps its date if a later version has another default.
         var portable = this with
         {

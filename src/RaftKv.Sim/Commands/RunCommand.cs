@@ -138,8 +138,7 @@ internal static class RunCommand
                     sweep, new ProgramScenario(options, ClusterScenario.Instance.Command).ScheduleOf,
                     parsed.GetValue(reports), parsed.GetValue(json), output, replaysFromFiles: true);
             }
-            catch (Exception refusal) when (refusal
-                is UnsupportedProgramException or RuntimeChangedException or PlatformNotSupportedException)
+            catch (Exception refusal) when (refusal is UnsupportedProgramException or RuntimeChangedException)
             {
                 error.WriteLine(refusal.Message);
                 return ExitCode.WrongUsage;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
+using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Commands;
 
@@ -32,6 +33,7 @@ internal static class ServerProgram
 
     private static string? Build(string project, TextWriter error)
     {
+        PrivateRuntime.RequireLinux();
         error.WriteLine($"Building {Path.GetFileName(project)}.");
         var configuration = typeof(ServerProgram).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!;
         // A build server would outlive the build, and keep its output open.

@@ -10,7 +10,7 @@ public sealed class CommandLineTests : IDisposable
     private const string Illegal = """{"c":1,"f":"get","k":"a","o":"1","t":[1,2]}""";
     private readonly string _folder = Directory.CreateTempSubdirectory("historychecker").FullName;
     private readonly StringWriter _output = new() { NewLine = "\n" };
-    private readonly StringWriter _error = new();
+    private readonly StringWriter _error = new() { NewLine = "\n" };
 
     public void Dispose()
     {

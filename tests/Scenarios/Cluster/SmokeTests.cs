@@ -42,7 +42,7 @@ public sealed class SmokeTests
         }
     }
 
-    [LinuxFact]
+    [ProgramFact]
     public void A_compiled_program_runs_in_the_simulator()
     {
         var result = OrdinaryPrograms.Run(OrdinaryPrograms.Options("counter"), 1).Single();

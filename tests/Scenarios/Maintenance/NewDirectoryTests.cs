@@ -28,12 +28,13 @@ public sealed class NewDirectoryTests : IDisposable
 
     public NewDirectoryTests()
     {
-        _backups = new PlainFiles(_directory.Path, isReadOnly: false);
+        _backups = new PlainFiles(_directory.Path, isReadOnly: true);
+        var written = new PlainFiles(_directory.Path, isReadOnly: false);
         OperatorLab.Run(lab =>
         {
             var nodes = lab.Found(1, Shards);
             lab.PutAll(nodes, "saved");
-            lab.Ask(nodes, clerk => StoreBackup.SaveAsync(clerk, _backups, "backup"));
+            lab.Ask(nodes, clerk => StoreBackup.SaveAsync(clerk, written, "backup"));
         });
     }
 

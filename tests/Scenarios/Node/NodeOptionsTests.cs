@@ -148,7 +148,7 @@ public sealed class NodeOptionsTests : IDisposable
             Id must be a whole number, but is 'x' (file node.json).
             Store must be a single value (file node.json).
             """,
-            problem);
+            problem.ReplaceLineEndings("\n"));
     }
 
     [Theory]

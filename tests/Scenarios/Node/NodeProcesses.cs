@@ -86,7 +86,7 @@ internal sealed partial class NodeProcesses(
         var process = _running[id]!;
         _running[id] = null;
         Process.GetProcessById(process.Id).Kill();
-        Assert.Equal("was killed (SIGKILL)", await process.WaitAsync());
+        Assert.StartsWith("was killed", await process.WaitAsync(), StringComparison.Ordinal);
         process.Dispose();
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftKv.Scenarios.Programs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Documents;
@@ -21,7 +22,7 @@ public sealed class SampleRunTests
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public async Task The_test_of_the_web_service_finds_the_lost_order() =>
         Assert.Contains(
             "seed 2 failed: the last order is not lost", await RunAsync(ProgramOf("samples/WebService/OrderTests")),

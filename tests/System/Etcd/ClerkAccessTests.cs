@@ -54,7 +54,7 @@ public sealed class ClerkAccessTests : IDisposable
         });
     }
 
-    [Fact]
+    [UnixFact]
     public async Task Commands_name_the_refused_user_and_the_launcher_gets_ready_without_being_one()
     {
         string[] cluster = ["cluster", "--data", _directory.Path];

@@ -101,7 +101,7 @@ public sealed class UserCommandTests : IDisposable
 
     private async Task<(int ExitCode, string Text)> RunAsync(string command, params string[] options)
     {
-        using var text = new StringWriter();
+        using var text = new StringWriter { NewLine = "\n" };
         var exitCode = await NodeCommandLine.RunAsync(
             ["client", .. command.Split(' '), "--data", _directory.Path, "--timeout", "120", .. options], text, text);
         return (exitCode, $"{text}".TrimEnd());

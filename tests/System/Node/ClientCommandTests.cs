@@ -71,7 +71,7 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
         Assert.Equal((2, ""), await RunAsync("watch", ""));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_revoked_lease_takes_its_keys_with_it()
     {
         var id = (await RunAsync("lease", "grant", "3000")).Text.Trim();

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using RaftKv.Node.Commands;
 using Xunit;
 
@@ -6,6 +7,8 @@ namespace RaftKv.Scenarios.Node;
 [Collection(nameof(RealProcesses))]
 public sealed class CommandLineTests
 {
+    private static string Refused => new SocketException((int)SocketError.ConnectionRefused).Message;
+
     [Theory]
     [InlineData("", "Required command")]
     [InlineData("bogus", "bogus")]
@@ -124,7 +127,7 @@ public sealed class CommandLineTests
         string[] operations = ["get key", "put key value", "scan gr", "members", "demo"];
         var answers = await Task.WhenAll(operations.Select(
             operation => RunAsync($"client --endpoints {address} --timeout 5 {operation}")));
-        var reason = $"{address}: unreachable: Connection refused";
+        var reason = $"{address}: unreachable: {Refused}";
         Assert.All(answers, answer =>
         {
             Assert.Equal(1, answer.ExitCode);
@@ -144,8 +147,8 @@ public sealed class CommandLineTests
         Assert.Equal(
             $"""
             NODE  ADDRESS          ROLE  TERM  COMMIT  APPLIED  LEADER  LAG  RELEASE
-            ?     127.0.0.1:{port}  unreachable: Connection refused
-            ?     127.0.0.1:{port + 1}  unreachable: Connection refused
+            ?     127.0.0.1:{port}  unreachable: {Refused}
+            ?     127.0.0.1:{port + 1}  unreachable: {Refused}
 
             """,
             output);
@@ -194,7 +197,7 @@ public sealed class CommandLineTests
 
     private static async Task<(int ExitCode, string Output, string Error)> RunAsync(string arguments)
     {
-        var (output, error) = (new StringWriter(), new StringWriter());
+        var (output, error) = (new StringWriter { NewLine = "\n" }, new StringWriter { NewLine = "\n" });
         var exitCode = await NodeCommandLine.RunAsync(
             [.. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word == "''" ? "" : word)],
             output, error);

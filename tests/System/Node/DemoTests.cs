@@ -103,7 +103,7 @@ public sealed class DemoTests : IDisposable
         await _server.Loop.RunAsync(() => Task.FromResult(
             TestService.On(
                 new RpcServer(_server.Platform, new("c", new(1)), _address, new RpcOptions()), OnCommand)));
-        var (output, error) = (new StringWriter(), new StringWriter());
+        var (output, error) = (new StringWriter { NewLine = "\n" }, new StringWriter { NewLine = "\n" });
         var exitCode = await NodeCommandLine.RunAsync(
             ["client", "--endpoints", _address, "--cluster-id", "c", "--timeout", "120", "demo", .. arguments],
             output, error).WaitAsync(TimeSpan.FromMinutes(3));

@@ -89,9 +89,8 @@ public sealed class HttpPagesTests : IAsyncLifetime
     {
         var failure = await Assert.ThrowsAsync<IOException>(
             () => HttpPages.StartAsync(_address, _pages, NullLogger.Instance));
-        Assert.Equal(
-            $"Cannot listen at {_address} for HTTP: Address already in use. Give another --http-port.",
-            failure.Message);
+        var inUse = new SocketException((int)SocketError.AddressAlreadyInUse).Message;
+        Assert.Equal($"Cannot listen at {_address} for HTTP: {inUse}. Give another --http-port.", failure.Message);
     }
 
     private static bool IsClosed(Socket socket) => socket.Poll(0, SelectMode.SelectRead) && socket.Available == 0;

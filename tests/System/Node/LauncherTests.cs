@@ -23,7 +23,7 @@ public sealed class LauncherTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task A_cluster_survives_a_killed_leader_and_a_restart()
     {
         using (var launcher = Launch())
@@ -107,8 +107,9 @@ public sealed class LauncherTests : IDisposable
         other.Start();
         using var again = Launch();
         Assert.Equal(1, await again.ExitCodeAsync());
+        var inUse = new SocketException((int)SocketError.AddressAlreadyInUse).Message;
         Assert.Contains(
-            $"Cannot listen at 127.0.0.1:{_port + 1}: Address already in use. Give another --http-port.", again.Output,
+            $"Cannot listen at 127.0.0.1:{_port + 1}: {inUse}. Give another --http-port.", again.Output,
             StringComparison.Ordinal);
     }
 
@@ -121,7 +122,7 @@ public sealed class LauncherTests : IDisposable
         Assert.Contains("holds a cluster of 1 nodes. Leave out --nodes", launcher.Output, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task The_launcher_starts_the_members_that_it_has_and_names_the_others()
     {
         foreach (var id in (int[])[1, 3])
@@ -182,7 +183,7 @@ public sealed class LauncherTests : IDisposable
         Assert.Equal(edited, await File.ReadAllTextAsync(file));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task The_launcher_starts_exactly_the_current_members()
     {
         var address = $"127.0.0.1:{_port + 1}";
@@ -379,7 +380,7 @@ public sealed class LauncherTests : IDisposable
 
     private static async Task<(int ExitCode, string Output, string Error)> TypedAsync(params string[] arguments)
     {
-        var (output, error) = (new StringWriter(), new StringWriter());
+        var (output, error) = (new StringWriter { NewLine = "\n" }, new StringWriter { NewLine = "\n" });
         var exitCode = await NodeCommandLine.RunAsync(["client", .. arguments], output, error);
         return (exitCode, output.ToString(), error.ToString());
     }

@@ -15,7 +15,7 @@ public sealed class ServeTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task A_node_stops_cleanly_and_logs_to_its_file()
     {
         Assert.Equal(0, await InitAsync());
@@ -30,7 +30,7 @@ public sealed class ServeTests : IDisposable
         Assert.Contains("stopped as asked", log, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_node_sends_the_message_that_its_systemd_unit_waits_for()
     {
         Assert.Contains("\nType=notify\n", Repository.Read("deploy/systemd/raftkv.service"), StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class ServeTests : IDisposable
         Assert.Contains(_address, node.Output, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_node_that_lost_its_data_does_not_start_as_a_new_node()
     {
         Assert.Equal(0, await InitAsync());

@@ -15,7 +15,7 @@ public sealed class StrangerTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task A_node_survives_unreachable_peers_and_a_thousand_idle_clients()
     {
         string[] options = [

@@ -18,7 +18,7 @@ public sealed class TlsCommandTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task A_cluster_with_TLS_serves_only_clients_with_certificates()
     {
         var certificates = _directory.File("certs");

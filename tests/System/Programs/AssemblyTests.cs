@@ -13,7 +13,7 @@ public sealed class AssemblyTests
     private const string Abstractions = "Microsoft.Extensions.DependencyInjection.Abstractions";
 
     /// <summary>The type of builder.Services must be the same for the program and for ASP.NET Core.</summary>
-    [Fact]
+    [ProgramFact]
     public void A_newer_package_replaces_an_assembly_of_the_framework_for_all_programs()
     {
         using var newer = Compile("""
@@ -46,7 +46,7 @@ public sealed class AssemblyTests
     /// The folder of a test project with a web service lacks the worker's packages that ASP.NET Core contains, except
     /// for those that are newer.
     /// </summary>
-    [Fact]
+    [ProgramFact]
     public void A_worker_runs_from_the_folder_of_a_test_that_has_ASP_NET_Core()
     {
         using var worker = Compile("""
@@ -65,7 +65,7 @@ public sealed class AssemblyTests
     }
 
     /// <summary>The framework loads the type, and the two programs have different assemblies of that name.</summary>
-    [Fact]
+    [ProgramFact]
     public void An_assembly_that_is_loaded_by_name_is_rewritten_and_belongs_to_its_program()
     {
         const string Text = """
@@ -101,7 +101,7 @@ public sealed class AssemblyTests
         Assert.All(OrdinaryPrograms.Run(options, 1, 2), result => Assert.Null(result.Violation));
     }
 
-    [Fact]
+    [ProgramFact]
     public void Only_changed_assemblies_are_rewritten()
     {
         using var directory = new TemporaryDirectory();
@@ -124,7 +124,7 @@ public sealed class AssemblyTests
                 link => link.Name, link => (link.LinkTarget!, File.GetLastWriteTimeUtc(link.LinkTarget!)));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_folder_of_the_cache_is_made_once_and_never_seen_half_full()
     {
         var (name, fills) = ($"test-{Guid.NewGuid():N}", 0);
@@ -148,7 +148,7 @@ public sealed class AssemblyTests
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_program_passes_a_string_to_a_simulated_function_of_the_C_library()
     {
         using var program = Compile("""

@@ -26,7 +26,7 @@ public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper out
     public void A_lease_of_30_seconds_expires_while_its_owner_stalls() => Find(
         SystemOf("ExpiringLock", Database, Service("invoices") with { Copies = 2 }), "two invoices have the number");
 
-    [Fact]
+    [ProgramFact]
     public void A_crash_cuts_an_answer_off_without_an_error() =>
         Find(SystemOf("CutOffAnswer", Service("reports")), "the answer was '");
 
@@ -34,7 +34,7 @@ public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper out
     public void A_message_that_is_acknowledged_before_it_is_handled_gets_lost() =>
         Find(SystemOf("EarlyAck", Database, Bus, Service("shipping")), @"3\d of 40 orders are shipped");
 
-    [Fact]
+    [ProgramFact]
     public void A_retry_charges_twice_at_an_outside_API()
     {
         // A crash of the service would repeat all orders, so only lost answers may be the cause.

@@ -17,17 +17,17 @@ public sealed class ComparisonTests(SharedWorkers workers)
 {
     private static readonly string _seed = Environment.GetEnvironmentVariable("RAFTKV_CALLS_SEED") ?? "1";
 
-    [Fact]
+    [ProgramFact]
     public Task Files_behave_as_on_Linux() => CompareAsync("files", calls: 4000, Bus);
 
-    [Fact]
+    [ProgramFact]
     public Task Files_that_came_with_the_program_behave_as_on_Linux()
     {
         Deploy(Path.Combine(Path.GetDirectoryName(SmallSystems.Program)!, "deployed"));
         return CompareAsync("deployed-files", calls: 4000, Bus, prepare: Deploy);
     }
 
-    [Fact]
+    [ProgramFact]
     public Task Sockets_behave_as_on_Linux() => CompareAsync("sockets", calls: 1500, Bus);
 
     [PostgresFact]

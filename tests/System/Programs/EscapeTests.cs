@@ -26,7 +26,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [ProgramFact]
     public void Native_code_changes_no_real_file_and_reaches_no_real_listener()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -42,7 +42,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         Assert.Equal(before, (File.GetLastWriteTimeUtc(Kept), File.GetAttributes(Kept)));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_finalizer_deletes_no_real_file()
     {
         var options = Options("leaves-a-file", Folder);
@@ -56,7 +56,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         Assert.Contains(trace, line => line.Text == "a finalizer was refused: True");
     }
 
-    [Fact]
+    [ProgramFact]
     public void No_finalizer_continues_a_program_after_its_seed()
     {
         var options = Options("leaves-a-call", Folder);
@@ -69,7 +69,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         Assert.Contains(trace, line => line.Text == "a finalizer has run: False");
     }
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("udp", "does not support UDP. Use TCP")]
     [InlineData("mapping", "does not support memory-mapped files (MMap). Use FileStream")]
     [InlineData("library", "does not support the native library fast_device. Choose a managed")]
@@ -83,12 +83,12 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
     }
 
     /// <summary>It stands beside the program, and the test project's deps.json lists it.</summary>
-    [Fact]
+    [ProgramFact]
     public void An_assembly_of_the_test_project_cannot_be_loaded_by_name() => Assert.Contains(
         "FileNotFoundException: Could not load file or assembly 'xunit.assert",
         _workers.Run(Options("uses", "name"), 1).Single().Violation, StringComparison.Ordinal);
 
-    [Fact]
+    [ProgramFact]
     public async Task A_worker_ends_with_its_parent()
     {
         // With --trace, nothing ends the worker but the end of its input. An argument marks it.

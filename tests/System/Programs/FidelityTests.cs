@@ -12,7 +12,7 @@ namespace RaftKv.Scenarios.Programs;
 [Collection(nameof(SmallSystemsGroup))]
 public sealed class FidelityTests(SharedWorkers workers)
 {
-    [Fact]
+    [ProgramFact]
     public void A_connection_outlasts_partitions_and_keeps_its_bytes_in_order()
     {
         var system = With(Method("Tcp", "OutlastPartitionsAsync"), FaultKinds.Partitions, Service("peer", "echo"));
@@ -21,7 +21,7 @@ public sealed class FidelityTests(SharedWorkers workers)
         Assert.Contains(results, result => result.Lines(TraceKind.Lose).Any());
     }
 
-    [Fact]
+    [ProgramFact]
     public void Keep_alive_notices_a_peer_that_has_lost_its_power()
     {
         var system = With(Method("Tcp", "ProbeAsync"), FaultKinds.PowerLosses, Service("peer", "silent"));
@@ -31,10 +31,10 @@ public sealed class FidelityTests(SharedWorkers workers)
         Assert.Contains("ConnectionReset", results.SelectMany(result => result.Lines(TraceKind.Output)));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_sender_waits_for_its_reader() => Assert.Null(RunOnce("Tcp", "FillAsync", Bus).Violation);
 
-    [Fact]
+    [ProgramFact]
     public void A_folder_is_renamed_whole_and_the_seed_orders_its_names()
     {
         var system = new ProgramOptions { Services = [Service("moves")], Faults = FaultKinds.PowerLosses };
@@ -56,7 +56,7 @@ public sealed class FidelityTests(SharedWorkers workers)
         Assert.True(difference.Contains("xxx20", StringComparison.Ordinal), difference);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Redis_runs_Lua_and_a_missing_command_gets_a_note_below_the_headline()
     {
         var result = RunOnce("Features", "UseRedisAsync", Redis);
@@ -67,7 +67,7 @@ public sealed class FidelityTests(SharedWorkers workers)
         Assert.Matches("^Note: cache is Microsoft.Garnet, .* It did not know: XADD events", note);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Messages_expire_in_simulated_time_and_the_trace_shows_them()
     {
         var result = RunOnce("Features", "UseRabbitMqAsync", Bus);
@@ -78,13 +78,13 @@ public sealed class FidelityTests(SharedWorkers workers)
     }
 
     /// <summary>The comparison meets these cases only after thousands of calls.</summary>
-    [Theory]
+    [ProgramTheory]
     [InlineData("ReuseConsumerTagAsync")]
     [InlineData("RequeueIntoFullQueueAsync")]
     public void The_broker_follows_RabbitMQ_in_rare_cases(string method) =>
         Assert.Null(RunOnce("Features", method, Bus).Violation);
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("throw", null)]
     [InlineData("exit", null)]
     [InlineData("late", "no unhandled exception: BrokerUnreachableException")]
@@ -103,7 +103,7 @@ public sealed class FidelityTests(SharedWorkers workers)
         Assert.Equal(violation, results.First().Violation?[..violation!.Length]);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_program_that_exits_with_code_0_starts_again_only_if_its_database_is_away()
     {
         var job = Service("app", "start job");
@@ -125,7 +125,7 @@ public sealed class FidelityTests(SharedWorkers workers)
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_service_that_never_reaches_its_database_fails()
     {
         var wrong = Variables.With(Variables.None, "ConnectionStrings__bus", "amqp://bus:1");

@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>A terminal sends Ctrl+C to the simulator and to all its workers.</summary>
 public sealed class InterruptTests
 {
-    [Fact]
+    [ProgramFact]
     public async Task A_signal_that_meets_a_starting_worker_does_not_fail_its_seed()
     {
         var mark = $"{Guid.NewGuid():N}"; // is part of the worker's command line
@@ -48,7 +48,7 @@ public sealed class InterruptTests
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public async Task A_worker_that_waits_for_a_debugger_ends_with_its_parent()
     {
         using var directory = new TemporaryDirectory();
@@ -74,7 +74,7 @@ public sealed class InterruptTests
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public async Task Ctrl_C_does_not_fail_the_seed_that_a_worker_runs()
     {
         // The sweep gets its own process group, and does not inherit that a background job ignores SIGINT.

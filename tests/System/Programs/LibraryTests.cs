@@ -15,7 +15,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
 
     private static readonly string _program = SampleRunTests.ProgramOf("tests/Fixtures/LibraryPrograms");
 
-    [Fact]
+    [ProgramFact]
     public void A_service_with_TLS_and_SQLite_keeps_its_orders_and_repeats()
     {
         var options = Orders("https", Log, FaultKinds.All);
@@ -23,7 +23,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(ascending.Reverse(), Passing(options, 4, 3, 2, 1));
     }
 
-    [Fact]
+    [ProgramFact]
     public void SQLite_loses_orders_in_a_power_loss_only_if_it_does_not_flush()
     {
         ulong[] seeds = [.. Enumerable.Sequence(1UL, 10UL, 1UL)];
@@ -34,11 +34,11 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Pass(Orders("http", "PRAGMA+synchronous=EXTRA", FaultKinds.PowerLosses), seeds);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Threads_share_a_database_while_their_process_is_killed() => Pass(
         Options("transfers", FaultKinds.Crashes | FaultKinds.PowerLosses | FaultKinds.Threads), 1, 2, 3, 4, 5, 6);
 
-    [Fact]
+    [ProgramFact]
     public void Each_process_has_its_own_databases_and_changes_no_real_file()
     {
         using (var ship = Process.Start("dotnet", [_program, "ship"]))
@@ -52,7 +52,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(shipped, File.ReadAllBytes(Assert.Single(Directory.GetFiles(folder, "*.db*"))));
     }
 
-    [Fact]
+    [ProgramFact]
     public void Own_keys_and_certificates_work_and_repeat()
     {
         var hashes = Passing(Options("certificates") with { Nodes = 2 }, 1, 2, 1);
@@ -60,7 +60,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.NotEqual(hashes[0], hashes[1]);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_page_has_requests_and_statements_as_text()
     {
         var options = Orders("https", Log, FaultKinds.None);
@@ -76,7 +76,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(workers.Run(options, 1).Single().TraceHash, result.TraceHash);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_failure_has_the_exception_behind_status_500()
     {
         var result = workers.Run(Orders("http", "SELECT+*+FROM+missing", FaultKinds.None), 1).Single();
@@ -84,7 +84,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("at RaftKv.LibraryPrograms.Databases.Run", result.Exception, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("debug", "assertions hold: \"the stock is not negative\" failed in Assertions.cs:")]
     [InlineData("trace", "assertions hold: \"the stock is not negative\" failed in Assertions.cs:")]
     [InlineData("always", "the stock is not negative: the condition is false in Stock.cs:12, with {\"stock\":-1}")]
@@ -93,7 +93,7 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         violation, workers.Run(Options($"asserts {kind}") with { Restarts = true }, 1).Single().Violation,
         StringComparison.Ordinal);
 
-    [Fact]
+    [ProgramFact]
     public void A_sweep_fails_if_no_seed_reaches_an_assertion()
     {
         var test = ProgramTest.Of(_program, nodes: 1).With(FaultKinds.None);
@@ -109,15 +109,15 @@ public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("\"a refund\" true", SweepReport.Paragraph(sweep.Result), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Each_host_has_its_own_locks_and_permissions() => Pass(Options("shares") with { Nodes = 2 }, 1);
 
-    [Fact]
+    [ProgramFact]
     public void A_race_between_two_calls_of_a_concurrent_collection_is_found() => Assert.Contains(
         workers.Run(Options("races", FaultKinds.Threads), 1, 2, 3, 4, 5, 6),
         result => result.Violation?.Contains("two threads were first", StringComparison.Ordinal) == true);
 
-    [Fact]
+    [ProgramFact]
     public void A_cached_lambda_does_not_change_where_threads_give_way()
     {
         var hashes = Passing(Options("lambda", FaultKinds.Threads), 6, 6);

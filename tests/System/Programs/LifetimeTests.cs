@@ -8,7 +8,7 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>How a simulated process ends, and what it leaves to the next one.</summary>
 public sealed class LifetimeTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
-    [Theory]
+    [ProgramTheory]
     [InlineData("host", "stopped in order")]
     [InlineData("disposes", "exits with code 143")]
     [InlineData("hangs", "has not stopped, and gets SIGKILL")]
@@ -21,13 +21,13 @@ public sealed class LifetimeTests(SharedWorkers workers) : IClassFixture<SharedW
         Assert.Contains(after, each => each.Kind == TraceKind.Start);
     }
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("throws", "the queue is dropped")]
     [InlineData("fails", "exit code 3")]
     public void An_exception_or_another_exit_code_after_SIGTERM_fails_the_seed(string way, string violation) =>
         Assert.Contains(violation, FirstWithSigterm(way).Violation, StringComparison.Ordinal);
 
-    [Fact]
+    [ProgramFact]
     public void Stops_are_on_by_default_and_change_no_other_fault_of_a_seed()
     {
         var usual = new ProgramOptions();
@@ -40,7 +40,7 @@ public sealed class LifetimeTests(SharedWorkers workers) : IClassFixture<SharedW
             seeds.Select(seed => (usual with { Faults = FaultKinds.All }).ScheduleOf(seed).Settings.Faults));
     }
 
-    [Fact]
+    [ProgramFact]
     public void Each_process_has_its_own_exit_code_and_that_of_a_main_without_a_result_counts()
     {
         var options = OrdinaryPrograms.Options("exit-code", FaultKinds.None) with
@@ -58,7 +58,7 @@ public sealed class LifetimeTests(SharedWorkers workers) : IClassFixture<SharedW
         });
     }
 
-    [Fact]
+    [ProgramFact]
     public void No_setting_of_the_framework_reaches_the_next_seed()
     {
         var options = OrdinaryPrograms.Options("settings", FaultKinds.None, withClient: false) with { Nodes = 1 };

@@ -11,18 +11,18 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>A program finds a plausible machine, which is the same in each run.</summary>
 public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
-    [Fact]
+    [ProgramFact]
     public void Reflection_and_expressions_reach_the_static_fields_of_the_process() =>
         Assert.All(OrdinaryPrograms.Run(Options("reflects"), 1, 2), result => Assert.Null(result.Violation));
 
-    [Fact]
+    [ProgramFact]
     public void Questions_about_the_machine_get_simulated_answers()
     {
         Environment.SetEnvironmentVariable("OF_THE_REAL_SHELL", "real");
         Assert.All(OrdinaryPrograms.Run(Options("probes"), 1, 2), result => Assert.Null(result.Violation));
     }
 
-    [Fact]
+    [ProgramFact]
     public void Hash_codes_listeners_and_numbers_do_not_depend_on_earlier_seeds()
     {
         using var twice = new TwiceRunner(PrivateRuntime.Prepare(), Options("prints"));
@@ -30,7 +30,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(twice.Run(2).Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Threads_change_at_the_same_places_in_the_first_seed_of_a_worker()
     {
         var options = Options("prints") with { Faults = FaultKinds.Threads };
@@ -41,7 +41,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(results[0].TraceHash, results[1].TraceHash);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Two_runs_that_differ_show_the_first_different_bytes()
     {
         using var twice = new TwiceRunner(PrivateRuntime.Prepare(), Options("sends-remembered") with { Nodes = 1 });
@@ -49,7 +49,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Matches(" 1 .* sends 916 bytes.* id=again\n 2 .* sends 916 bytes.* id=first", twice.Run(2).Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Other_hosts_do_not_reach_a_server_on_localhost()
     {
         var violation = workers.Run(Options("localhost"), 1).Single().Violation;
@@ -57,7 +57,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("node1 listens at port 5000 only on localhost", violation, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_program_may_end_itself_if_the_test_says_so()
     {
         var options = Options("ends-twice") with { Nodes = 1 };
@@ -69,7 +69,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Single(result.Trace, line => line.Text == "the third life");
     }
 
-    [Fact]
+    [ProgramFact]
     public void Most_clock_jumps_are_small_and_the_repair_undoes_all()
     {
         var date = new DateTimeOffset(2031, 5, 6, 7, 8, 9, TimeSpan.Zero);
@@ -87,7 +87,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
             date.AddTicks(line.TimeTicks), DateTimeOffset.Parse(line.Text, CultureInfo.InvariantCulture)));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_saved_schedule_keeps_its_date()
     {
         using var directory = new TemporaryDirectory();
@@ -104,7 +104,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal((2000, true), (released.Date?.Year, released.HasFirstRules));
     }
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("all,-stops", FaultKinds.All, null)]
     [InlineData("all,-clocks", FaultNames.Usual & ~FaultKinds.Clocks, null)]
     [InlineData("-power,all,fsync,-disks", (FaultNames.Usual | FaultKinds.Flushes) & ~FaultKinds.PowerLosses

@@ -161,5 +161,6 @@ public sealed class PostgresTests
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PostgresFactAttribute : FactAttribute
 {
-    public PostgresFactAttribute() => Skip = PostgresServer.Programs is null ? PostgresServer.HowToInstall : null;
+    public PostgresFactAttribute() =>
+        Skip = ProgramFactAttribute.Missing ?? (PostgresServer.Programs is null ? PostgresServer.HowToInstall : null);
 }

@@ -11,7 +11,7 @@ public sealed class ProgramReleaseTests
 {
     private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "Programs.dll");
 
-    [Fact]
+    [ProgramFact]
     public void A_saved_schedule_of_a_program_replays()
     {
         var file = ScheduleFile.Read(SimulatorReleaseTests.PathOf("program.json"), ClusterScenario.Instance);
@@ -27,7 +27,7 @@ public sealed class ProgramReleaseTests
             Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_saved_schedule_of_a_system_replays()
     {
         var file = ScheduleFile.Read(SavedScheduleTests.PathOf("system.json"), ClusterScenario.Instance);
@@ -40,7 +40,7 @@ public sealed class ProgramReleaseTests
             Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_test_binary_of_the_release_finds_the_same_seed() =>
         Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));
 }

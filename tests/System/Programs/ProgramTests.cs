@@ -12,7 +12,7 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>Compiled programs in ordinary C# run in the simulator, with their threads, sockets and files.</summary>
 public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
 {
-    [Fact]
+    [ProgramFact]
     public void A_correct_program_passes_under_faults()
     {
         foreach (var result in workers.Run(OrdinaryPrograms.Options("counter"), Seeds(1, 10)))
@@ -22,7 +22,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_program_that_skips_fsync_fails_after_a_power_loss()
     {
         var careless = OrdinaryPrograms.Options("careless-counter", FaultKinds.PowerLosses);
@@ -35,7 +35,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     /// <summary>The first seed of a process also initializes the framework, which must leave no trace.</summary>
-    [Theory]
+    [ProgramTheory]
     [InlineData("counter")]
     [InlineData("orders")]
     public void A_seed_always_has_the_same_trace(string program)
@@ -49,7 +49,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(4, ascending.Select(Hash).Distinct().Count());
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_race_between_two_instructions_is_found()
     {
         var tickets = OrdinaryPrograms.Options("tickets", FaultKinds.Threads, withClient: false);
@@ -59,7 +59,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(workers.Run(tickets with { Faults = FaultKinds.None }, 1).Single().Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_wall_clock_jumps_and_a_stopwatch_does_not()
     {
         var wallClock = OrdinaryPrograms.Options("wall-clock", FaultKinds.Clocks, withClient: false);
@@ -71,7 +71,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     /// <summary>The page needs the commands minimize, cause and timeline.</summary>
-    [Fact]
+    [ProgramFact]
     public void A_page_explains_the_failure_of_a_program()
     {
         var careless = OrdinaryPrograms.Options("careless-counter", FaultKinds.PowerLosses);
@@ -93,7 +93,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         }
     }
 
-    [Fact]
+    [ProgramFact]
     public void Faults_hit_only_their_targets()
     {
         var options = OrdinaryPrograms.Options("counter", FaultKinds.Crashes) with { Targets = "node2" };
@@ -104,7 +104,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Equal(["node2"], crashed);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Each_process_has_its_own_static_fields()
     {
         var options = OrdinaryPrograms.Options("statics", withClient: false);
@@ -112,7 +112,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
             Assert.True(result.Verdict == SeedVerdict.Passed, $"seed {result.Seed}: {result.Violation}");
     }
 
-    [Fact]
+    [ProgramFact]
     public void An_unsupported_call_is_reported_with_its_caller()
     {
         var result = workers.Run(OrdinaryPrograms.Options("starts-a-process", withClient: false), 1).Single();
@@ -120,14 +120,14 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("RaftKv.Programs.Program", result.Violation, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_program_that_gives_up_fails_its_seed()
     {
         var result = workers.Run(OrdinaryPrograms.Options("unknown", withClient: false), 1).Single();
         Assert.Contains("exit code 2; its last output: There is no", result.Violation, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Code_that_never_gives_way_fails_its_seed()
     {
         var result = OrdinaryPrograms.Run(OrdinaryPrograms.Options("spins", withClient: false), 1).Single();
@@ -135,16 +135,16 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("RaftKv.Programs.Program", result.Violation, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Time_passes_while_a_program_yields_in_a_loop() => Assert.Null(
         workers.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
 
-    [Fact]
+    [ProgramFact]
     public void A_thread_wakes_once_if_its_signal_and_its_time_out_both_come_during_a_pause() => Assert.All(
         workers.Run(OrdinaryPrograms.Options("sleeps", FaultKinds.Pauses), Seeds(1, 8)),
         result => Assert.Null(result.Violation));
 
-    [Fact]
+    [ProgramFact]
     public void Timers_do_not_depend_on_the_uptime_of_the_real_machine()
     {
         using var twice = new TwiceRunner(
@@ -152,11 +152,11 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(twice.Run(1).Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void No_finalizer_runs_during_a_seed() => Assert.Null(
         OrdinaryPrograms.Run(OrdinaryPrograms.Options("forgets-a-timer", FaultKinds.None), 1).Single().Violation);
 
-    [Fact]
+    [ProgramFact]
     public void A_program_that_reads_a_closed_connection_for_ever_fails_its_seed()
     {
         var options = OrdinaryPrograms.Options("reads-past-the-end", FaultKinds.None, withClient: false);
@@ -165,7 +165,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("CarelessReader", result.Violation, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_seed_that_depends_on_earlier_ones_fails_when_it_runs_twice()
     {
         using var twice = new TwiceRunner(
@@ -175,7 +175,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     /// <summary>The locks of DotNext do this. They got null, and hung.</summary>
-    [Fact]
+    [ProgramFact]
     public void An_accessor_reaches_a_static_field_of_another_assembly()
     {
         using var program = Compile("""
@@ -191,7 +191,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(OrdinaryPrograms.Run(new ProgramOptions { Program = program.Assembly }, 1).Single().Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void The_tutorial_finds_its_bug_and_none_after_the_fix()
     {
         var options = new ProgramOptions
@@ -211,7 +211,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
             result => Assert.Null(result.Violation));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_test_project_with_ASP_NET_Core_runs_a_console_program()
     {
         using var program = Compile("await Task.Delay(Timeout.Infinite);");
@@ -222,7 +222,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
     }
 
-    [Theory]
+    [ProgramTheory]
     [InlineData("8.0.0")]
     [InlineData("9.0.0")]
     public void A_program_for_an_earlier_version_of_NET_runs(string version)
@@ -237,7 +237,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void Data_Protection_creates_its_folder_in_each_seed()
     {
         var results = OrdinaryPrograms.Run(OrdinaryPrograms.Options("keys", FaultKinds.None, withClient: false), 1, 1);

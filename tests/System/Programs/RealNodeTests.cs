@@ -13,14 +13,14 @@ public sealed class RealNodeTests(SharedWorkers workers) : IClassFixture<SharedW
 {
     private static readonly string _server = SampleRunTests.ProgramOf(RealCluster.Project);
 
-    [Fact]
+    [ProgramFact]
     public void Three_real_nodes_serve_a_client()
     {
         var result = workers.Run(RealCluster.Of(_server) with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_trace_shows_the_messages_of_RaftKv_and_takes_none_for_PostgreSQL()
     {
         var options = RealCluster.Of(_server) with { Faults = FaultKinds.None };
@@ -29,7 +29,7 @@ public sealed class RealNodeTests(SharedWorkers workers) : IClassFixture<SharedW
         Assert.DoesNotContain(messages, message => message.Contains("PostgreSQL", StringComparison.Ordinal));
     }
 
-    [Fact]
+    [ProgramFact]
     public void An_operation_that_is_too_slow_fails_a_seed_without_faults()
     {
         // A write needs more than a millisecond: two round trips and a flush.

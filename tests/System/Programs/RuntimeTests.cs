@@ -9,10 +9,10 @@ namespace RaftKv.Scenarios.Programs;
 /// <summary>The simulator can patch the installed runtime, and implements every call that the patches need.</summary>
 public sealed class RuntimeTests
 {
-    [Fact]
+    [ProgramFact]
     public void The_installed_runtime_can_be_patched() => Assert.True(File.Exists(PrivateRuntime.Prepare()));
 
-    [Fact]
+    [ProgramFact]
     public void Every_simulated_call_has_a_method()
     {
         var methods = ProgramWorker.HookClasses
@@ -22,7 +22,7 @@ public sealed class RuntimeTests
     }
 
     /// <summary>They run before the first program. Those that are missing here do not matter for a server.</summary>
-    [Fact]
+    [ProgramFact]
     public void Static_constructors_that_draw_random_numbers_are_known()
     {
         string[] harmless =
@@ -36,7 +36,7 @@ public sealed class RuntimeTests
         Assert.Equal("", string.Join("; ", found.Except(ProgramWorker.TypesWithChance)));
     }
 
-    [Fact]
+    [ProgramFact]
     public void A_changed_runtime_is_refused_with_the_missing_names()
     {
         var folder = Directory.CreateTempSubdirectory("raftkv-runtime-").FullName;

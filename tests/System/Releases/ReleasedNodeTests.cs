@@ -15,7 +15,7 @@ public sealed class ReleasedNodeTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [UnixFact]
     public async Task A_node_converts_the_directory_of_34dd2e9_and_says_so()
     {
         using var node = Serve("34dd2e9-store");

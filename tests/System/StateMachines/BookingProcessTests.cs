@@ -23,7 +23,7 @@ public sealed class BookingProcessTests : IDisposable
         _directory.Dispose();
     }
 
-    [Fact]
+    [UnixFact]
     public async Task The_service_survives_its_leader_grows_and_is_restored_from_a_backup()
     {
         int[] founders = [1, 2, 3];

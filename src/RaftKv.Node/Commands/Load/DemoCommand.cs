@@ -137,6 +137,7 @@ internal static class DemoCommand
     {
         try
         {
+            PrivateFiles.Prepare(path);
             return File.Create(path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)

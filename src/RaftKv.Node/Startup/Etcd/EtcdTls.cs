@@ -122,9 +122,7 @@ internal static class EtcdTls
     {
         if (flags.Items("cipher-suites") is not [_, ..] names)
             return null;
-        if (OperatingSystem.IsWindows())
-            throw new UsageException("--cipher-suites cannot be honoured. Windows chooses the cipher suites.");
-        return
+        ushort[] suites =
         [
             .. from name in names.Concat(["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305"])
                let full = name.EndsWith("POLY1305", StringComparison.Ordinal) ? $"{name}_SHA256" : name
@@ -132,5 +130,8 @@ internal static class EtcdTls
                    ? (ushort)suite
                    : throw new UsageException($"--cipher-suites has the unknown name '{name}'."),
         ];
+        return OperatingSystem.IsWindows()
+            ? throw new UsageException("--cipher-suites cannot be honoured. Windows chooses the cipher suites.")
+            : suites;
     }
 }

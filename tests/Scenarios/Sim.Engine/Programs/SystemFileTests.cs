@@ -36,7 +36,7 @@ public sealed class SystemFileTests : IDisposable
     }
 
     [Fact]
-    public void A_saved_schedule_has_the_whole_system()
+    public void A_saved_schedule_has_the_whole_system_and_opens_with_the_paths_of_Windows()
     {
         var options = Read("""
             { "services": [ { "name": "web", "program": "A.dll", "setup": "x", "environment": { "MyName": "v" },
@@ -45,6 +45,9 @@ public sealed class SystemFileTests : IDisposable
         var path = _directory.File("failures/seed.json");
         ScheduleFile.Of(options.ScheduleOf(1), SeedResult.Broken(1, "failed"), []).Write(path);
         Assert.Contains("\"../A.dll\"", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.Equivalent(options, ScheduleFile.Read(path, new ProgramScenario(options)).Programs, strict: true);
+
+        File.WriteAllText(path, File.ReadAllText(path).Replace("../", @"..\\", StringComparison.Ordinal));
         Assert.Equivalent(options, ScheduleFile.Read(path, new ProgramScenario(options)).Programs, strict: true);
     }
 

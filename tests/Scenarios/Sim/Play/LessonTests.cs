@@ -177,6 +177,6 @@ public sealed partial class LessonTests
     [GeneratedRegex(@"^  \['([^']+)'.*, /(.*)/\],$", RegexOptions.Multiline)]
     private static partial Regex Mark();
 
-    [GeneratedRegex(@"tools/PlantedBugs/play ([\w-]+) --lesson ([\w-]+)")]
+    [GeneratedRegex(@"`([\w-]+)\.patch` \| `([\w-]+)`")]
     private static partial Regex Exercise();
 }
