@@ -22,6 +22,18 @@ jobs:
         with:
           global-json-file: global.json
       - run: .ci/native
+  platforms:
+    runs-on: ubuntu-latest
+    # The script takes Wine and qemu from the machine's own sources, which must be Debian's.
+    container: debian:13
+    timeout-minutes: 30
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git iproute2 libicu76
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/platforms
   fast-tier:
     strategy:
       fail-fast: false
