@@ -284,13 +284,13 @@ public sealed class RaftNode : IDisposable
             return;
         _disposed = true;
         _balance?.Dispose();
-        _deletionRetries?.Dispose();
         foreach (var group in Groups)
             _groups[group].Dispose();
         Rpc.Dispose();
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
+        _deletionRetries?.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _openDisk.Dispose();
     }
