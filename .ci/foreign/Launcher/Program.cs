@@ -1,5 +1,5 @@
 // Runs "dotnet ASSEMBLY ARGUMENTS..." in this process, so that a test can kill the program by the id that it knows.
-// The launcher must lie beside the assembly, because it uses the libraries in its own folder.
+// The launcher must lie beside the assembly, with a copy of the tests' deps.json as its own.
 using System.Reflection;
 
 Assembly.SetEntryAssembly(Assembly.LoadFrom(args[0]));

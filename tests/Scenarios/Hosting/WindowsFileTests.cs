@@ -80,15 +80,22 @@ public sealed class WindowsFileTests : IDisposable
     public void Other_users_cannot_read_data_keys_or_backups()
     {
         PrivateFiles.CreateDirectory(_directory.File("new"));
-        Directory.CreateDirectory(_directory.File("old"));
-        FileDisk.Lock(_directory.File("old")).Dispose();
         PrivateFiles.Replace(_directory.File("node.key"), "secret");
         PrivateFiles.Prepare(_directory.File("backup"));
 
         RequirePrivate(new DirectoryInfo(_directory.File("new")).GetAccessControl());
-        RequirePrivate(new DirectoryInfo(_directory.File("old")).GetAccessControl());
         RequirePrivate(new FileInfo(_directory.File("node.key")).GetAccessControl());
         RequirePrivate(new FileInfo(_directory.File("backup")).GetAccessControl());
+    }
+
+    [WindowsFact]
+    public void An_existing_data_directory_becomes_private()
+    {
+        var directory = Directory.CreateDirectory(_directory.File("old"));
+
+        FileDisk.Lock(directory.FullName).Dispose();
+
+        RequirePrivate(directory.GetAccessControl());
     }
 
     private static void RequirePrivate(FileSystemSecurity security)

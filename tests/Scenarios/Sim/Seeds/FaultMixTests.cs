@@ -69,7 +69,7 @@ public sealed class FaultMixTests
     [InlineData(1, 60)]
     public void A_server_that_lost_its_disk_cannot_vote_and_is_replaced(ulong seed, int snapshotBytesPerSecond = 0)
     {
-        var trace = new StringWriter();
+        var trace = new StringWriter { NewLine = "\n" };
         RunWithLostDisk(seed, onlyDamage: false, snapshotBytesPerSecond, trace);
         Assert.Contains("has lost its disk", $"{trace}", StringComparison.Ordinal);
         Assert.Contains("Promote n6", $"{trace}", StringComparison.Ordinal);
@@ -148,7 +148,7 @@ public sealed class FaultMixTests
     [InlineData(3)]
     public void An_isolated_leader_can_later_lead_again(ulong seed)
     {
-        var trace = new StringWriter();
+        var trace = new StringWriter { NewLine = "\n" };
 
         var result = Simulation.Run(Clusters.ScheduleOf(seed, Rivals, drawn => drawn with
         {
@@ -175,7 +175,7 @@ public sealed class FaultMixTests
         var late = 0;
         for (var seed = 1UL; seed <= 10; seed++)
         {
-            var trace = new StringWriter();
+            var trace = new StringWriter { NewLine = "\n" };
 
             var result = Simulation.Run(Clusters.ScheduleOf(seed, HeldReplies, drawn => drawn with
             {
