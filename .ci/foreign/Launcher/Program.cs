@@ -1,6 +1,14 @@
 // Runs "dotnet ASSEMBLY ARGUMENTS..." in this process, so that a test can kill the program by the id that it knows.
 // The launcher must lie beside the assembly, with a copy of the tests' deps.json as its own.
 using System.Reflection;
+using System.Runtime.Loader;
 
-Assembly.SetEntryAssembly(Assembly.LoadFrom(args[0]));
-return AppDomain.CurrentDomain.ExecuteAssembly(args[0], args[1..]);
+// That file does not name the libraries of xunit's runner.
+AssemblyLoadContext.Default.Resolving += (context, name) =>
+{
+    var path = Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll");
+    return File.Exists(path) ? context.LoadFromAssemblyPath(path) : null;
+};
+var program = Path.GetFullPath(args[0]);
+Assembly.SetEntryAssembly(AssemblyLoadContext.Default.LoadFromAssemblyPath(program));
+return AppDomain.CurrentDomain.ExecuteAssembly(program, args[1..]);
