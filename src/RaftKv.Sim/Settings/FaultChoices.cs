@@ -43,6 +43,7 @@ internal sealed record FaultChoices
         FullHeapEvery = OneIn(12, 8.0),
         TurnsTakeTime = OneIn(2, true),
         StallsEvery = OneIn(3, 1.0, 3),
+        HeldFileEvery = OneIn(3, 0.5, 1.5),
     };
 
     public static FaultChoices All { get; } = Background with
@@ -93,6 +94,7 @@ internal sealed record FaultChoices
     public double[] LongTurnsEvery { get; init; } = [0];
     public double[] FullHeapEvery { get; init; } = [0];
     public double[] StallsEvery { get; init; } = [0];
+    public double[] HeldFileEvery { get; init; } = [0];
     public double[] FarRoundTripShare { get; init; } = [0];
     public int[] LeaderFaultPercent { get; init; } = [0];
     public int[] RivalPercent { get; init; } = [0];

@@ -28,6 +28,7 @@ public sealed class RaftNode : IDisposable
     private readonly NodeIdentity _identity;
     private readonly PeerAdmission _peers;
     private Task<NodeStorage>? _storage;
+    private DeletionRetries? _deletionRetries;
     private LeaderBalance? _balance;
     private ClusterLife? _life;
     private bool _disposed;
@@ -289,6 +290,7 @@ public sealed class RaftNode : IDisposable
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
+        _deletionRetries?.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _openDisk.Dispose();
     }
@@ -348,9 +350,16 @@ public sealed class RaftNode : IDisposable
             var log = _platform.Logging.CreateLogger("RaftKv.Storage");
             if (storage.WasConverted)
                 UpgradeLog.Converted(log);
+            _deletionRetries = new DeletionRetries(storage, Time, log, FailGroups);
             _identity.Opened(storage);
             return storage;
         }
+    }
+
+    private void FailGroups(Exception fault)
+    {
+        foreach (var replica in Groups.Select(Find))
+            replica?.Fail(fault);
     }
 
     private string? Receive(GroupId group, in Message message, Hello sender, LifeStamp stamp)
