@@ -7,6 +7,7 @@ using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd;
@@ -55,15 +56,15 @@ internal sealed class EtcdServices : IDisposable
         _member.AskWhetherRemoved = _memberRules.IsRemovedAsync;
         var access = new CallAccess(_store, _rules);
         var leases = new LeaseService(_store, access);
-        var line = new WaitingLine(_store, leases, access);
+        var queue = new WaitingQueue(_store, leases, access);
         var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls(), _memberRules);
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
             .. new WatchService(_store, access, _events, Watches).Methods,
             .. leases.Methods,
-            .. new LockService(_store, line).Methods,
-            .. new ElectionService(_store, line, access).Methods,
+            .. new LockService(_store, queue).Methods,
+            .. new ElectionService(_store, queue, access).Methods,
             .. cluster.Methods,
             .. new MaintenanceService(_store, cluster, _memberRules).Methods,
             new SnapshotService(_store, log).Method,
@@ -89,10 +90,10 @@ internal sealed class EtcdServices : IDisposable
     public ClusterIdentity Identity => _store.Identity;
 
     /// <summary>The account of the node's memory. Any thread may use it.</summary>
-    public MemoryAccount Memory => _store.Server.Node.Memory;
+    public MemoryAccount Memory => _store.Node.Memory;
 
     /// <summary>The node's refusals. Any thread may use them.</summary>
-    public RefusalCounts Refusals => _store.Server.Node.Rpc.RefusalCounts;
+    public RefusalCounts Refusals => _store.Node.Rpc.RefusalCounts;
 
     /// <inheritdoc cref="UserDirectory.Changes"/>
     public int ChangesOfUsers => _users.Changes;
@@ -191,7 +192,7 @@ internal sealed class EtcdServices : IDisposable
 
     private void Audit(Call call, string peer, string action, EtcdException? failure)
     {
-        var audit = _store.Server.Node.Audit;
+        var audit = _store.Node.Audit;
         var client = call.User is { } user ? $"{peer} as {user}" : peer;
         if (failure is null)
             audit.Succeeded(client, action);

@@ -4,6 +4,7 @@ using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Services;
@@ -39,7 +40,7 @@ internal sealed class Store
                 IsEtcdApi = true,
                 Observer = observer,
                 AttemptTimeout = AttemptTimeout,
-                Life = () => server.Node.Life,
+                Incarnation = () => server.Node.Incarnation,
                 OperationTimeout = limits.RequestTimeout,
                 // A large result does not travel back from the leader. This member makes it when it applies the write.
                 Sending = static write => write.Request.Views?.Await(write),
@@ -152,7 +153,7 @@ internal sealed class Store
         var cancellationToken = call?.Cancellation ?? CancellationToken.None;
         foreach (var item in items)
         {
-            if (!share.HasRoom)
+            if (!share.HasBudget)
                 await share.WaitUnlessCancelledAsync(call?.Connection, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
             step(item);

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 
 namespace RaftKv.Sim.Checks;
@@ -58,7 +59,7 @@ internal static class MemoryCheck
     private static void WatchLimit(KvServer server)
     {
         var raft = server.Replica.Raft;
-        var share = MemoryAccount.StoreShareOf(server.Node.Memory.LimitBytes);
+        var share = new MemoryPolicy(server.Node.Memory.LimitBytes).StoreBytes;
         var settled = (Term: Term.Zero, Index: LogIndex.Zero);
         var mostBytes = share;
         server.StateMachine.Applied += (index, _, _) =>

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Settings;
@@ -50,7 +51,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
             return;
         KvServer[] servers = [.. cluster.ServersOn(host).Where(each => !each.Replica.IsStopped)];
         var waitingReads = servers.Select(server => server.Replica.PendingReads);
-        var lines = first.Node.Rpc.Accepted.All.Select(connection => connection.Line);
+        var lines = first.Node.Rpc.Accepted.All.Select(connection => connection.ReplyQueue);
         var shares = machine.LateShares.Append(first.Turns.LongReads);
         var calls = new LivingCalls([.. machine.OpenCalls, .. waitingReads, .. lines, .. shares]);
         var found = InPort(first.Node, machine) ?? InTurns(first.Turns, machine)
@@ -79,7 +80,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
                 return $"a proposal for entry {index}, but is a {raft.Role} that has applied {replica.Applied}";
         }
 
-        if (replica.Snapshots.IsStateWhole && replica.PendingReads.FirstIndex <= replica.Applied)
+        if (replica.State.IsConsistent && replica.PendingReads.FirstIndex <= replica.Applied)
             return $"a read for entry {replica.PendingReads.FirstIndex}, which it has applied";
         return Excess(replica.NextLeader.Count, "requests", raft.IsReplacingLeader, "a failover");
     }
@@ -101,7 +102,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         }
 
         // For older members, a refusal takes the place of a write that lacks space. It does not tell the write's size.
-        if (commands.Exists(command => command.Limits.MaxStoreBytes == OlderRefusals.NoRoomQuota))
+        if (commands.Exists(command => command.Limits.MaxStoreBytes == OlderRefusals.OutOfSpaceQuota))
             return null;
         var cost = commands.Sum(command => server.Memory.CostOf(command.Request));
         return Difference(server.Memory.PendingBytes, "reserved bytes", cost, "its proposals");
@@ -148,7 +149,7 @@ internal sealed class Holders(SimWorld world, SimCluster cluster, SeedConfigurat
         {
             var isDelayed = machine.LateShares.Contains(share)
                 || (share == turns.LongReads && configuration.Etcd?.TurnTime > TimeSpan.Zero);
-            if (share.HasRoom ? share.Waiting != 0 : !isDelayed)
+            if (share.HasBudget ? share.Waiting != 0 : !isDelayed)
                 return $"{share.Waiting} callers for a turn that does not come";
         }
 

@@ -1,5 +1,6 @@
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Faults;
@@ -99,12 +100,12 @@ internal static class Leftovers
             is not null;
         if (!isMember && server.Replica.Snapshots.Newest.Index > server.Replica.Applied)
             return null;
-        var stored = server.Replica.Snapshots.NewestWholeBytes;
+        var stored = server.Replica.Snapshots.NewestFullBytes;
         var members = Consensus.ConfigurationCodec.Encode(server.Replica.Raft.Configuration).Length;
         var most = (2 * (store.StateBytes + members)) + store.Sizes.ShrunkBytes + SnapshotOverheadBytes;
         // Each block begins with its length. Some seeds have a block for each item.
         most += most / Math.Max(store.Sizes.SnapshotBlockBytes, ShortItemBytes) * sizeof(int);
-        return stored > most && !server.Disk.LackedRoom
+        return stored > most && !server.Disk.WasDiskFull
             ? $"a snapshot of {stored} bytes for a store of {store.StateBytes}"
             : null;
     }

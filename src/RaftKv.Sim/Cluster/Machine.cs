@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.World;

@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -179,7 +180,7 @@ internal sealed class ServerBeliefs
     {
         var canWork = _machine.Server?.Node == _server.Node && !_machine.Host.IsPaused
             && !_machine.LateShares.Contains(_server.Turns.Applying)
-            && _server.Replica is { IsStopped: false, Snapshots.IsStateWhole: true };
+            && _server.Replica is { IsStopped: false, State.IsConsistent: true };
         if (!canWork || !_server.StateMachine.History.CanDrop)
             return;
         if (looks > 1)

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Wire;
@@ -53,12 +54,12 @@ internal sealed class ServerReports
         var members = cluster.Groups.Where(group => group.Id == server.Group).SelectMany(cluster.ServersOf)
             .Where(other => status.Configuration.IsVoter(other.Replica.Raft.Id));
         var heap = members.Min(member => member.Node.Memory.LimitBytes);
-        var share = MemoryAccount.StoreShareOf(heap);
+        var share = new MemoryPolicy(heap).StoreBytes;
         // The values that sessions remember may exceed the share, by a tenth of the heap.
         var excess = Math.Min(MemoryCheck.RememberedBytes(server.StateMachine.State), heap / 10);
         var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys) + excess;
-        return share > 0 && server.Memory.RoomBytes > room
-            ? $"{status.Id} sees room for {server.Memory.RoomBytes} bytes, but its smallest voter has {room}"
+        return share > 0 && server.Memory.FreeBytes > room
+            ? $"{status.Id} sees room for {server.Memory.FreeBytes} bytes, but its smallest voter has {room}"
             : null;
     }
 
@@ -87,7 +88,7 @@ internal sealed class ServerReports
             Faults = [],
             Warnings = [],
         };
-        return $"{rest} in life {status.Life:x} with {string.Join(", ", lists)}";
+        return $"{rest} in life {status.Incarnation:x} with {string.Join(", ", lists)}";
 
         static TimeSpan Rounded(TimeSpan time) => TimeSpan.FromMilliseconds((long)time.TotalMilliseconds);
     }

@@ -3,6 +3,7 @@ using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Settings;

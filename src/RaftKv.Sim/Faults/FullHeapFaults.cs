@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -26,7 +27,7 @@ internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedCon
         Fill(machine, node.Memory, length);
         machine.Host.Post(() =>
         {
-            node.Heap.Look();
+            node.Heap.Measure();
             if (fillsAccount && World.Now < end)
                 requests.Resize(node.Memory.LimitBytes);
         });

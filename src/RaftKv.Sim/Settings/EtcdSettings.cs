@@ -1,5 +1,6 @@
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.World;

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.World;

@@ -252,7 +252,7 @@ internal sealed class StoreOracle
         // ClerkUsers judges this refusal, because the command does not name its user.
         if (result.Refusal?.Reason == KvReason.PermissionDenied)
             return true;
-        if (command.Parts.HasNoRoom)
+        if (command.Parts.HasNoSpace)
             return HasLittleMemory && result.Refusal?.Reason == KvReason.StoreFull;
         var request = command.Request;
         var returnsValues = request.ReturnPrevious

@@ -28,7 +28,7 @@ internal sealed class ClassClocks(SimWorld world, SimCluster cluster, SeedConfig
     };
 
     private IEnumerable<ClassObject> Objects => cluster.ServersOf(cluster.Current.Groups[0])
-        .Where(server => server.Replica.Raft.Role == Role.Leader && server.Memory.RoomBytes > 0)
+        .Where(server => server.Replica.Raft.Role == Role.Leader && server.Memory.FreeBytes > 0)
         .Select(server => server.StateMachine.State.Class.Object);
 
     /// <summary>Call this before the servers start.</summary>

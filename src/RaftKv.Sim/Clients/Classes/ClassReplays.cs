@@ -50,7 +50,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
     protected override void Strike()
     {
         var host = Choose.Choose("server", cluster.Machines.Count);
-        if (cluster.ServerOn(host) is not { Replica: { IsStopped: false, Snapshots.IsStateWhole: true } replica } server
+        if (cluster.ServerOn(host) is not { Replica: { IsStopped: false, State.IsConsistent: true } replica } server
             || server.StateMachine.State.Class is not { Commands: > 0, Object.Worker.IsBusy: false }
             || replica.Raft.DurableIndex < replica.Applied)
             return;

@@ -1,5 +1,6 @@
 using RaftKv.Classes;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -33,7 +34,7 @@ internal sealed class ClassServers : RepeatingFaults
         _configuration = configuration;
         _delays = run.World.Decisions.Stream(Concern.Workload, 3);
         var checks = new CallChecks(run, tested);
-        var heapBytesPerByte = RoomBytes == 0 ? 0 : MemoryAccount.SmallStoreShareOf(MemoryLimitBytes) / RoomBytes;
+        var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
         _releases =
             [.. tested.Older.Append(tested.Class).Select(code => new CheckedClass(code, checks, heapBytesPerByte))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
@@ -89,7 +90,7 @@ internal sealed class ClassServers : RepeatingFaults
         KeyValue = options.KeyValue with
         {
             Class = _releases[_deployed],
-            ClassServing = new() { RunAside = RunAsideAsync, CompareEvery = _configuration.ElectionTimeout * 2 },
+            ClassServing = new() { RunOnWorker = RunAsideAsync, CompareEvery = _configuration.ElectionTimeout * 2 },
             Memory = RoomBytes == 0 ? options.KeyValue.Memory : new MemoryAccount(MemoryLimitBytes),
             Limits = options.KeyValue.Limits with { MaxValueBytes = KvLimits.Default.MaxValueBytes },
         },

@@ -92,7 +92,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
         var clients = welcomed.Count(connection => connection.Hello!.From == NodeId.None);
         if (status.Connections?.Clients != clients || status.Connections.Servers != welcomed.Count - clients)
             monitor.Fail($"has {welcomed.Count} connections with {clients} clients, but reports {status.Connections}");
-        if (status.IsStarting || status.Release.Length == 0 || status.Life != monitor.Server!.Node.Life)
+        if (status.IsStarting || status.Release.Length == 0 || status.Incarnation != monitor.Server!.Node.Incarnation)
             monitor.Fail($"runs, but reports {status}");
         var refused = status.Refused.Select(server => server.Id).Except([NodeId.None]);
         if (refused.Count() != status.Refused.Count)
@@ -103,7 +103,7 @@ internal sealed class AdministrationClaims(NodeMonitor monitor)
         var sizes = replica.Raft.Options.Sizes;
         var present = new StateHash(replica.Applied, monitor.Server.StateMachine.StateHash);
         var earlier = status.Hashes.SkipLast(1).ToList();
-        var isRight = monitor.Server.Replica.Snapshots.IsStateWhole && present.Hash != 0
+        var isRight = monitor.Server.Replica.State.IsConsistent && present.Hash != 0
             ? status.Hashes is [.., var last] && last == present && earlier.Count <= sizes.KeptHashes
                 && earlier.TrueForAll(hash => hash.Index.Value % sizes.EntriesBetweenHashes == 0)
             : status.Hashes.Count == 0;

@@ -91,10 +91,10 @@ internal sealed class PortTap(NodeMonitor monitor, string remote) : IFrameTap
 
         var isForeign = hello.ClusterId != node.Options.ClusterId
             || (hello.Founding != 0 && hello.Founding != node.Founding)
-            || (hello.Life != 0 && node.Life != 0 && hello.Life != node.Life)
+            || (hello.Incarnation != 0 && node.Incarnation != 0 && hello.Incarnation != node.Incarnation)
             || (hello.Expected != NodeId.None && hello.Expected != node.Options.Id);
         var version = Math.Min(hello.Versions.Newest, node.Options.Versions.Newest);
-        var expected = AsksForFounding(hello) ? new Welcome(version, node.Founding, node.Life) : new(version, 0, 0);
+        var expected = AsksForFounding(hello) ? new Welcome(version, node.Founding, node.Incarnation) : new(version, 0, 0);
         if (refusal is null && (isForeign || welcome != expected))
             monitor.Fail($"answers {hello} with {welcome}");
         if (refusal is not null && !isForeign && hello.From == NodeId.None && !IsFaulty)

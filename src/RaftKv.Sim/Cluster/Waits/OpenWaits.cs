@@ -48,7 +48,7 @@ internal struct OpenWaits
         Add(WaitKind.Failover, replica.NextLeader.Count > 0);
         Add(WaitKind.Transfer, raft.Successor != NodeId.None);
         Add(WaitKind.Configuration, raft.ConfigurationIndex > raft.CommitIndex);
-        Add(WaitKind.ApplyShare, !server.Turns.Applying.HasRoom && replica.Applied < raft.CommitIndex);
+        Add(WaitKind.ApplyShare, !server.Turns.Applying.HasBudget && replica.Applied < raft.CommitIndex);
         Add(WaitKind.PartialCommand, ((IAppliesInSlices<KvResult>)server.StateMachine).IsApplying);
     }
 

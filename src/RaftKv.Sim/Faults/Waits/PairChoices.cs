@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Faults;

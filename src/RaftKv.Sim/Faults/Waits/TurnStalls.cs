@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 
 namespace RaftKv.KeyValue;
 

@@ -60,7 +60,7 @@ internal sealed class ClassWaiters : IDisposable
         }
 
         var waiter = new Waiter(_changes) { Known = request.Revision };
-        var place = topic.Waiters.AddLast(waiter);
+        var node = topic.Waiters.AddLast(waiter);
         using var gone = client?.BeginLongPoll().Register(() => Refer(waiter));
         using var deadline = _server.Node.Time.CreateIdleTimer(() =>
         {
@@ -75,7 +75,7 @@ internal sealed class ClassWaiters : IDisposable
         while (referral is null && client?.Congestion() is { } congestion)
             await congestion;
         var reply = referral ?? topic.Latest!.Value.Reply;
-        topic.Waiters.Remove(place);
+        topic.Waiters.Remove(node);
         Refresh(topic);
         return reply;
     }

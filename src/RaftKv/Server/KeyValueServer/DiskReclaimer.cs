@@ -25,13 +25,13 @@ internal sealed class DiskReclaimer : IDisposable
     {
         _server = server;
         _replica = server.Replica;
-        server.StateMachine.Applied += (_, _, _) => Look();
+        server.StateMachine.Applied += (_, _, _) => StartIfDue();
         server.StateMachine.Restored += OnRestored;
         OnRestored();
     }
 
     /// <summary>Whether the last run has lacked the room for its snapshot.</summary>
-    public bool LackedRoom { get; private set; }
+    public bool WasDiskFull { get; private set; }
 
     public bool IsRunning => _isRunning;
 
@@ -54,7 +54,7 @@ internal sealed class DiskReclaimer : IDisposable
             _callers.Remove(caller);
             caller.TrySetCanceled(cancellationToken);
         });
-        Look();
+        StartIfDue();
         return await caller.Task;
     }
 
@@ -82,7 +82,7 @@ internal sealed class DiskReclaimer : IDisposable
     public void HistoryFreed()
     {
         _replica.NextTurn.Release();
-        Look();
+        StartIfDue();
     }
 
     public void Dispose() => _readersTimer?.Dispose();
@@ -103,7 +103,7 @@ internal sealed class DiskReclaimer : IDisposable
         }
     }
 
-    private void Look()
+    private void StartIfDue()
     {
         _peakBytes = Math.Max(_peakBytes, StateBytes);
         if (!_isRunning && IsDue)
@@ -117,8 +117,8 @@ internal sealed class DiskReclaimer : IDisposable
     /// <summary>The changes in a snapshot may have deleted most of the whole state on which they build.</summary>
     private void OnRestored()
     {
-        _peakBytes = _replica.Snapshots.NewestWholeBytes;
-        Look();
+        _peakBytes = _replica.Snapshots.NewestFullBytes;
+        StartIfDue();
     }
 
     private async Task RunAsync()
@@ -150,9 +150,9 @@ internal sealed class DiskReclaimer : IDisposable
                 await DeleteUnusedAsync();
             }
         }
-        catch (NoRoomException full)
+        catch (DiskFullException full)
         {
-            LackedRoom = true;
+            WasDiskFull = true;
             _replica.Notices.CannotShrink(full.Message);
             return full.Message;
         }
@@ -178,9 +178,9 @@ internal sealed class DiskReclaimer : IDisposable
         // A full disk would stop the node if the log needed its next segment meanwhile.
         var neededBytes = StateBytes + Math.Min(StateBytes, _server.Node.Options.Storage.SegmentBytes);
         if (freeBytes < neededBytes)
-            throw new NoRoomException($"a new snapshot needs {neededBytes} bytes, and the disk has {freeBytes} free");
+            throw new DiskFullException($"a new snapshot needs {neededBytes} bytes, and the disk has {freeBytes} free");
         await snapshots.TakeOptionalAsync();
-        LackedRoom = false;
+        WasDiskFull = false;
         // A class may fail to save itself.
         while (!_replica.IsStopped && snapshots.Newest.Index >= index && snapshots.InForce.Index < index)
             await _replica.NextTurn.WaitAsync();
@@ -194,9 +194,9 @@ internal sealed class DiskReclaimer : IDisposable
         if (_replica.IsStopped || !_replica.Snapshots.HasReaderBefore(index))
             return;
         _readersTimer = _server.Node.Time.CreateTimer(
-            _ => LookAgain(), null, _replica.Raft.Options.ElectionTimeout, Timeout.InfiniteTimeSpan);
+            _ => CheckAgain(), null, _replica.Raft.Options.ElectionTimeout, Timeout.InfiniteTimeSpan);
 
-        void LookAgain()
+        void CheckAgain()
         {
             _replica.Snapshots.ForgetIdleReaders();
             _ = _replica.Storage.MaintainAsync();

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// The last defence if the account of memory misses something. While the live heap is near its limit, the node refuses
 /// large calls and tells its leaders, which let no store grow. Nothing of this enters the log, so it passes by itself.
 /// </summary>
-internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposable
+internal sealed partial class HeapMonitor(RaftNode node) : IRpcService, IDisposable
 {
     /// <summary>A full store admits work up to here. The garbage collector needs the rest.</summary>
     private const int FullFromPercent = 85;
@@ -23,7 +23,7 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
     private ITimer? _timer;
 
     /// <summary>Raised after each look at the heap.</summary>
-    public event Action? Looked;
+    public event Action? Measured;
 
     /// <summary>Looks at the heap regularly, if the node has a limit and the platform a figure.</summary>
     public void Start(TimeSpan interval)
@@ -31,7 +31,7 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
         _interval = interval;
         if (_timer is not null || node.Memory.LimitBytes == 0 || node.Platform.LiveHeapBytes is null)
             return;
-        _timer = node.Time.CreateIdleTimer(Look);
+        _timer = node.Time.CreateIdleTimer(Measure);
         _timer.FireIn(interval);
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
     public void Dispose() => _timer?.Dispose();
 
     /// <summary>Measures the heap now, and again after the interval.</summary>
-    public void Look()
+    public void Measure()
     {
         var account = node.Memory;
         var wasFull = account.IsHeapFull;
@@ -74,7 +74,7 @@ internal sealed partial class HeapWatch(RaftNode node) : IRpcService, IDisposabl
         if (account.IsHeapFull)
             node.Links.NotifyLeaders(ServiceId.FullHeap, sinceVersion: ProtocolVersions.WithParts);
         _timer!.FireIn(_interval);
-        Looked?.Invoke();
+        Measured?.Invoke();
     }
 
     [LoggerMessage(

@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Scheduling;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
@@ -30,7 +31,7 @@ public sealed class RaftNode : IDisposable
     private Task<NodeStorage>? _storage;
     private DeletionRetries? _deletionRetries;
     private LeaderBalance? _balance;
-    private ClusterLife? _life;
+    private ClusterIncarnation? _incarnation;
     private bool _disposed;
 
     /// <summary>Starts to listen at the node's address.</summary>
@@ -51,7 +52,7 @@ public sealed class RaftNode : IDisposable
             LeastProtocol = () => _peers.LeastProtocol,
             WhyRefuseServer = _peers.WhyRefuse,
             IsSharded = options.NodesReturn,
-            Life = () => Life,
+            Incarnation = () => Incarnation,
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf)
         {
@@ -69,7 +70,7 @@ public sealed class RaftNode : IDisposable
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
-        Heap = new HeapWatch(this);
+        Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
         Audit = new AuditLog(platform);
         Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
@@ -85,8 +86,8 @@ public sealed class RaftNode : IDisposable
     /// </summary>
     public ulong Founding => _identity.Stored;
 
-    /// <summary>See <see cref="ClusterLife.Id"/>.</summary>
-    internal ulong Life => _life?.Id ?? 0;
+    /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
+    internal ulong Incarnation => _incarnation?.Id ?? 0;
 
     internal RaftNodeOptions Options => _options;
 
@@ -113,7 +114,7 @@ public sealed class RaftNode : IDisposable
     internal PeerAdmission Peers => _peers;
 
     /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
-    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding, Life = () => Life };
+    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None) { Founding = Founding, Incarnation = () => Incarnation };
 
     /// <summary>Receives the time of each flush of a snapshot.</summary>
     internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
@@ -121,7 +122,7 @@ public sealed class RaftNode : IDisposable
 
     internal NodeHealth Health { get; }
 
-    internal HeapWatch Heap { get; }
+    internal HeapMonitor Heap { get; }
 
     internal AuditLog Audit { get; }
 
@@ -207,18 +208,18 @@ public sealed class RaftNode : IDisposable
         Health.AllowFor(options.Raft.ElectionTimeout);
         var storage = await OpenStorageAsync(options.FirstStart.IsAllowed);
         var stored = _options.StoredAs(group, options.Raft.Id);
-        var beginsLife = _options.KeepsLife && group == GroupId.First;
-        var life = beginsLife ? await LifeFile.ReadAsync(_openDisk) : default;
+        var keepsIncarnation = _options.KeepsIncarnation && group == GroupId.First;
+        var incarnation = keepsIncarnation ? await IncarnationFile.ReadAsync(_openDisk) : default;
         await _identity.BeforeStartAsync(storage, stored);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
         var name = group == GroupId.First ? $"{_options.Id}" : $"{_options.Id} in {group}";
         replica = await ReplicaStart.RunAsync(
             name, options, recovered, _platform, machine, _turnMemory,
-            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, _life?.Stamp ?? default),
+            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, _incarnation?.Stamp ?? default),
             observer);
         replica.Notices.WhyUnreachable = Links.WhyUnreachable;
-        replica.Snapshots.Transfers.TakesWindow = peer => Links.VersionOf(peer) >= Wire.ProtocolVersions.WithParts;
+        replica.SnapshotTransfers.TakesWindow = peer => Links.VersionOf(peer) >= Wire.ProtocolVersions.WithParts;
         replica.MaxCommandBytes = _options.Rpc.MaxPayloadBytes;
         if (_disposed)
         {
@@ -228,11 +229,11 @@ public sealed class RaftNode : IDisposable
 
         _groups.Add(group, replica);
         _identity.Started(replica);
-        if (beginsLife)
+        if (keepsIncarnation)
         {
-            _life = new ClusterLife(life, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
-            replica.Applier.Life = _life;
-            replica.Applier.MayApply = entry => _life.MayApply(entry);
+            _incarnation = new ClusterIncarnation(incarnation, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
+            replica.Applier.Incarnation = _incarnation;
+            replica.Applier.MayApply = entry => _incarnation.MayApply(entry);
         }
 
         if (!replica.Raft.IsBlank)
@@ -328,7 +329,7 @@ public sealed class RaftNode : IDisposable
     private void Validate(GroupId group, ReplicaOptions options)
     {
         options.Validate();
-        _options.Rpc.RequireRoom(options.Raft.MaxAppendBytes, nameof(options.Raft.MaxAppendBytes));
+        _options.Rpc.RequireFitInMessage(options.Raft.MaxAppendBytes, nameof(options.Raft.MaxAppendBytes));
         if (group.Value < 0)
             throw new ArgumentException($"The number of a group must not be negative, but is {group.Value}.");
         if (_options.NodeOf(options.Raft.Id) != _options.Id)
@@ -362,15 +363,15 @@ public sealed class RaftNode : IDisposable
             replica?.Fail(fault);
     }
 
-    private string? Receive(GroupId group, in Message message, Hello sender, LifeStamp stamp)
+    private string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)
     {
         if (!_identity.Admit(sender.Founding))
             return null;
-        var verdict = _life?.Judge(group, message, stamp) ?? LifeVerdict.Pass;
-        if (verdict != LifeVerdict.Pass)
+        var verdict = _incarnation?.Judge(group, message, stamp) ?? IncarnationVerdict.Pass;
+        if (verdict != IncarnationVerdict.Pass)
         {
             Find(group)?.Raft.NoteRefused(message, "the sender may belong to another life of the cluster");
-            return verdict == LifeVerdict.Refuse ? RpcIdentity.OtherLife(sender.From) : null;
+            return verdict == IncarnationVerdict.Refuse ? RpcIdentity.OtherIncarnation(sender.From) : null;
         }
 
         Links.LearnAddress(sender.From, sender.Address);

@@ -1,5 +1,6 @@
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Scheduling;
 using RaftKv.Wire;
 
 namespace RaftKv.Server;
@@ -21,19 +22,19 @@ internal static class LargeReply
         // A result shares its leases and their keys with the store.
         var resultBytes = answer.Result.Leases is null ? KvEvent.ObjectsBytes * ItemsOf(answer.Result) : 0;
         using var scope = server.Reads.Open(caller);
-        if (caller.IsRead && scope.TryReserve(resultBytes) && caller.EnterLine() is { } front)
+        if (caller.IsRead && scope.TryReserve(resultBytes) && caller.EnterReplyQueue() is { } front)
             await front;
         var encoder = new ReplyEncoder();
         foreach (var bytes in encoder.Steps(answer))
         {
             if (encoder.Body.Length > mostBytes || caller.IsUnwanted)
                 break;
-            if (!share.HasRoom && scope.TryReserve(resultBytes + encoder.Capacity))
+            if (!share.HasBudget && scope.TryReserve(resultBytes + encoder.Capacity))
                 await share.WaitAsync(caller.Connection);
             using var slice = share.BeginSlice();
             var work = ItemWork + Math.Min(WorkMeter.OfBytes(bytes), server.Turns.SliceWork);
             server.Turns.Add(work);
-            if (!share.HasRoom)
+            if (!share.HasBudget)
                 server.Turns.HurriedWork += work;
         }
 

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
 
@@ -67,11 +68,11 @@ internal sealed class ReadGate(
     {
         while (!replica.IsStopped && !cancellationToken.IsCancellationRequested)
         {
-            if (!replica.Snapshots.IsStateWhole)
+            if (!replica.State.IsConsistent)
                 await WaitForStateAsync(cancellationToken);
             else if (client?.Congestion() is { } congestion)
                 await congestion;
-            else if (share.HasRoom)
+            else if (share.HasBudget)
                 return true;
             else if (cancellationToken.CanBeCanceled)
                 await share.WaitUnlessCancelledAsync(queue ?? client?.Connection, cancellationToken);

@@ -19,7 +19,7 @@ public sealed partial class Replica<TResult>
     void IReplicaLoop.Restored(SnapshotId snapshot)
     {
         Applier.Applied = snapshot.Index;
-        Applier.Life?.AdoptLifeOfSnapshot();
+        Applier.Incarnation?.AdoptIdOfSnapshot();
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
         _pending.Skipped(snapshot.Index);
@@ -32,7 +32,7 @@ public sealed partial class Replica<TResult>
         try
         {
             var now = Now();
-            _watch.Begin();
+            _monitor.Begin();
             // Another replica may have stopped in the middle of its turn.
             _effects.Clear();
             TakeInputs(now);
@@ -55,7 +55,7 @@ public sealed partial class Replica<TResult>
                 Storage.MoveLog();
             if (!_stopped)
             {
-                LogMemory?.Resize(Snapshots.LogBytes + Snapshots.Transfers.QueuedBytes);
+                LogMemory?.Resize(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
                 _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
                 Notices.TurnEnded();
@@ -63,7 +63,7 @@ public sealed partial class Replica<TResult>
 
             // Call this even after the last turn: the next start may find what it has written.
             _observer?.TurnEnded();
-            _watch.End();
+            _monitor.End();
         }
         catch (Exception fault)
         {
@@ -82,7 +82,7 @@ public sealed partial class Replica<TResult>
             _raft.Step(now, input, _effects);
         }
 
-        _watch.Measure(TurnWork.Inputs, inputs.Count);
+        _monitor.Measure(TurnWork.Inputs, inputs.Count);
         _memory.Return(inputs);
     }
 
@@ -108,14 +108,14 @@ public sealed partial class Replica<TResult>
                 Outbox.SendOrHold(message);
             Snapshots.Start(_effects);
             _effects.Clear();
-            _watch.Measure(TurnWork.Effects);
+            _monitor.Measure(TurnWork.Effects);
             Traces?.Observe(_raft);
             var before = Applied;
             if (Applier.ApplyCommitted() && Applied > before)
                 _raft.Step(now, Input.Applied(Applied), _effects);
-            if (Snapshots.IsStateWhole)
+            if (State.IsConsistent)
                 _pendingReads.Applied(Applied);
-            _watch.Measure(TurnWork.Reads);
+            _monitor.Measure(TurnWork.Reads);
         }
         while (!_effects.IsEmpty);
     }

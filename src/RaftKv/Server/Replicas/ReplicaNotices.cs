@@ -8,7 +8,7 @@ namespace RaftKv.Server;
 
 /// <summary>Tells the operator what a replica does: why leadership changes, why a follower receives nothing.</summary>
 internal sealed class ReplicaNotices(
-    string name, Raft raft, ReplicaOptions options, ILogger logger, TimeProvider time, TurnWatch watch,
+    string name, Raft raft, ReplicaOptions options, ILogger logger, TimeProvider time, TurnMonitor monitor,
     ReplicaObserver? observer)
 {
     private readonly ThrottledWarnings _refusals = new(logger, time, "Refused a message from");
@@ -45,7 +45,7 @@ internal sealed class ReplicaNotices(
             NoticeKind.FollowerNeedsSnapshot => Moment.SnapshotNeeded,
             _ => Moment.None,
         });
-        if (notice.Kind == NoticeKind.LoopLate && watch.IsWarmingUp)
+        if (notice.Kind == NoticeKind.LoopLate && monitor.IsWarmingUp)
             return;
         var level = notice.Kind is NoticeKind.QuorumLost or NoticeKind.DiskHangs or NoticeKind.LoopLate
             or NoticeKind.FollowerSilent or NoticeKind.FollowerLostData ? LogLevel.Warning : LogLevel.Information;

@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 using RaftKv.Sim.Settings;
 
 namespace RaftKv.Sim.Checks.Etcd;
@@ -25,7 +26,7 @@ internal sealed class ExitRoom(MemoryAccount account, EtcdSettings settings)
 
     /// <summary>Whether only the calls of the API can keep a response waiting.</summary>
     /// <param name="reservedBytes">The memory of all their reservations.</param>
-    public bool IsLeftToCalls(long reservedBytes) => account.RoomForWork(isSmall: false) > AmpleBytes
+    public bool IsLeftToCalls(long reservedBytes) => account.FreeBytesForWork(isSmall: false) > AmpleBytes
         && account.BytesOf(MemoryUse.Answers) + account.BytesOf(MemoryUse.Events)
             == reservedBytes + BallastOf(MemoryUse.Events);
 }

@@ -6,6 +6,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
@@ -108,7 +109,7 @@ internal sealed class EtcdMembers
         LookLater();
         return call;
 
-        void NoteFullAccount() => exchange.MetFullAccount |= port.Server.Node.Memory.RoomForWork(isSmall: true) < 0;
+        void NoteFullAccount() => exchange.MetFullAccount |= port.Server.Node.Memory.FreeBytesForWork(isSmall: true) < 0;
 
         void Run(object? state)
         {
