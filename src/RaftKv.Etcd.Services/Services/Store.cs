@@ -22,7 +22,9 @@ internal sealed class Store
     // The revision for which a wait has timed out.
     private long _givenUp;
 
-    public Store(KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member)
+    public Store(
+        KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, MemberState member,
+        IClerkObserver? observer = null)
     {
         (Platform, Limits, _member) = (platform, limits, member);
         Node = server.Node;
@@ -43,6 +45,7 @@ internal sealed class Store
                 ClusterId = node.ClusterId,
                 Founding = () => Node.Founding,
                 IsEtcdApi = true,
+                Observer = observer,
                 AttemptTimeout = AttemptTimeout,
                 Incarnation = () => Node.Incarnation,
                 OperationTimeout = limits.RequestTimeout,

@@ -40,6 +40,9 @@ public sealed class SimNode
         Time = new SimTime(_scheduler);
     }
 
+    /// <summary>Occurs before the process ends. The argument is true for a power loss.</summary>
+    internal event Action<bool>? Crashing;
+
     /// <summary>The name of the host, which is also its address.</summary>
     public string Name { get; }
 
@@ -116,7 +119,12 @@ public sealed class SimNode
     /// Ends the process between two callbacks. A power loss also stops the host and loses writes that were not flushed.
     /// </summary>
     /// <param name="isPowerLoss">True for a power loss, false for a crash of the process.</param>
-    public void Crash(bool isPowerLoss) => End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
+    public void Crash(bool isPowerLoss)
+    {
+        if (IsRunning)
+            _scheduler.Faults.Add(isPowerLoss ? CountedFault.PowerLosses : CountedFault.Crashes);
+        End(isPowerLoss, isPowerLoss ? "the power failed" : "the process died");
+    }
 
     /// <summary>Starts the process, unless somebody else has started it again.</summary>
     internal void StartIfDown()
@@ -133,6 +141,7 @@ public sealed class SimNode
         if (_loop is not { } loop)
             return;
         _scheduler.Record(loop, TraceKind.Crash, Generation, isPowerLoss ? 1 : 0, $"{cause}{NotFlushed}");
+        Crashing?.Invoke(isPowerLoss);
         _needsBoot = isPowerLoss;
         _loop = null;
         _fabric.SetHostUp(Index, !isPowerLoss);

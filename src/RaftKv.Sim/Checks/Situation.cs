@@ -32,6 +32,9 @@ internal enum Situation
     /// <summary>The disk of a leader reports an error.</summary>
     DiskOfLeaderFails,
 
+    /// <summary>A server cannot delete an old file, because another program holds it open.</summary>
+    OldFileHeld,
+
     /// <summary>A server with a damaged log gets new data from the others.</summary>
     DamagedLogRepaired,
 
@@ -97,6 +100,24 @@ internal enum Situation
 
     /// <summary>The health check reports a directory that is empty or an old copy.</summary>
     LostDataReported,
+
+    /// <summary>A leader raises the alarm NOSPACE.</summary>
+    NoSpaceRaised,
+
+    /// <summary>Several reads of the etcd API begin in one turn, and share a read barrier.</summary>
+    ReadBarrierShared,
+
+    /// <summary>The state of a class changes while several callers wait for the same query.</summary>
+    QueryShared,
+
+    /// <summary>A class that has run commands begins a newer version.</summary>
+    ClassUpgradedWithData,
+
+    /// <summary>A leader takes the move of a shard back, because the new node has too little memory.</summary>
+    ShardMoveTakenBack,
+
+    /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
+    SnapshotGivenUpOnFullDisk,
 }
 
 /// <summary>The situations that one run has reached.</summary>

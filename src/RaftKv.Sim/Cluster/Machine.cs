@@ -1,8 +1,10 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.World;
@@ -36,7 +38,7 @@ internal sealed class Machine
             Ended(Host.Platform!.Loop, failure);
             return true;
         };
-        Host.DiskFaults.Reported = RequireExit;
+        Host.DiskFaults.Reported += RequireExit;
         world.Log?.Logged += line =>
         {
             if (world.Scheduler.Current?.Index != Host.Index || _service is null)
@@ -49,6 +51,9 @@ internal sealed class Machine
 
     /// <summary>Raised on the node's loop when it has read its data.</summary>
     public event Action<StoreNode, NodePlatform>? Serving;
+
+    /// <summary>Raised when the node has given up an <see cref="OptionalSnapshot"/>, and still runs.</summary>
+    public event Action? SurvivedFullDisk;
 
     public SimNode Host { get; }
 
@@ -115,6 +120,15 @@ internal sealed class Machine
     /// <summary>The memory that those calls hold for their responses.</summary>
     public IEnumerable<RaftKv.Etcd.Exit.Reservation> Reservations { get; set; } = [];
 
+    /// <summary>Says whether one of those calls waits for the hash of a password.</summary>
+    public Func<bool> IsHashing { get; set; } = static () => false;
+
+    /// <summary>The other thread of a class begins no job before this task has ended.</summary>
+    public Task WorkerDelay { get; set; } = Task.CompletedTask;
+
+    /// <summary>The shares of the node's turns whose next turn a fault holds back.</summary>
+    public HashSet<TurnShare> LateShares { get; } = [];
+
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
 
@@ -126,6 +140,10 @@ internal sealed class Machine
 
     /// <summary>The files in the data directory.</summary>
     public DataFiles Files => FilesIn(Directory);
+
+    /// <summary>Whether a failure only says that another program holds a file that the node wants to delete.</summary>
+    public static bool IsRefusedDeletion(Exception? failure) =>
+        failure?.GetBaseException() is InjectedFaultException { IsRefusedDeletion: true };
 
     public DataFiles FilesIn(string directory) => new(Disk.Volume, directory);
 
@@ -302,7 +320,8 @@ internal sealed class Machine
     {
         if (loop.IsStopped)
             return;
-        if (IsPassing(failure))
+        // Only a start may need to delete a file at once.
+        if (IsPassing(failure) && !(Node is not null && IsRefusedDeletion(failure)))
             Exit(failure.Message);
         else
             _world.Scheduler.Fail((SimLoop)loop, failure);
@@ -312,13 +331,16 @@ internal sealed class Machine
     private void RequireExit()
     {
         var error = Host.DiskFaults.ReportedError;
-        var file = (error?.InnerException as InjectedFaultException)?.File;
+        if (IsRefusedDeletion(error))
+            return;
+        var fault = error?.InnerException as InjectedFaultException;
+        var file = fault?.File;
         // The file of the health check holds no data, so the node only reports its error.
         if (_service is not null && file?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) != true)
-            RequireExit(error?.Message ?? "an error");
+            RequireExit(error?.Message ?? "an error", OptionalSnapshot.HitBy(fault, this));
     }
 
-    private void RequireExit(string error)
+    private void RequireExit(string error, OptionalSnapshot? snapshot)
     {
         var loop = Host.Platform!.Loop;
         var deadline = Options.Replica.Raft.ElectionTimeout;
@@ -326,9 +348,15 @@ internal sealed class Machine
         {
             if (loop.IsStopped)
                 return;
-            if (Host.IsPaused)
+            if (snapshot is { IsDeleted: true })
             {
-                RequireExit(error);
+                SurvivedFullDisk?.Invoke();
+                return;
+            }
+
+            if (Host.IsPaused || snapshot is { IsOpen: true })
+            {
+                RequireExit(error, snapshot);
                 return;
             }
 

@@ -53,9 +53,11 @@ internal sealed class ServerReports
 
         var members = cluster.Groups.Where(group => group.Id == server.Group).SelectMany(cluster.ServersOf)
             .Where(other => status.Configuration.IsVoter(other.Replica.Raft.Id));
-        var share = new MemoryPolicy(members.Min(member => member.Node.Memory.LimitBytes)).StoreBytes;
-        // The values that sessions remember may exceed the share for a while.
-        var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys) + server.StateMachine.State.Sessions.FoundBytes;
+        var heap = members.Min(member => member.Node.Memory.LimitBytes);
+        var share = new MemoryPolicy(heap).StoreBytes;
+        // The values that sessions remember may exceed the share, by a tenth of the heap.
+        var excess = Math.Min(MemoryCheck.RememberedBytes(server.StateMachine.State), heap / 10);
+        var room = share - server.Node.Memory.BytesOf(MemoryUse.Keys) + excess;
         return share > 0 && server.Memory.FreeBytes > room
             ? $"{status.Id} sees room for {server.Memory.FreeBytes} bytes, but its smallest voter has {room}"
             : null;

@@ -36,6 +36,7 @@ internal sealed class SimCluster
     {
         _world = world;
         _configuration = configuration;
+        Waits = new WaitMonitor(world, this);
         Current = NewCluster("the first cluster", configuration.Shards);
         while (_machines.Count < (configuration.Operator is null ? configuration.Nodes : MachinesOfOperator))
             AddMachine();
@@ -86,6 +87,9 @@ internal sealed class SimCluster
     public ClusterChecks Checks => Current.Groups[0].Checks;
 
     public Situations Situations { get; } = new();
+
+    /// <summary>Follows the waits of the servers, once it is started.</summary>
+    public WaitMonitor Waits { get; }
 
     /// <summary>Other stores on the same nodes.</summary>
     public IReadOnlyList<SideGroup> SideGroups { get; } = [];
@@ -138,6 +142,7 @@ internal sealed class SimCluster
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
+        machine.Host.DiskFaults.FollowsWindows = _configuration.HeldFileEvery > TimeSpan.Zero;
         (_turnLengths ??= new(_world)).Add(machine);
         machine.Serving += (node, platform) =>
         {
@@ -241,9 +246,12 @@ internal sealed class SimCluster
         machine.Serving += (node, platform) => OnServing(position, node, platform);
         machine.Host.DiskFaults.Reported += () =>
         {
-            if (Leads(machine.Server))
+            if (Machine.IsRefusedDeletion(machine.Host.DiskFaults.ReportedError))
+                Situations.Reach(Situation.OldFileHeld);
+            else if (Leads(machine.Server))
                 Situations.Reach(Situation.DiskOfLeaderFails);
         };
+        machine.SurvivedFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
         _machines.Add(machine);
         _hosts.Add(machine.Host);
         return machine;

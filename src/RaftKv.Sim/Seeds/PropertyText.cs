@@ -106,12 +106,40 @@ internal static class PropertyText
         Cluster.Holders.Property =>
             "A server keeps memory, pins and slots for its callers. It gives them back however a call ends: with an "
             + "answer, with a lost leader, or because the caller has left.",
+        Checks.SpanCheck.Property =>
+            "A collector joins the spans of a request by the id that its client sends. So a server continues that "
+            + "trace, and names the method of a class in each of its spans.",
         "a server does its duties" =>
             "Each step of a server must follow from what that server knows. A step that breaks a rule is reported "
             + "at once, even if it happens to do no harm in this run.",
         "nothing waits in vain" =>
             "In a calm cluster, a request takes only the time of its messages and flushes. So a server sends what is "
             + "due at once, and does not leave it to the next heartbeat or retry.",
+        Checks.LeaseTimeCheck.StandsStill =>
+            "A client cannot renew its lease or its session without a leader. So a new leader goes on from the last "
+            + "time in the log, and adds only the time for which it has led.",
+        Checks.LeaseTimeCheck.Recorded =>
+            "A new leader goes on from the last time in the log. So an idle leader writes the time now and then: "
+            + "otherwise each election would give every lease its time again.",
+        Checks.OverloadCheck.Property =>
+            "A leader that has applied nothing for an election time-out accepts only renewals, and one with a full "
+            + "heap no puts. A leader that keeps up refuses nothing as too slow.",
+        Checks.LeaderChecks.HandOver =>
+            "A hand-over interrupts all clients. So the successor must have applied more than the leader, and the "
+            + "pause between two hand-overs of one server doubles.",
+        Checks.PendingRequests.Property =>
+            "Each write tells the servers the oldest request whose call still runs. They forget the results before "
+            + "it, and keep all others for retries.",
+        Checks.LockWatches.Property =>
+            "Only the earliest of a Clerk's waiters watches the lock, so that thousands of them cost one request.",
+        Checks.ChosenLeases.Property =>
+            "The owner of a lost lease must not renew or revoke a new one. So no id repeats, even after a restore.",
+        Checks.TimerCheck.Property =>
+            "An entry runs the timers that are due, the earliest first, and removes them. A new version keeps all.",
+        Checks.HistoryCheck.Property =>
+            "A server moves each old file into its history, and deletes the oldest ones when that exceeds its limit.",
+        "a call ends within its time-out" =>
+            "OperationTimeout limits a call with all its retries, pauses and questions for the map of the shards.",
         _ => Checks.Promise.Explain(property),
     };
 }

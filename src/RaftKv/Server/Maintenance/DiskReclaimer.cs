@@ -41,6 +41,8 @@ internal sealed class DiskReclaimer : IDisposable
     /// <summary>Whether the disk was too full for the snapshot of the last run.</summary>
     public bool WasDiskFull { get; private set; }
 
+    public bool IsRunning => _reclaiming.IsRunning;
+
     private long StateBytes => _machine.StateBytes;
 
     private bool WantsSnapshot =>

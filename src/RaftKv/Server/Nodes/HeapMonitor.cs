@@ -56,7 +56,8 @@ internal sealed partial class HeapMonitor(RaftNode node) : IRpcService, IDisposa
 
     public void Dispose() => _timer?.Dispose();
 
-    private void Measure()
+    /// <summary>Measures the heap now, and again after the interval.</summary>
+    public void Measure()
     {
         var account = node.Memory;
         var wasFull = account.IsHeapFull;

@@ -30,6 +30,7 @@ public sealed class RaftNode : IDisposable
     private readonly NodeIdentity _identity;
     private readonly PeerAdmission _peers;
     private Task<NodeStorage>? _storage;
+    private DeletionRetries? _deletionRetries;
     private LeaderBalance? _balance;
     private ClusterIncarnation? _incarnation;
     private bool _disposed;
@@ -287,6 +288,7 @@ public sealed class RaftNode : IDisposable
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
+        _deletionRetries?.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _openDisk.Dispose();
     }
@@ -334,9 +336,16 @@ public sealed class RaftNode : IDisposable
             var log = _platform.Logging.CreateLogger("RaftKv.Storage");
             if (storage.WasConverted)
                 UpgradeLog.Converted(log);
+            _deletionRetries = new DeletionRetries(storage, Time, log, FailGroups);
             _identity.Opened(storage);
             return storage;
         }
+    }
+
+    private void FailGroups(Exception fault)
+    {
+        foreach (var replica in Groups.Select(Find))
+            replica?.Fail(fault);
     }
 
     private string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)

@@ -30,7 +30,10 @@ internal sealed class LargeReply(ReadGate gate, TurnBudget turns, int maxBodyByt
             if (!share.HasBudget && scope.TryReserve(resultBytes + encoder.Capacity))
                 await share.WaitAsync(caller.Connection);
             using var slice = share.BeginSlice();
-            turns.Add(ItemWork + Math.Min(WorkMeter.OfBytes(bytes), turns.SliceWork));
+            var work = ItemWork + Math.Min(WorkMeter.OfBytes(bytes), turns.SliceWork);
+            turns.Add(work);
+            if (!share.HasBudget)
+                turns.HurriedWork += work;
         }
 
         if (encoder.Body.Length > maxBodyBytes)
