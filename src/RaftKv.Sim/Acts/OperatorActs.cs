@@ -61,7 +61,7 @@ internal sealed class OperatorActs
             (2 * withKeys, new SecondLifeActs(_site, _backups).Repeat),
             // This act replaces the users, which the other clients need.
             (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
-            (2, new HealthDrills(_site).Drill),
+            (2, new HealthProcedures(_site).ProvokeFailure),
             (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
             (inUnrest, () => unrest.During(_backups.Save)),

@@ -81,8 +81,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         try
         {
             // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.
-            if (settings.DrillsStore)
-                run.Check("the store alone", new StoreDrill(run.World, settings).Run);
+            if (settings.ChecksStoreAlone)
+                run.Check("the store alone", new StoreAloneCheck(run.World, settings).Run);
             if (run.World.Failure is not null)
                 return;
             using var spans = settings.TracesRequests ? new SpanCheck(run.World) : null;
@@ -90,7 +90,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
             if (run.World.Failure is null)
-                simulation.RunDrills();
+                simulation.RunFinalChecks();
         }
         finally
         {

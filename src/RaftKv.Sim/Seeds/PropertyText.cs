@@ -101,7 +101,7 @@ internal static class PropertyText
         "damage is noticed" =>
             "A server that starts with less than it has confirmed could lose a committed write. So it checks the "
             + "checksums and the sequence of its files, and cuts off only a last batch that a crash can have torn.",
-        Cluster.ShrinkDrill.Property =>
+        Cluster.ShrinkCheck.Property =>
             "When a store has shrunk to less than half, each member replaces its snapshots and its log by itself.",
         Cluster.Holders.Property =>
             "A server keeps memory, pins and slots for its callers. It gives them back however a call ends: with an "

@@ -69,20 +69,20 @@ internal sealed class Simulation
         Action<SimWorld>? prepare = null) => schedule.Run(trace, escapes, recordsIncidents, prepare);
 
     /// <summary>Follows a run that has passed, and checks limits that faults would hide.</summary>
-    public void RunDrills()
+    public void RunFinalChecks()
     {
         _holders?.Stop();
-        var shrinking = new ShrinkDrill(_world, _cluster, _configuration);
+        var shrinking = new ShrinkCheck(_world, _cluster, _configuration);
         if (_configuration.ChecksShrinking && shrinking.IsPossible)
             _run.Check("the disk of deleted data", shrinking.Run);
         if (!_configuration.Inspects)
             return;
         if (Swarm.Pick(_world.Choose, "disk", [.. _cluster.Machines]) is { Server.Replica.IsStopped: false } machine
             && machine.Directory == Subdirectory.Root)
-            _run.Check("a damaged copy", new DamageDrill(_world, machine, machine.Server).Run);
+            _run.Check("a damaged copy", new DamagedCopyCheck(_world, machine, machine.Server).Run);
         var isPlain = _configuration is { Operator: null, Etcd: null, Shards: 0, Operations: not { HasUsers: true } }
             && !_configuration.ClusterFaults.ConnectsSlowly;
-        if (isPlain && new CalmDrill(_world, _cluster, _configuration.ElectionTimeout).TryRun())
+        if (isPlain && new CalmCheck(_world, _cluster, _configuration.ElectionTimeout).TryRun())
             _run.NoteCheck("latency without faults");
         _run.Check("an orderly stop", new OrderlyStop(_world, _cluster, _configuration).Run);
     }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftKv.Etcd;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -61,8 +62,9 @@ internal sealed record EtcdSettings
     /// <summary>How long a password takes to hash; zero: a moment.</summary>
     public TimeSpan HashTime { get; init; }
 
-    /// <summary>Whether the run ends with the <see cref="EtcdDrills"/>.</summary>
-    public bool HasDrills { get; init; }
+    /// <summary>Whether the run ends with the <see cref="EtcdFinalChecks"/>.</summary>
+    [JsonPropertyName("hasDrills")]
+    public bool HasFinalChecks { get; init; }
 
     /// <summary>Draws these clients, and returns the choices for their seed. It is short, and full of calls.</summary>
     public static SeedChoices Choices(SeedChoices general, IDecisions choose)
@@ -163,7 +165,7 @@ internal sealed record EtcdSettings
             // A quota has room for short keys only.
             HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
             HashTime = timeout / Pick(choose, "hash time", 4, 20),
-            HasDrills = seed.Operator is null && !hasShortValues && choose.Choose("drills", 3) == 1,
+            HasFinalChecks = seed.Operator is null && !hasShortValues && choose.Choose("drills", 3) == 1,
         };
     }
 

@@ -138,7 +138,7 @@ internal sealed record OperationSettings
     }
 
     /// <summary>Draws the limits and sizes of a store without a cluster.</summary>
-    public static SeedConfiguration DrawDrill(SeedConfiguration seed, IDecisions choose)
+    public static SeedConfiguration DrawForStoreAlone(SeedConfiguration seed, IDecisions choose)
     {
         var limits = Small(new()) with
         {

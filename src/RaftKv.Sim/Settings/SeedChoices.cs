@@ -131,7 +131,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             TracesRequests = TestsServers && choose.Choose("request traces", HostsClass ? 3 : 10) == 1,
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
-            DrillsStore = TestsServers && Often(choose, "store alone"),
+            ChecksStoreAlone = TestsServers && Often(choose, "store alone"),
             HeldFileEvery = TestsServers ? ElectionTimeout * choose.One(Faults.HeldFileEvery) : default,
         };
     }

@@ -46,17 +46,18 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
     public bool ChecksState { get; init; }
 
-    /// <summary>Whether it also checks their status and metrics while they work, and ends with drills.</summary>
+    /// <summary>Whether it also checks their status and metrics while they work, and ends with final checks.</summary>
     public bool Inspects { get; init; }
 
-    /// <summary>Whether it ends with a <see cref="Cluster.ShrinkDrill"/>, if its limits allow that.</summary>
+    /// <summary>Whether it ends with a <see cref="Cluster.ShrinkCheck"/>, if its limits allow that.</summary>
     public bool ChecksShrinking { get; init; }
 
     /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>
     public bool TracesRequests { get; init; }
 
     /// <summary>Whether the run begins with requests to a store without a cluster.</summary>
-    public bool DrillsStore { get; init; }
+    [JsonPropertyName("drillsStore")]
+    public bool ChecksStoreAlone { get; init; }
 
     /// <summary>Whether the nodes at rest get a <see cref="Cluster.Census"/>.</summary>
     [JsonPropertyName("drillsParts")]

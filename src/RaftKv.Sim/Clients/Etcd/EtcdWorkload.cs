@@ -115,8 +115,8 @@ internal sealed class EtcdWorkload : IWorkload
         // After another failure, the witness may lack changes.
         if (_world.Failure is not null || JudgeHistory() is null)
             return;
-        if (_notes.Settings.HasDrills)
-            _run.Check("permissions and streams", Drill);
+        if (_notes.Settings.HasFinalChecks)
+            _run.Check("permissions and streams", RunFinalChecks);
         if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
             _run.Check("the import of an etcd snapshot", new MoveCheck(_run, snapshot).Run);
     }
@@ -181,12 +181,12 @@ internal sealed class EtcdWorkload : IWorkload
         return null;
     }
 
-    private void Drill()
+    private void RunFinalChecks()
     {
-        Task? drills = null;
-        AddClient("drills", client => drills = new EtcdDrills(client, _cluster).RunAsync()).Start();
-        _world.Await("the drills of the etcd API", () => drills is { IsCompleted: true });
-        drills!.GetAwaiter().GetResult();
+        Task? checks = null;
+        AddClient("drills", client => checks = new EtcdFinalChecks(client, _cluster).RunAsync()).Start();
+        _world.Await("the drills of the etcd API", () => checks is { IsCompleted: true });
+        checks!.GetAwaiter().GetResult();
     }
 
     /// <summary>Adds the host of a client, whose calls are judged with the others. The caller starts it.</summary>

@@ -61,7 +61,7 @@ public sealed class DefectTests
 
         var result = new Schedule(scenario, 1, settings).Run();
 
-        Assert.Equal(reclaims ? null : ShrinkDrill.Property, result.Property);
+        Assert.Equal(reclaims ? null : ShrinkCheck.Property, result.Property);
     }
 
     [Fact]

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Clients;
 /// Compares a store without a cluster with the model. Its limits are tight, and its leases and sessions end within a
 /// few commands. A copy gets the commands without their encoding, and begins again from each snapshot.
 /// </summary>
-internal sealed class StoreDrill
+internal sealed class StoreAloneCheck
 {
     private readonly Scheduler _scheduler;
     private readonly RequestDraws _draw;
@@ -24,10 +24,10 @@ internal sealed class StoreDrill
     private readonly List<byte[]> _snapshots = [];
     private readonly ClientId[] _clients = new ClientId[3];
 
-    public StoreDrill(SimWorld world, SeedConfiguration seed)
+    public StoreAloneCheck(SimWorld world, SeedConfiguration seed)
     {
         var choose = world.Decisions.Stream(Concern.Workload, lane: int.MaxValue);
-        var settings = OperationSettings.DrawDrill(seed, choose);
+        var settings = OperationSettings.DrawForStoreAlone(seed, choose);
         var model = new CheckedStore(world, settings);
         _scheduler = world.Scheduler;
         _draw = new RequestDraws(choose, settings, model, "d");

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Cluster;
 /// Uses a cluster at rest whose links and disks take almost no time. Under faults, a heartbeat or a retry hides a
 /// message that was not sent. Here nothing may wait for a timer, and each time-out must end on time.
 /// </summary>
-internal sealed class CalmDrill(SimWorld world, SimCluster cluster, TimeSpan timeout)
+internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan timeout)
 {
     private const string Property = "nothing waits in vain";
     private const int Reads = 8;

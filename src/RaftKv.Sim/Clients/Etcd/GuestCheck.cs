@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// Makes each call for keys, leases, locks and elections as a user who lacks exactly one permission for it. The guest
 /// may read the keys of one lock, and write one of them. Authentication must be on.
 /// </summary>
-internal sealed class GuestDrill(EtcdClient client, SimCluster cluster)
+internal sealed class GuestCheck(EtcdClient client, SimCluster cluster)
 {
     private const string Guest = "guest";
     private const long Lease = 77;

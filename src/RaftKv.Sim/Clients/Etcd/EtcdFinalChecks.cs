@@ -16,7 +16,7 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// Provokes refusals and the events that end waiting calls, because random calls seldom meet them. It runs after the
 /// faults, when all other calls are judged, so each answer is certain.
 /// </summary>
-internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
+internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
 {
     /// <summary>The name, the role and the password of a user who may do everything that does not need root.</summary>
     private const string Keeper = "keeper";
@@ -69,7 +69,7 @@ internal sealed class EtcdDrills(EtcdClient client, SimCluster cluster)
                 RequireError(await client.RepeatAsync(request), status);
         }
 
-        await new GuestDrill(client, cluster).RunAsync();
+        await new GuestCheck(client, cluster).RunAsync();
         await RequireStreamsAsync();
         await EndTokensAsync();
         await RaceLoginAsync();

@@ -5,11 +5,11 @@ using RaftKv.Sim.Cluster;
 namespace RaftKv.Sim.Acts;
 
 /// <summary>One fault at a time in a calm cluster. The check that the manual names for it must fail.</summary>
-internal sealed class HealthDrills(Site site)
+internal sealed class HealthProcedures(Site site)
 {
     private HealthWatch Health => site.Health;
 
-    public bool Drill()
+    public bool ProvokeFailure()
     {
         site.Stabilize();
         var cluster = site.Cluster;

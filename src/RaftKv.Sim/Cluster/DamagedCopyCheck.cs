@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Cluster;
 /// Damages copies of a server's disk, one file at a time. A start must refuse the copy, or find all that the disk has.
 /// This tries many more places than the operator can, who needs a repair after each.
 /// </summary>
-internal sealed class DamageDrill(SimWorld world, Machine machine, KvServer server)
+internal sealed class DamagedCopyCheck(SimWorld world, Machine machine, KvServer server)
 {
     private const int Copies = 6;
 

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Cluster;
 /// Fills a store at rest, deletes that data and compacts it, while one member loses its power. The files of each member
 /// must shrink although nobody asks for it, and nobody writes any more.
 /// </summary>
-internal sealed class ShrinkDrill(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
 {
     public const string Property = "deleted data gives its disk back";
 
