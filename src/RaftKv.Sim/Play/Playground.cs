@@ -1,5 +1,5 @@
 using RaftKv.KeyValue;
-using RaftKv.Sim.Acts;
+using RaftKv.Sim.Procedures;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -106,14 +106,16 @@ internal static class Playground
 
         /// <summary>The user's actions that take place.</summary>
         public IReadOnlyList<UserAction> Actions =>
-            [.. ScriptedActs.Planned(schedule.Configuration.Script ?? [], schedule.Plan).Select(each => each.Action)];
+        [
+            .. ScriptedActions.Planned(schedule.Configuration.Script ?? [], schedule.Plan).Select(each => each.Action),
+        ];
 
         /// <summary>Replaces the user's actions, and the time for which faults may occur.</summary>
         public Schedule With(IReadOnlyList<UserAction> actions, TimeSpan duration)
         {
             var settings = schedule.Configuration;
             var planned = actions.Select(
-                (action, position) => new PlannedIncident(ScriptedActs.IncidentAt(position), action.At.Ticks));
+                (action, position) => new PlannedIncident(ScriptedActions.IncidentAt(position), action.At.Ticks));
             return schedule with
             {
                 Settings = settings with { Script = actions, Faults = settings.Faults with { Duration = duration } },

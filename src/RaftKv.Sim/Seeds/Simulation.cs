@@ -1,9 +1,9 @@
-using RaftKv.Sim.Acts;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
+using RaftKv.Sim.Procedures;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
@@ -11,10 +11,10 @@ using RaftKv.Wire;
 namespace RaftKv.Sim.Seeds;
 
 /// <summary>
-/// Runs one seed: clients, faults, an operator's acts, and checks. First, the clients use the cluster while faults
-/// occur and the operator works. Then everything is repaired, the clients must get their answers, and the cluster
-/// must converge. In some seeds, links fail again, but a majority stays connected and must serve a new client. Another
-/// client reads every key. At the end, all answers are judged together.
+/// Runs one seed: clients, faults, an operator's procedures, and checks. First, the clients use the cluster while
+/// faults occur and the operator works. Then everything is repaired, the clients must get their answers, and the
+/// cluster must converge. In some seeds, links fail again, but a majority stays connected and must serve a new client.
+/// Another client reads every key. At the end, all answers are judged together.
 /// </summary>
 internal sealed class Simulation
 {
@@ -24,7 +24,7 @@ internal sealed class Simulation
     private readonly SimCluster _cluster;
     private readonly IWorkload _workload;
     private readonly SeedFaults _faults;
-    private readonly OperatorActs? _operator;
+    private readonly OperatorProcedures? _operator;
     private readonly Settling? _settling;
     private readonly Holders? _holders;
 
@@ -42,7 +42,7 @@ internal sealed class Simulation
         };
         _faults = new SeedFaults(run, _cluster, configuration, _workload);
         if (configuration.Operator is not null)
-            _operator = new OperatorActs(new Site(_world, _cluster, configuration, _workload, _faults));
+            _operator = new OperatorProcedures(new Site(_world, _cluster, configuration, _workload, _faults));
         run.NoteCheck("Raft's invariants");
         if (_workload is ClassWorkload)
             run.NoteCheck("the replicated class");
@@ -93,7 +93,7 @@ internal sealed class Simulation
             host.Start();
         _workload.Start();
         if (_configuration.Script is { } script)
-            new ScriptedActs(_world, _cluster, _configuration, _workload).Start(script);
+            new ScriptedActions(_world, _cluster, _configuration, _workload).Start(script);
         if (_operator is not null)
         {
             _run.Check("the operator's procedures", _operator.Run);

@@ -40,7 +40,7 @@ internal sealed record EtcdMix
     /// <summary>Locks and watches that wait while the history is compacted and the leader is lost.</summary>
     public static EtcdMix LongWaits { get; } = new() { Puts = 25, Compactions = 15, Watches = 4, Locks = 12 };
 
-    public static EtcdMix Draw(IDecisions choose, OperatorSettings? acts = null) => new()
+    public static EtcdMix Draw(IDecisions choose, OperatorSettings? theOperator = null) => new()
     {
         Ranges = Pick(choose, "ranges", 10, 25),
         Puts = Pick(choose, "puts", 10, 25),
@@ -51,8 +51,8 @@ internal sealed record EtcdMix
         Watches = Pick(choose, "watches", 0, 4, 8),
         Locks = Pick(choose, "locks", 0, 0, 5, 12),
         // With etcd's flags, the operator calls the members without a login.
-        Users = acts is { UsesEtcdFlags: true } ? 0 : Pick(choose, "users", 0, 0, 15),
-        Members = acts is null ? Pick(choose, "members", 0, 0, 8) : 0,
+        Users = theOperator is { UsesEtcdFlags: true } ? 0 : Pick(choose, "users", 0, 0, 15),
+        Members = theOperator is null ? Pick(choose, "members", 0, 0, 8) : 0,
         Snapshots = Pick(choose, "snapshots", 0, 1, 2),
         ReadBackPercent = Pick(choose, "read back", 0, 10, 30),
     };

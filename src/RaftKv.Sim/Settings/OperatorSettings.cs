@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using RaftKv.Sim.Acts;
+using RaftKv.Sim.Procedures;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using static RaftKv.Sim.Settings.Swarm;
@@ -10,7 +10,8 @@ namespace RaftKv.Sim.Settings;
 internal sealed record OperatorSettings
 {
     /// <summary>How many things the operator does, one after the other.</summary>
-    public required int Acts { get; init; }
+    [JsonPropertyName("acts")]
+    public required int Procedures { get; init; }
 
     /// <summary>The newest protocol version of the first nodes. The operator upgrades older ones.</summary>
     public required int FirstProtocol { get; init; }
@@ -19,13 +20,14 @@ internal sealed record OperatorSettings
     [JsonPropertyName("mishapPercent")]
     public required int CommandFaultPercent { get; init; }
 
-    /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagActs"/>.</summary>
+    /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagProcedures"/>.</summary>
     public bool UsesEtcdFlags { get; init; }
 
-    /// <summary>Whether some acts are <see cref="UnrestActs"/>.</summary>
-    public bool ActsInUnrest { get; init; }
+    /// <summary>Whether some procedures are <see cref="UnrestProcedures"/>.</summary>
+    [JsonPropertyName("actsInUnrest")]
+    public bool WorksInUnrest { get; init; }
 
-    /// <summary>Whether the acts draw their <see cref="Sim.Acts.Ordering"/>.</summary>
+    /// <summary>Whether the procedures draw their <see cref="Sim.Procedures.Ordering"/>.</summary>
     public bool VariesOrder { get; init; }
 
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
@@ -45,7 +47,7 @@ internal sealed record OperatorSettings
         var oldest = shards > 0 || hasEtcdClients || hasUsers ? ProtocolVersions.WithTraces : 1;
         var beginsOlder = choose.Choose("old release", 3) == 2;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
-        // Some acts need a quiet cluster. So half of the seeds have only the operator's own accidents.
+        // Some procedures need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isFaultFree = Often(choose, "calm");
         var mayHostClass = shards == 0 && !(usesEtcdFlags || hasEtcdClients || hasEveryOperation || beginsOlder);
         var seed = new SeedChoices(electionTimeout)
@@ -54,8 +56,8 @@ internal sealed record OperatorSettings
             {
                 UsesEtcdFlags = usesEtcdFlags,
                 VariesOrder = true,
-                ActsInUnrest = Often(choose, "unrest"),
-                Acts = shards > 0 || usesEtcdFlags ? 4 : 6,
+                WorksInUnrest = Often(choose, "unrest"),
+                Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
             },

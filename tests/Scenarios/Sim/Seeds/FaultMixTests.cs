@@ -52,7 +52,7 @@ public sealed class FaultMixTests
             each => each.ClusterFaults.PoorLinkEvery > default(TimeSpan),
             each => each.ClusterFaults.FarLatency > default(TimeSpan),
             each => each is { MisplacesWrites: true, ClusterFaults.DamagesLog: true },
-            each => each.Operator is { ActsInUnrest: true },
+            each => each.Operator is { WorksInUnrest: true },
             each => each.Operations is { UnreadableKeys: not 0 },
             each => each.Etcd is { HasPermissionGaps: true, Mix.Users: > 0 },
         ];

@@ -43,7 +43,7 @@ public sealed class OperatorTests
     [InlineData("the operator acts while n1 is cut off")]
     [InlineData("the operator acts while n1 is starting")]
     public void Clients_get_answers_after_an_act_at_a_bad_time(string act) =>
-        RequireAnswerAfter(act, "", drawn => drawn is { Operator.ActsInUnrest: true, Nodes: 3 });
+        RequireAnswerAfter(act, "", drawn => drawn is { Operator.WorksInUnrest: true, Nodes: 3 });
 
     private static bool UpgradesForEtcd(SeedConfiguration drawn) =>
         drawn is { Etcd: not null, Nodes: 3, Operator.FirstProtocol: ProtocolVersions.WithEtcdRules };

@@ -4,13 +4,13 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// Another cluster of the same name: one whose members have the addresses of our nodes, one that takes an address of
 /// ours, or a node from before a restore. <see cref="KnownGroup"/> notices whatever passes between them.
 /// </summary>
-internal sealed class StrangerActs(Site site, BackupActs backups, DamageActs damage)
+internal sealed class StrangerProcedures(Site site, BackupProcedures backups, DamageProcedures damage)
 {
     public bool Meet()
     {
@@ -81,7 +81,7 @@ internal sealed class StrangerActs(Site site, BackupActs backups, DamageActs dam
     private void Found(Machine machine)
     {
         var ours = site.Cluster;
-        var theirs = site.NewCluster($"the other cluster of act {site.Act?.Number}", ours.Shards);
+        var theirs = site.NewCluster($"the other cluster of act {site.Procedure?.Number}", ours.Shards);
         if (machine == site.Stranger)
             machine.Id = site.NewId();
         machine.Directory = site.NewDirectory();

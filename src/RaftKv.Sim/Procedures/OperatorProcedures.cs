@@ -5,49 +5,49 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
-/// The operator of a seed. It founds a cluster, and does one drawn act after the other, while clients work and faults
-/// occur. Each act is an incident, and leaves a cluster that can work.
+/// The operator of a seed. It founds a cluster, and runs one drawn procedure after the other, while clients work and
+/// faults occur. Each procedure is an incident, and leaves a cluster that can work.
 /// </summary>
-internal sealed class OperatorActs
+internal sealed class OperatorProcedures
 {
     private const int Lane = 1;
 
     private readonly OperatorSettings _settings;
     private readonly SimWorld _world;
     private readonly Site _site;
-    private readonly BackupActs _backups;
-    private readonly RestartActs _restarts;
-    private readonly EtcdFlagActs _flags;
+    private readonly BackupProcedures _backups;
+    private readonly RestartProcedures _restarts;
+    private readonly EtcdFlagProcedures _flags;
 
-    /// <summary>The acts with their weights. An act returns false if the cluster is not fit for it.</summary>
-    private readonly (int Weight, Func<bool> Run)[] _acts;
+    /// <summary>The procedures with their weights. A procedure returns false if the cluster is not fit for it.</summary>
+    private readonly (int Weight, Func<bool> Run)[] _procedures;
 
-    public OperatorActs(Site site)
+    public OperatorProcedures(Site site)
     {
         _site = site;
         _settings = site.Configuration.Operator!;
         _world = site.World;
-        _backups = new BackupActs(_site);
-        _restarts = new RestartActs(_site);
-        var (members, shards) = (new MemberActs(_site), new ShardActs(_site));
-        var damage = new DamageActs(_site);
-        var loss = new DiskLossActs(_site, members, shards);
-        var strangers = new StrangerActs(_site, _backups, damage);
-        _flags = new EtcdFlagActs(_site, members);
+        _backups = new BackupProcedures(_site);
+        _restarts = new RestartProcedures(_site);
+        var (members, shards) = (new MemberProcedures(_site), new ShardProcedures(_site));
+        var damage = new DamageProcedures(_site);
+        var loss = new DiskLossProcedures(_site, members, shards);
+        var strangers = new StrangerProcedures(_site, _backups, damage);
+        _flags = new EtcdFlagProcedures(_site, members);
         var hasUsers = site.Clerks?.Store.Users is not null;
-        var recovery = new RecoveryActs(_site, _backups);
-        var unrest = new UnrestActs(_site);
+        var recovery = new RecoveryProcedures(_site, _backups);
+        var unrest = new UnrestProcedures(_site);
         // The clients of a class cannot leave an address to another cluster.
         var withKeys = site.Clients is ClassWorkload ? 0 : 1;
-        var inUnrest = _settings.ActsInUnrest ? 1 : 0;
-        _acts = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
+        var inUnrest = _settings.WorksInUnrest ? 1 : 0;
+        _procedures = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
-            (4, new RestoreActs(_site, _backups).Restore),
+            (4, new RestoreProcedures(_site, _backups).Restore),
             (4, recovery.Recover),
             (3, members.Change),
             (6, shards.Change),
@@ -58,9 +58,9 @@ internal sealed class OperatorActs
             (_settings.VariesOrder ? 30 : 6, _restarts.Upgrade),
             (10 * (1 - withKeys), _restarts.Deploy),
             (3 * withKeys, strangers.Meet),
-            (2 * withKeys, new SecondLifeActs(_site, _backups).Repeat),
-            // This act replaces the users, which the other clients need.
-            (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyActs(_site).Write),
+            (2 * withKeys, new SecondIncarnationProcedures(_site, _backups).Repeat),
+            // This procedure replaces the users, which the other clients need.
+            (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyProcedures(_site).Write),
             (2, new HealthProcedures(_site).ProvokeFailure),
             (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
@@ -68,7 +68,7 @@ internal sealed class OperatorActs
         ];
     }
 
-    /// <summary>Runs the acts, ends the faults, and upgrades the nodes that are still old.</summary>
+    /// <summary>Runs the procedures, ends the faults, and upgrades the nodes that are still old.</summary>
     public void Run()
     {
         var foundsWithFlags = _settings.UsesEtcdFlags && !_settings.ChangesToEtcdFlags();
@@ -84,25 +84,25 @@ internal sealed class OperatorActs
             _flags.Adopt();
         var plan = _world.Decisions.Incidents.PlanOf(Concern.Membership, Lane);
         var pauses = _world.Decisions.Stream(Concern.Membership, Lane);
-        for (var number = 1; number <= _settings.Acts; number++)
+        for (var number = 1; number <= _settings.Procedures; number++)
         {
-            var act = new Incident(Concern.Membership, Lane, number);
+            var procedure = new Incident(Concern.Membership, Lane, number);
             var pause = pauses.Between("pause", _site.ElectionTimeout / 2, _site.ElectionTimeout * 2);
-            // A plan keeps the time of an act, so that it meets the same faults when earlier acts are removed.
+            // A plan keeps the time of a procedure, so that it meets the same faults when earlier ones are removed.
             if (plan is not null)
-                pause = new TimeSpan(plan.FirstOrDefault(each => each.Incident == act).AtTicks) - _world.Now;
+                pause = new TimeSpan(plan.FirstOrDefault(each => each.Incident == procedure).AtTicks) - _world.Now;
             if (pause > TimeSpan.Zero)
             {
                 // If the run fails during the pause, its plan must have the pause, too.
-                _world.Decisions.Incidents.Announce(new PlannedIncident(act, (_world.Now + pause).Ticks));
+                _world.Decisions.Incidents.Announce(new PlannedIncident(procedure, (_world.Now + pause).Ticks));
                 _world.Sleep(pause);
             }
 
-            if (_world.Decisions.Incidents.TryBegin(act, _world.Scheduler.NowTicks))
-                Perform(act);
+            if (_world.Decisions.Incidents.TryBegin(procedure, _world.Scheduler.NowTicks))
+                Perform(procedure);
         }
 
-        _site.Act = null;
+        _site.Procedure = null;
         _site.Choose = _world.Decisions.Stream(Concern.Membership);
         _backups.Finish();
         _site.Stabilize();
@@ -133,15 +133,15 @@ internal sealed class OperatorActs
         _site.Settle();
     }
 
-    private void Perform(Incident act)
+    private void Perform(Incident procedure)
     {
-        var choose = _world.Decisions.Stream(act);
-        (_site.Act, _site.Choose) = (act, choose);
-        _site.CommandFaults.BeginAct(act.Number);
+        var choose = _world.Decisions.Stream(procedure);
+        (_site.Procedure, _site.Choose) = (procedure, choose);
+        _site.CommandFaults.BeginProcedure(procedure.Number);
         var losesPower = choose.Choose("power loss", 4) > 0;
         foreach (var machine in _site.Machines)
             machine.LosesPower = losesPower;
-        while (!Swarm.Weighted(choose, "act", _acts)())
+        while (!Swarm.Weighted(choose, "act", _procedures)())
             continue;
     }
 }

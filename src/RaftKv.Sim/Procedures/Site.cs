@@ -11,9 +11,9 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
-/// <summary>The operator's own machines, and the steps that all acts share.</summary>
+/// <summary>The operator's own machines, and the steps that all procedures share.</summary>
 internal sealed class Site
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(30);
@@ -80,19 +80,19 @@ internal sealed class Site
     public IReadOnlyList<string> Endpoints =>
         [.. Cluster.Nodes.Where(node => node != Lent).Select(node => node.Address)];
 
-    /// <summary>The choices of the present act.</summary>
+    /// <summary>The choices of the present procedure.</summary>
     public IDecisions Choose { get; set; }
 
-    /// <summary>The present act.</summary>
-    public Incident? Act { get; set; }
+    /// <summary>The present procedure.</summary>
+    public Incident? Procedure { get; set; }
 
     /// <summary>The newest protocol version that all machines speak.</summary>
     public int Protocol => Machines.Min(machine => machine.Protocol);
 
-    /// <summary>Whether the general faults go on, or the act has its own.</summary>
+    /// <summary>Whether the general faults go on, or the procedure has its own.</summary>
     public bool HasFaults => _hasGeneralFaults || IsInUnrest;
 
-    /// <summary>See <see cref="UnrestActs"/>.</summary>
+    /// <summary>See <see cref="UnrestProcedures"/>.</summary>
     public bool IsInUnrest { get; set; }
 
     /// <summary>Why the last attempt has failed.</summary>
@@ -115,7 +115,7 @@ internal sealed class Site
     /// <param name="keepsRevisions">False if the operator lets revisions occur again. Then the clients restart.</param>
     public KnownCluster ReplaceCluster(int shards, bool keepsRevisions)
     {
-        _cluster.Current = NewCluster($"the cluster of act {Act?.Number}", shards);
+        _cluster.Current = NewCluster($"the cluster of act {Procedure?.Number}", shards);
         Clerks?.FollowNewCluster(keepsRevisions);
         (Clients as ClassWorkload)?.FollowNewCluster();
         return Cluster;
@@ -141,8 +141,8 @@ internal sealed class Site
     /// <summary>Writes what the operator does to the trace.</summary>
     public void Say(string what)
     {
-        World.Trace.Incident = Act;
-        World.Scheduler.Record(null, TraceKind.Membership, Act?.Number ?? 0, 0, $"the operator {what}");
+        World.Trace.Incident = Procedure;
+        World.Scheduler.Record(null, TraceKind.Membership, Procedure?.Number ?? 0, 0, $"the operator {what}");
         World.Trace.Incident = null;
     }
 
@@ -175,10 +175,10 @@ internal sealed class Site
             Upgrade(machine);
     }
 
-    /// <summary>Starts the general faults. They end after the seed's duration, or earlier for an act.</summary>
+    /// <summary>Starts the general faults. They end after the seed's duration, or earlier for a procedure.</summary>
     public void BeginFaults()
     {
-        // Strangers and read probes disturb no act.
+        // Strangers and read probes disturb no procedure.
         var aimed = Configuration.ClusterFaults with { StrangerEvery = default };
         _hasGeneralFaults = Configuration.Faults is not { IsCalm: true, Reorder.Numerator: 0 }
             || aimed != new ClusterFaultSettings();

@@ -10,10 +10,10 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>Nodes start again: with wrong options, with other options, or with a newer release.</summary>
-internal sealed class RestartActs(Site site)
+internal sealed class RestartProcedures(Site site)
 {
     public bool Restart()
     {
@@ -32,7 +32,7 @@ internal sealed class RestartActs(Site site)
         return true;
     }
 
-    /// <summary>Upgrades all nodes, or only one. Then the next acts meet a cluster of two releases.</summary>
+    /// <summary>Upgrades all nodes, or only one. Then the next procedures meet a cluster of two releases.</summary>
     public bool Upgrade() => Upgrade(site.Reorders() ? 1 : int.MaxValue);
 
     /// <summary>Upgrades one node after the other, and waits until each is ready.</summary>

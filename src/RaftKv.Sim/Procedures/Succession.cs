@@ -4,14 +4,14 @@ using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>The steps that a restore and a recovery share: one cluster ends, and another takes its place.</summary>
 internal static class Succession
 {
     /// <summary>Judges the calls of etcd's clients, because the next cluster may lack some of them.</summary>
     /// <returns>The end of an order that explains them; null if there is none.</returns>
-    public static Instant? EndHistory(EtcdWorkload etcd, BackupActs backups)
+    public static Instant? EndHistory(EtcdWorkload etcd, BackupProcedures backups)
     {
         backups.Finish();
         var last = etcd.EndHistory();
@@ -22,7 +22,7 @@ internal static class Succession
 
     /// <summary>Stops all nodes of the cluster, and installs the newest release.</summary>
     /// <returns>The newest version of the map that a node has known; 0 without shards.</returns>
-    public static long StopAll(Site site, BackupActs backups)
+    public static long StopAll(Site site, BackupProcedures backups)
     {
         backups.Finish();
         var nodes = site.Cluster.Nodes;

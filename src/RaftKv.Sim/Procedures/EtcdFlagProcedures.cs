@@ -7,13 +7,13 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Member = RaftKv.Etcd.Protocol.Member;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// A cluster of <c>raftkv etcd</c>. Nobody runs <c>init</c> or names an id, and a machine keeps its first flags,
 /// whatever happens to its directory.
 /// </summary>
-internal sealed class EtcdFlagActs(Site site, MemberActs members)
+internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
 {
     private readonly MemberApi _api = new(site);
     private readonly Dictionary<Machine, Flags> _flags = [];
@@ -110,7 +110,7 @@ internal sealed class EtcdFlagActs(Site site, MemberActs members)
         var first = _flags[node];
         var flags = new Flags([node], IsNew: site.Often("state"))
         {
-            ClientUrl = $"https://{node.Address}:{site.Act?.Number}",
+            ClientUrl = $"https://{node.Address}:{site.Procedure?.Number}",
             LacksAddress = site.Often("address"),
         };
         Start(node, flags);

@@ -7,7 +7,7 @@ using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>A backup that has passed the checks.</summary>
 /// <param name="Bytes">The file.</param>
@@ -20,7 +20,7 @@ internal sealed record Backup(byte[] Bytes, int Shards, IReadOnlyList<(VerifiedP
 }
 
 /// <summary><c>snapshot save</c> and <c>snapshot verify</c>.</summary>
-internal sealed class BackupActs
+internal sealed class BackupProcedures
 {
     private readonly Site _site;
 
@@ -31,7 +31,7 @@ internal sealed class BackupActs
     private Machine? _guest;
     private int _days;
 
-    public BackupActs(Site site)
+    public BackupProcedures(Site site)
     {
         _site = site;
         foreach (var other in (string[])["sim-eu-19990101T000000Z.backup", "sum-19990101T000000Z.backup", "sim-notes"])
@@ -46,7 +46,7 @@ internal sealed class BackupActs
     /// <summary>The backups so far, of any cluster.</summary>
     public List<Backup> Saved { get; } = [];
 
-    /// <summary>Backs up the store or one shard: in the background of the next act, or until it succeeds.</summary>
+    /// <summary>Backs up the store or one shard: beside the next procedure, or until it succeeds.</summary>
     public bool Save()
     {
         var cluster = _site.Cluster;
@@ -112,7 +112,7 @@ internal sealed class BackupActs
             return;
         _site.DelayMessagesTo(first.Machine, () =>
         {
-            _site.Ask(clerk => clerk.PutAsync(ShardActs.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
+            _site.Ask(clerk => clerk.PutAsync(ShardProcedures.KeyIn(store, _site.Cluster.Shards), "late").AsTask());
             // With fewer copies of a shard, or other faults, the group may lack a majority.
             if (_site.Cluster.Shards == 0 && !_site.HasFaults)
                 Insist(group);

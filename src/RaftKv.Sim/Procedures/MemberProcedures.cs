@@ -4,10 +4,10 @@ using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary><c>client member</c> and <c>client transfer</c>, in a store without shards.</summary>
-internal sealed class MemberActs(Site site)
+internal sealed class MemberProcedures(Site site)
 {
     private List<Machine> Nodes => site.Cluster.Nodes;
 

@@ -1,6 +1,6 @@
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>Draws the order and the delays of an operator's steps, wherever the manual leaves them open.</summary>
 internal static class Ordering

@@ -3,13 +3,13 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// A node loses its disk, or gets an old copy of it, and the operator replaces the node. Raft cannot survive a node
 /// that forgets in secret. So the node only runs without its data while it follows a leader in a calm cluster.
 /// </summary>
-internal sealed class DiskLossActs(Site site, MemberActs members, ShardActs shards)
+internal sealed class DiskLossProcedures(Site site, MemberProcedures members, ShardProcedures shards)
 {
     public bool Replace()
     {

@@ -7,7 +7,7 @@ using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary><c>etcdctl member</c>, on the machine of a member.</summary>
 internal sealed class MemberApi(Site site)

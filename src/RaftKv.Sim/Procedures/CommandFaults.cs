@@ -1,7 +1,7 @@
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// Faults in the middle of a command: a crash, a power loss, an error or a full disk, after a drawn number of the
@@ -10,15 +10,15 @@ namespace RaftKv.Sim.Acts;
 internal sealed class CommandFaults(SimWorld world, int percent)
 {
     private const int Lane = 2;
-    private const int MostPerAct = 100;
+    private const int MostPerProcedure = 100;
 
     private int _number;
 
     /// <summary>Whether the last fault was a full disk.</summary>
     public bool IsDiskFull { get; private set; }
 
-    /// <summary>Numbers the faults by their act, so that they stay the same when other acts are removed.</summary>
-    public void BeginAct(int act) => _number = act * MostPerAct;
+    /// <summary>Numbers the faults by their procedure, so that they stay the same when others are removed.</summary>
+    public void BeginProcedure(int procedure) => _number = procedure * MostPerProcedure;
 
     /// <summary>May prepare a fault for the next command on a machine.</summary>
     /// <param name="machine">The machine.</param>

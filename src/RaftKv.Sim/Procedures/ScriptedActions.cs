@@ -8,13 +8,14 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// Carries out what a user has done in the page of <c>play</c>. Each action is an incident, so <c>minimize</c> removes
 /// those that a failure does not need. An action changes nothing before its time, so the past of a run stays the same.
 /// </summary>
-internal sealed class ScriptedActs(SimWorld world, SimCluster cluster, SeedConfiguration settings, IWorkload workload)
+internal sealed class ScriptedActions(
+    SimWorld world, SimCluster cluster, SeedConfiguration settings, IWorkload workload)
 {
     /// <summary>The user's client gives a call up after so many election time-outs.</summary>
     private const int TimeoutsOfCall = 20;

@@ -7,10 +7,10 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary><c>recover</c>, from some of the nodes, after the others are lost.</summary>
-internal sealed class RecoveryActs(Site site, BackupActs backups)
+internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 {
     private const long Bump = StoreBackup.DefaultRevisionBump;
 

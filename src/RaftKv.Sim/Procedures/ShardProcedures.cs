@@ -5,10 +5,10 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary><c>client shards</c>: nodes join and leave, and shards move.</summary>
-internal sealed class ShardActs(Site site)
+internal sealed class ShardProcedures(Site site)
 {
     /// <summary>The machines with a node that has left, and that was no member of the controller.</summary>
     private readonly HashSet<(KnownCluster, Machine)> _left = [];
@@ -91,7 +91,7 @@ internal sealed class ShardActs(Site site)
             return;
         }
 
-        new MemberActs(site).Remove(machine);
+        new MemberProcedures(site).Remove(machine);
         if (controller.Find(machine.Member.Id) is null)
             _left.Add((site.Cluster, machine));
     }

@@ -4,13 +4,13 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// A file of a stopped node is damaged or lost. With a majority of other nodes and no shards, the node repairs itself.
 /// Otherwise it refuses to start, and the operator puts the intact files back.
 /// </summary>
-internal sealed class DamageActs(Site site)
+internal sealed class DamageProcedures(Site site)
 {
     public bool Damage()
     {

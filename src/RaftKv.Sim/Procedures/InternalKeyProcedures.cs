@@ -6,10 +6,10 @@ using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>Writes to the keys in which the cluster keeps its own data: its users, or the map of its shards.</summary>
-internal sealed class InternalKeyActs(Site site)
+internal sealed class InternalKeyProcedures(Site site)
 {
     private static readonly byte[] _hello = "hello"u8.ToArray();
 

@@ -2,7 +2,7 @@ using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>One fault at a time in a calm cluster. The check that the manual names for it must fail.</summary>
 internal sealed class HealthProcedures(Site site)

@@ -7,13 +7,13 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// The operator founds a cluster twice with equal options, or restores one file twice, and one member misses the second
 /// time. That happens on three further machines, which the site's clients do not know.
 /// </summary>
-internal sealed class SecondLifeActs(Site site, BackupActs backups)
+internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures backups)
 {
     private const string Key = "life";
 
@@ -86,9 +86,9 @@ internal sealed class SecondLifeActs(Site site, BackupActs backups)
                 continue;
             }
 
-            node.FilesIn(RestoreActs.Source).Write(RestoreActs.Name, backup.Bytes);
+            node.FilesIn(RestoreProcedures.Source).Write(RestoreProcedures.Name, backup.Bytes);
             node.Run(platform => StoreBackup.RestoreAsync(
-                node.Open(RestoreActs.Source), RestoreActs.Name, node.Options, founders, platform.Disk));
+                node.Open(RestoreProcedures.Source), RestoreProcedures.Name, node.Options, founders, platform.Disk));
         }
     }
 

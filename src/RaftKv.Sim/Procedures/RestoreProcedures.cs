@@ -7,10 +7,10 @@ using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary><c>snapshot restore</c>, of any backup, on any machines.</summary>
-internal sealed class RestoreActs(Site site, BackupActs backups)
+internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
 {
     public const string Source = "backups";
     public const string Name = "backup";

@@ -2,18 +2,18 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Cluster;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>Lets the operator act at a bad time: while the logs have diverged, or while a member is starting.</summary>
-internal sealed class UnrestActs(Site site)
+internal sealed class UnrestProcedures(Site site)
 {
     /// <summary>So many entries usually make the old leader's log the longest.</summary>
     private const int UncommittedEntries = 12;
 
     private Action? _end;
 
-    /// <summary>Disturbs the cluster, and runs an act. The unrest ends by itself if the act waits for that.</summary>
-    public bool During(Func<bool> act)
+    /// <summary>Disturbs the cluster, and runs a procedure. The unrest ends by itself if that waits for it.</summary>
+    public bool During(Func<bool> procedure)
     {
         if (site.Cluster.Nodes.Count < 3)
             return false;
@@ -22,11 +22,11 @@ internal sealed class UnrestActs(Site site)
         var end = site.Choose.Choose("diverged logs", 3) > 0 ? Diverge() : StartSlowly();
         _end = end;
         site.World.After(site.ElectionTimeout * 4, () => End(end));
-        var hasActed = act();
+        var hasRun = procedure();
         End(end);
         site.Settle();
         site.IsInUnrest = false;
-        return hasActed;
+        return hasRun;
     }
 
     private void End(Action end)

@@ -6,7 +6,7 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Acts;
+namespace RaftKv.Sim.Procedures;
 
 /// <summary>Asks for health, as <c>/readyz</c> and <c>client status</c> do, and checks the answers.</summary>
 internal sealed class HealthWatch
