@@ -40,6 +40,7 @@ internal abstract class HttpCall : IDisposable
     private bool _hasRequestEnded;
     private volatile ResponseSpool? _offeredSpool;
     private ResponseSpool? _spool;
+    private TaskCompletionSource? _spoolOffer;
 
     /// <param name="features">The request and the response.</param>
     /// <param name="timeout">How long the client waits; <see langword="null"/>: as long as it takes.</param>
@@ -186,19 +187,23 @@ internal abstract class HttpCall : IDisposable
     /// <summary>Sends the responses so far. Completes when the client's connection has room for more.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
-        var flushed = await Writer.FlushAsync(cancellationToken);
+        var flush = Writer.FlushAsync(cancellationToken);
+        var mayBeSpooled = !flush.IsCompleted && _spool is null;
+        var flushed = await (mayBeSpooled ? WaitForClientOrSpoolAsync(flush.AsTask()) : flush);
         if (flushed.IsCompleted)
             throw new OperationCanceledException("The client has left.");
         Flushes++;
         _spool ??= _offeredSpool;
     }
 
-    /// <summary>Lets the response go on in a scratch file after the present flush. Any thread may call this.</summary>
+    /// <summary>Lets the response go on in a scratch file. Any thread may call this.</summary>
     /// <param name="mostBytes">The most bytes for the file.</param>
     public void BeginSpooling(long mostBytes)
     {
         if (_offeredSpool is null && Connection?.Spools is { } space)
             _offeredSpool = new ResponseSpool(_body, space, mostBytes);
+        if (_offeredSpool is not null)
+            Interlocked.Exchange(ref _spoolOffer, null)?.SetResult();
     }
 
     /// <summary>Sends what a scratch file has taken. Call this when the method has ended.</summary>
@@ -271,6 +276,20 @@ internal abstract class HttpCall : IDisposable
         var bytes = (MessageBytes * messages) + textBytes;
         if (bytes > CallBytes && Memory?.TryResize(Memory.Bytes + bytes) == false)
             throw Refuse();
+    }
+
+    /// <summary>Waits for a flush, or leaves it to a spool. A paused client would never end the wait.</summary>
+    private async ValueTask<FlushResult> WaitForClientOrSpoolAsync(Task<FlushResult> flush)
+    {
+        var offer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Interlocked.Exchange(ref _spoolOffer, offer);
+        if (_offeredSpool is null)
+            await Task.WhenAny(flush, offer.Task);
+        if (flush.IsCompleted)
+            return await flush;
+        // The flush is not cancelled, because TLS cannot go on after half a write.
+        _offeredSpool!.PendingFlush = flush;
+        return default;
     }
 
     private void Reserve(long requestBytes)

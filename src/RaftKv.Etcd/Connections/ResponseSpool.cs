@@ -22,6 +22,9 @@ internal sealed class ResponseSpool(PipeWriter body, SpoolSpace space, long most
     /// <summary>Whether the spool has passed everything on, and the response must go on in its real body.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>A flush of the real body that the client has not taken yet. The spool sends after it.</summary>
+    public Task<FlushResult>? PendingFlush { private get; set; }
+
     public override bool CanGetUnflushedBytes => true;
 
     public override long UnflushedBytes => _buffer.WrittenCount;
@@ -54,6 +57,12 @@ internal sealed class ResponseSpool(PipeWriter body, SpoolSpace space, long most
         var rest = _buffer.WrittenSpan.ToArray();
         _buffer = new();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (PendingFlush is { } earlier)
+        {
+            deadline.CancelAfter(space.ChunkTimeout);
+            RequireClient(await earlier.WaitAsync(deadline.Token));
+        }
+
         while (_sentBytes < _fileBytes)
         {
             _sentBytes += CopyChunk(_sentBytes);
@@ -73,6 +82,12 @@ internal sealed class ResponseSpool(PipeWriter body, SpoolSpace space, long most
         _file = null;
         space.Release(_fileBytes);
         _fileBytes = 0;
+    }
+
+    private static void RequireClient(FlushResult flushed)
+    {
+        if (flushed.IsCompleted)
+            throw new OperationCanceledException("The client has left.");
     }
 
     private bool TryMoveBufferToFile()
@@ -116,8 +131,6 @@ internal sealed class ResponseSpool(PipeWriter body, SpoolSpace space, long most
     private async Task FlushBodyAsync(CancellationTokenSource deadline)
     {
         deadline.CancelAfter(space.ChunkTimeout);
-        var flushed = await body.FlushAsync(deadline.Token);
-        if (flushed.IsCompleted)
-            throw new OperationCanceledException("The client has left.");
+        RequireClient(await body.FlushAsync(deadline.Token));
     }
 }

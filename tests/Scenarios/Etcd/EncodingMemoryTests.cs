@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Connections;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scheduling;
 using Xunit;
@@ -90,11 +91,16 @@ public sealed class EncodingMemoryTests
     internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent) =>
         NewCall(isJson, PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)), sent, aborted: default);
 
-    internal static HttpCall NewCall(bool isJson, PipeReader body, Stream sent, CancellationToken aborted)
+    internal static HttpCall NewCall(bool isJson, PipeReader body, Stream sent, CancellationToken aborted) =>
+        NewCall(isJson, body, sent, connection: null, aborted);
+
+    internal static HttpCall NewCall(
+        bool isJson, PipeReader body, Stream sent, PortConnection? connection, CancellationToken aborted)
     {
         const int MaxBytes = 3 << 19;
         var features = new DefaultHttpContext().Features;
         var exchange = new Exchange(body);
+        features.Set(connection);
         features.Set<IRequestBodyPipeFeature>(exchange);
         features.Set<IHttpResponseTrailersFeature>(exchange);
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(sent));

@@ -1,6 +1,11 @@
 using System.IO.Pipelines;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Connections;
 using RaftKv.Etcd.Connections;
+using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Rpc;
+using RaftKv.Scheduling;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -25,6 +30,32 @@ public sealed class ResponseSpoolTests
 
         Assert.False(_connection.Reader.TryRead(out _));
         Assert.False(space.TryReserve(Plenty - ResponseBytes + 1));
+    }
+
+    [Fact]
+    public async Task A_call_goes_on_into_the_file_while_its_client_is_paused()
+    {
+        const int PrefixBytes = 5;
+        var patience = TimeSpan.FromSeconds(20);
+        await using var context = new DefaultConnectionContext();
+        var connection = new PortConnection(context, new MemoryAccount(), new RefusalCounts(), patience)
+        {
+            Spools = new SpoolSpace(() => new SmallFile(Plenty), Plenty, patience),
+        };
+        using var call = EncodingMemoryTests.NewCall(
+            isJson: false, new Pipe().Reader, _connection.Writer.AsStream(), connection, aborted: default);
+        var pair = new RaftKv.Etcd.Protocol.KeyValue { Value = ByteString.CopyFrom(_response) };
+        var response = new RangeResponse { Kvs = { pair } };
+        var writing = call.WriteAsync(response, CancellationToken.None).AsTask();
+        Assert.False(writing.IsCompleted);
+
+        call.BeginSpooling(Plenty);
+
+        await writing.WaitAsync(patience);
+        var received = new byte[PrefixBytes + response.CalculateSize()];
+        var reading = _connection.Reader.AsStream().ReadExactlyAsync(received).AsTask();
+        await Task.WhenAll(call.EndSpoolingAsync(), reading).WaitAsync(patience);
+        Assert.Equal(response, RangeResponse.Parser.ParseFrom(received.AsSpan(PrefixBytes)));
     }
 
     [Theory]
