@@ -119,7 +119,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
     private async Task PutAsync(PutRequest request, Call call)
     {
         TransactionCheck.Check(request);
-        var put = await access.PermitAsync(TransactionConversion.ToRequest(request), call);
+        var put = await access.PermitAsync(TransactionConversion.ToRequest(request, isPart: false), call);
         try
         {
             var result = await store.AnswerAsync(put, call);

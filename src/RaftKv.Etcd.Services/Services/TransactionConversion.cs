@@ -7,9 +7,11 @@ namespace RaftKv.Etcd.Services;
 /// <summary>Converts writes and transactions.</summary>
 internal static class TransactionConversion
 {
-    public static KvRequest ToRequest(PutRequest put) =>
-        KvRequest.Put(RangeConversion.ToKey(put.Key), put.Value.Memory) with
+    /// <summary>Converts a put. Only a whole request is marked as etcd's, not the parts of a transaction.</summary>
+    public static KvRequest ToRequest(PutRequest put, bool isPart) =>
+        new(KvOperation.Put, RangeConversion.ToKey(put.Key), put.Value.Memory)
         {
+            IsOfEtcd = !isPart,
             Lease = put.Lease,
             KeepValue = put.IgnoreValue,
             KeepLease = put.IgnoreLease,
@@ -90,7 +92,7 @@ internal static class TransactionConversion
     private static KvRequest ToRequest(RequestOp operation) => operation.RequestCase switch
     {
         RequestOp.RequestOneofCase.RequestRange => KvRequest.Scan(RangeConversion.ToScan(operation.RequestRange)),
-        RequestOp.RequestOneofCase.RequestPut => ToRequest(operation.RequestPut),
+        RequestOp.RequestOneofCase.RequestPut => ToRequest(operation.RequestPut, isPart: true),
         RequestOp.RequestOneofCase.RequestDeleteRange => ToRequest(operation.RequestDeleteRange),
         _ => KvRequest.Transact(ToTransaction(operation.RequestTxn)),
     };

@@ -12,6 +12,7 @@ internal sealed class Crossing(Action<Action> schedule) : ICriticalNotifyComplet
     private readonly Lock _gate = new();
     private List<Action> _waiting = [];
     private List<Action>? _spare;
+    private Action? _runAll;
 
     public bool IsCompleted => false;
 
@@ -35,7 +36,7 @@ internal sealed class Crossing(Action<Action> schedule) : ICriticalNotifyComplet
                 return;
         }
 
-        schedule(RunAll);
+        schedule(_runAll ??= RunAll);
     }
 
     private void RunAll()
