@@ -78,7 +78,7 @@ internal struct OpenWaits
 
         if (server.Class is { } hosted)
         {
-            Add(WaitKind.ClassWorker, hosted.IsBusy);
+            Add(WaitKind.ClassWorker, hosted.IsWorkerBusy);
             Add(WaitKind.ClassWaiter, hosted.Waiters.Count > 0);
         }
     }
@@ -91,8 +91,8 @@ internal struct OpenWaits
         Add(WaitKind.DiskReclaim, server.Disk.IsRunning);
         Add(WaitKind.SnapshotSave, snapshots.IsSaving);
         Add(WaitKind.SnapshotSend, server.Replica.Raft.OldestSnapshotInTransfer is not null);
-        Add(WaitKind.SnapshotReceive, snapshots.Transfers.QueuedBytes > 0);
-        Add(WaitKind.SnapshotRestore, snapshots.IsRestoring);
+        Add(WaitKind.SnapshotReceive, server.Replica.SnapshotTransfers.QueuedBytes > 0);
+        Add(WaitKind.SnapshotRestore, server.Replica.State.IsRestoring);
     }
 
     private void Add(WaitKind kind, bool isOpen)

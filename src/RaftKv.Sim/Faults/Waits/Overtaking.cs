@@ -66,7 +66,7 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
         var needed = index.Value + 1 + (machine.Node?.Options.Replica.TrailingEntries ?? 0);
         for (var last = replica.Raft.LastIndex.Value; last < needed; last++)
             _ = leader.ExecuteAsync(_filler).AsTask();
-        var mayCut = replica is { IsStopped: false, Snapshots: { IsSaving: false, IsStateWhole: true } };
+        var mayCut = replica is { IsStopped: false, Snapshots.IsSaving: false, State.IsConsistent: true };
         if (mayCut && replica.Applied.Value >= needed && replica.Snapshots.LastCut.Index.Value < needed)
             replica.Snapshots.TakeNow();
     }

@@ -16,7 +16,7 @@ internal sealed class ExitRoom(MemoryAccount account, EtcdSettings settings)
     public long LimitOf(MemoryUse use) =>
         use == MemoryUse.Events ? account.ShareOf(use)
         : settings.Limits.MaxAnswerMemoryBytes > 0 ? settings.Limits.MaxAnswerMemoryBytes
-        : account.MostUnsentAnswerBytes;
+        : account.Policy.UnsentAnswerBytes;
 
     /// <summary>The part of that memory for one connection.</summary>
     public long ShareOf(MemoryUse use) => LimitOf(use) / SharesOfLimit;

@@ -4,6 +4,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
