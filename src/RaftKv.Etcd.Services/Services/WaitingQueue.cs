@@ -104,7 +104,8 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
 
         async Task<ObservedKey[]?> ReadAsync()
         {
-            var reading = queue.ReadEventsAsync(range, from, TimeSpan.MaxValue);
+            from = await WaitForEventsAsync(range, from, call);
+            var reading = queue.ReadEventsAsync(range, from, TimeSpan.Zero);
             if (await store.AskAsync(new ValueTask<KvEvents?>(reading), call.Cancellation) is not { } events)
                 return null;
             from = events.Revision + 1;
@@ -140,6 +141,29 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
                 changed.Set();
             var next = store.Revision + 1;
             return [.. keys.Select(key => store.Watches.Subscribe(KvScan.Of(key), next, _ => changed.Set()))];
+        }
+    }
+
+    /// <summary>
+    /// Waits on this member's state until a range may have changes from a revision on. A long poll of the Clerk would
+    /// keep a dozen tasks for each observer, which every collection has to move.
+    /// </summary>
+    /// <returns>The revision from which on to read. Earlier ones have nothing in the range.</returns>
+    private async ValueTask<long> WaitForEventsAsync(KvScan range, long from, Call call)
+    {
+        await store.NextSliceAsync(store.Turns.Watches, call);
+        if (from <= store.Revision)
+            return from;
+        var changed = new Signal();
+        var waiting = store.Watches.Subscribe(range, from, _ => changed.Set());
+        try
+        {
+            await changed.WaitAsync(call.Cancellation);
+            return waiting.Revision;
+        }
+        finally
+        {
+            store.Watches.Cancel(waiting);
         }
     }
 
