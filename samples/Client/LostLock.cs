@@ -2,7 +2,7 @@ using RaftKv.Client;
 
 namespace Samples;
 
-/// <summary>Lets one client of a private store lose its lock, and another one the answer to a write.</summary>
+/// <summary>Lets one client of a private store lose its lock.</summary>
 internal static class LostLock
 {
     public static async Task RunAsync(string[] args)
@@ -14,16 +14,5 @@ internal static class LostLock
         await store.AdvanceAsync(TimeSpan.FromSeconds(11));
         await using var second = await rival.LockAsync("printer");
         Console.WriteLine($"still held: {first.IsHeld}, greater token: {second.Token > first.Token}");
-
-        store.Reconnect(store.Clerk);
-        store.LoseNextAnswer(rival);
-        try
-        {
-            await store.AdvanceUntilAsync(rival.UpdateStringAsync("order/7", state => state ?? "paid"));
-        }
-        catch (ClerkOutcomeUnknownException)
-        {
-            Console.WriteLine($"no answer, but the order is {await store.Clerk.GetStringAsync("order/7")}");
-        }
     }
 }

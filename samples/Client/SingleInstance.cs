@@ -1,21 +1,28 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using RaftKv.Client;
 using RaftKv.Extensions;
 
 namespace Samples;
 
-/// <summary>Reads its configuration from the store, and runs a service on one instance at a time.</summary>
+/// <summary>A web service with its settings and its cache in the store, and work on one instance.</summary>
 internal static class SingleInstance
 {
     public static async Task RunAsync(string[] args)
     {
         const string Store = "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003";
-        var builder = Host.CreateApplicationBuilder(args);
+        var builder = WebApplication.CreateBuilder(args);
         builder.Configuration.AddRaftKv(Store, "config/shop/");
         builder.Services.AddRaftKv(Store).AddRaftKvCache().AddHostedService<Reminders>();
         builder.Services.AddHealthChecks().AddRaftKv();
-        await builder.Build().RunAsync();
+
+        var app = builder.Build();
+        app.MapHealthChecks("/health");
+        app.MapGet("/banner", () => app.Configuration["Banner:Text"] ?? "no banner");
+        app.MapPut("/cart/{item}", (string item, IDistributedCache cache) => cache.SetStringAsync("cart", item));
+        app.MapGet("/cart", (IDistributedCache cache) => cache.GetStringAsync("cart"));
+        await app.RunAsync();
     }
 
     // Runs on one instance of the program at a time.

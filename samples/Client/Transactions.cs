@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 
 namespace Samples;
 
-/// <summary>Swaps, runs a transaction, scans, and reads from a follower.</summary>
+/// <summary>Swaps, runs a transaction, scans, reads from a follower, and deletes a prefix.</summary>
 internal static class Transactions
 {
     public static async Task RunAsync(string[] args)
@@ -36,5 +36,8 @@ internal static class Transactions
             KvRequest.Get("seat/14"),
             new ReadOptions { Consistency = ReadConsistency.Stale, Servers = ["127.0.0.1:7003"] });
         Console.WriteLine(result.GetString() ?? "node 3 has not heard of it yet");
+
+        var deleted = await clerk.ExecuteAsync(KvRequest.DeleteRange(new KvScan { Prefix = "seat/" }));
+        Console.WriteLine($"{deleted.Page?.Count} keys deleted");
     }
 }
