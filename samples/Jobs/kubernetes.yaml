@@ -1,5 +1,5 @@
 # Three servers of the job queue, from Kubernetes 1.31 on. The settings are the same at every start.
-# docs/classes/operate.md explains how to replace a server that has lost its volume.
+# docs/classes/repair.md explains how to replace a server that has lost its volume.
 apiVersion: v1
 kind: Service
 metadata:

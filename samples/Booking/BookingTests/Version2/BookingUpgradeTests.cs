@@ -9,20 +9,11 @@ public sealed class BookingUpgradeTests
     [Fact]
     public void VersionTwoCanReplaceVersionOne()
     {
-        RecordVersionOne();
+        BookingRecording.Write();
 
         var test = new ClassTest<Bookings>()
             .Call((b, draw) => b.Book(draw.Choose("seat", 6), $"guest {draw.Choose("guest", 3)}"))
             .Call((b, draw) => b.Cancel(draw.Choose("seat", 6)));
         test.Replay(File.ReadAllText("bookings-1.json"));
-    }
-
-    private static void RecordVersionOne()
-    {
-        var test = new ClassTest<Samples.Bookings>()
-            .Call((b, draw) => b.Book(draw.Choose("seat", 6), $"guest {draw.Choose("guest", 3)}"))
-            .Call((b, draw) => b.Cancel(draw.Choose("seat", 6)));
-
-        File.WriteAllText("bookings-1.json", test.Record());
     }
 }
