@@ -31,6 +31,7 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
                         .OrderBy(node => node.Id),
                 ]),
             }),
+            shard: null,
             cancellationToken);
 
     /// <summary>Moves all shards away from nodes, so that they can be stopped.</summary>
@@ -42,15 +43,17 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
             {
                 Nodes = [.. map.Nodes.Select(node => nodes.Contains(node.Id) ? node with { IsLeaving = true } : node)],
             }),
+            shard: null,
             cancellationToken);
         return await ChangeAsync(
             map => map with { Nodes = [.. map.Nodes.Where(node => !node.IsLeaving || !nodes.Contains(node.Id))] },
+            shard: null,
             cancellationToken);
     }
 
     /// <summary>Spreads the shards evenly over the nodes.</summary>
     public Task<ShardMap> BalanceAsync(CancellationToken cancellationToken = default) =>
-        ChangeAsync(ShardPlacement.Balance, cancellationToken);
+        ChangeAsync(ShardPlacement.Balance, shard: null, cancellationToken);
 
     /// <summary>Moves a shard to other nodes.</summary>
     /// <param name="shard">The shard.</param>
@@ -75,6 +78,7 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
 
                 return map with { Shards = [.. map.Shards.Select((old, i) => i == shard - 1 ? ids : old)] };
             },
+            shard,
             cancellationToken);
 
     /// <summary>Waits until every shard is where the newest map wants it.</summary>
@@ -143,20 +147,35 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     }
 
     /// <summary>Replaces the map, and waits until all shards are where it wants them.</summary>
-    private async Task<ShardMap> ChangeAsync(Func<ShardMap, ShardMap> change, CancellationToken cancellationToken)
+    /// <param name="change">Makes the next map.</param>
+    /// <param name="shard">The only shard that the caller moves; <see langword="null"/>: any.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    private async Task<ShardMap> ChangeAsync(
+        Func<ShardMap, ShardMap> change, int? shard, CancellationToken cancellationToken)
     {
-        var isWritten = false;
-        while (!isWritten)
+        var wanted = await WriteAsync(change, cancellationToken);
+        var reached = await WaitAsync(cancellationToken);
+        var shards = shard is { } only ? [only] : Enumerable.Range(1, wanted.Shards.Count);
+        // A refusal may also concern the move of another administrator.
+        if (reached.Refusals is { } refusals && shards.Any(LacksWantedNode))
+            throw new KvRejectedException(string.Join(' ', refusals));
+        return reached;
+
+        bool LacksWantedNode(int number) => wanted.Shards[number - 1].Except(reached.Shards[number - 1]).Any();
+    }
+
+    /// <returns>The map that was written.</returns>
+    private async Task<ShardMap> WriteAsync(Func<ShardMap, ShardMap> change, CancellationToken cancellationToken)
+    {
+        while (true)
         {
             var bytes = await ReadBytesAsync(cancellationToken);
             var map = ShardMap.Decode(bytes)!;
             var next = change(map) with { Version = map.Version + 1, Refusals = null };
+            var swap = await _controller!.CompareAndSwapAsync(ShardMap.Key, bytes, next.Encode(), cancellationToken);
             // If another administrator was faster, begin again with the new map.
-            isWritten = (await _controller!.CompareAndSwapAsync(
-                ShardMap.Key, bytes, next.Encode(), cancellationToken)).Swapped;
+            if (swap.Swapped)
+                return next;
         }
-
-        var reached = await WaitAsync(cancellationToken);
-        return reached.Refusals is { } refusals ? throw new KvRejectedException(string.Join(' ', refusals)) : reached;
     }
 }

@@ -85,6 +85,26 @@ public sealed class ShardMoveTests
     }
 
     [Fact]
+    public void A_move_succeeds_although_that_of_another_shard_is_taken_back()
+    {
+        _secondMemory = 100 << 20;
+        Run(async (rig, _, administrator) =>
+        {
+            await administrator.JoinAsync([new(2, "host:2")]);
+            await administrator.MoveAsync(1, [1]);
+            await administrator.MoveAsync(2, [1, 2]);
+            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+
+            var refused = administrator.MoveAsync(1, [1, 2]);
+            var other = administrator.MoveAsync(2, [1]);
+
+            await rig.UntilAsync(() => refused.IsCompleted && other.IsCompleted, _timeout * 20);
+            await Assert.ThrowsAsync<KvRejectedException>(() => refused);
+            Assert.Equal([1], (await other).Shards[1]);
+        });
+    }
+
+    [Fact]
     public void Shards_begin_and_move_although_connections_open_slowly() => Run(
         async (rig, _, _) =>
         {
