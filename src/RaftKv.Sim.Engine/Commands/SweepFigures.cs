@@ -42,7 +42,7 @@ internal static class SweepFigures
             .DefaultIfEmpty("none");
     }
 
-    private static IEnumerable<string> RareSituations(SweepResult sweep)
+    private static List<string> RareSituations(SweepResult sweep)
     {
         var all = sweep.Situations.Count;
         if (all == 0)

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scheduling;

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Scheduling;
 
 namespace RaftKv.Scheduling;
 

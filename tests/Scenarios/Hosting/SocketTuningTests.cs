@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using RaftKv.Hosting.Sockets;
 using Xunit;
 
-namespace RaftKv.Scenarios.Hosting;
+namespace RaftKv.Scenarios.Node;
 
 public sealed class SocketTuningTests
 {

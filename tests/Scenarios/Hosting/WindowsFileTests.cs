@@ -4,11 +4,10 @@ using System.Security.Principal;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Node;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Hosting;
+namespace RaftKv.Scenarios.Node;
 
 /// <summary>Real files on Windows: other programs may hold them open, but other users cannot read them.</summary>
 [SupportedOSPlatform("windows")]

@@ -1,4 +1,3 @@
-using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Cluster;
 

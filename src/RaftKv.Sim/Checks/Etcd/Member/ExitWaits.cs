@@ -1,6 +1,5 @@
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
-using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 
 namespace RaftKv.Sim.Checks.Etcd;
