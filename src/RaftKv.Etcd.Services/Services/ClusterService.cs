@@ -118,7 +118,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
             await rules.RequireInSyncAsync(Configuration.Find(change.Id)!.Value);
     }
 
-    private async ValueTask<Configuration> ProposeAsync(MemberChange change, Call call)
+    private async Task<Configuration> ProposeAsync(MemberChange change, Call call)
     {
         // etcd's clients add a member before they start it. No majority needs a learner.
         var force = change.Kind == MemberChangeKind.AddLearner;

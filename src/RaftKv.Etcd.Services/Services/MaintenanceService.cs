@@ -143,7 +143,7 @@ internal sealed class MaintenanceService(
             ? new MoveLeaderResponse { Header = HeaderThatEtcdLacks() }
             : throw EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
 
-        async ValueTask<bool> TransferAsync()
+        async Task<bool> TransferAsync()
         {
             try
             {

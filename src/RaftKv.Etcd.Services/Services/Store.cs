@@ -218,7 +218,7 @@ internal sealed class Store
 
     /// <summary>Waits for the Clerk, and words its failure for etcd's clients.</summary>
     /// <exception cref="EtcdException">The cluster refused the request, or there was no leader in time.</exception>
-    public async ValueTask<T> AskAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken)
+    public async ValueTask<T> AskAsync<T>(Task<T> answer, CancellationToken cancellationToken)
     {
         try
         {
@@ -245,7 +245,7 @@ internal sealed class Store
         request = OfEtcd(request);
         return LocalReads.Includes(request)
             ? Reads.ReadAsync(request, ReadConsistency.ReadIndex, call: null, cancellationToken)
-            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken), cancellationToken);
+            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken).AsTask(), cancellationToken);
     }
 
     /// <summary>Executes a request whose result goes to the client. It waits for room for that result first.</summary>

@@ -62,7 +62,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
     {
         var waiting = QueueOf(name, call, isPatient: true)
             .WaitAsync(new KvKey(own.Key.Span), own.CreateRevision, () => TimeSpan.MaxValue);
-        var position = await store.AskAsync(new ValueTask<LockQueueKeys.Position>(waiting), call.Cancellation);
+        var position = await store.AskAsync(waiting, call.Cancellation);
         if (call.IsEnding)
             throw call.Cancelled;
         access.RequireStill(call, user => Permit(user, name, own.Lease));
@@ -87,7 +87,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
     public async ValueTask<(KvItem? First, long Revision)> FirstAsync(ByteString name, Call call, bool isPatient)
     {
         var reading = QueueOf(name, call, isPatient).ReadAsync();
-        var position = await store.AskAsync(new ValueTask<LockQueueKeys.Position>(reading), call.Cancellation);
+        var position = await store.AskAsync(reading, call.Cancellation);
         return (position.First, position.Revision);
     }
 
@@ -106,7 +106,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
         {
             from = await WaitForEventsAsync(range, from, call);
             var reading = queue.ReadEventsAsync(range, from, TimeSpan.Zero);
-            if (await store.AskAsync(new ValueTask<KvEvents?>(reading), call.Cancellation) is not { } events)
+            if (await store.AskAsync(reading, call.Cancellation) is not { } events)
                 return null;
             from = events.Revision + 1;
             return [.. events.Changes.Select(change => ObservedKey.Of(change, store.Limits))];

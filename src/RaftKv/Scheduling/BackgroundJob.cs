@@ -6,6 +6,9 @@ namespace RaftKv.Scheduling;
 /// </summary>
 internal sealed class BackgroundJob(BackgroundWork background)
 {
+    private Action? _end;
+    private Action? _next;
+
     /// <summary>Whether work has started and not ended, or a step is posted and has not begun.</summary>
     public bool IsRunning { get; private set; }
 
@@ -32,10 +35,15 @@ internal sealed class BackgroundJob(BackgroundWork background)
     private Action Begin(Action? next)
     {
         IsRunning = true;
-        return () =>
-        {
-            IsRunning = false;
-            next?.Invoke();
-        };
+        _next = next;
+        return _end ??= End;
+    }
+
+    private void End()
+    {
+        var next = _next;
+        _next = null;
+        IsRunning = false;
+        next?.Invoke();
     }
 }
