@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -38,13 +39,17 @@ internal sealed class ClerkAccess(KvStateMachine machine, UserRules rules) : ICl
             return false;
         try
         {
-            Require(found, request);
-            return true;
+            found.Require(request);
         }
         catch (EtcdException)
         {
             return false;
         }
+
+        if (MayUseLeases(found, request))
+            return true;
+        // A command that is applied in part may still be taken back, with the keys that it has put on a lease.
+        return ((IAppliesInSlices<KvResult>)machine).IsApplying ? null : false;
     }
 
     /// <inheritdoc/>
@@ -74,16 +79,17 @@ internal sealed class ClerkAccess(KvStateMachine machine, UserRules rules) : ICl
     /// Takes the keys of leases from this server's state. If that lags, a write fails its check in the log, and a read
     /// is checked again before it is answered.
     /// </summary>
-    private void Require(Access access, KvRequest request)
+    private bool MayUseLeases(Access access, KvRequest request)
     {
-        access.Require(request);
         if (access.IsAdministrator)
-            return;
+            return true;
         foreach (var id in LeasesOf(request))
         {
             if (!access.MayUseLease(request, id, machine.State.Leases))
-                throw Access.Denied();
+                return false;
         }
+
+        return true;
     }
 
     /// <summary>A list of all leases names none. <see cref="IClientAccess.MayList"/> checks its result.</summary>
