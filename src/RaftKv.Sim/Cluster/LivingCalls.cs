@@ -54,7 +54,9 @@ internal sealed class LivingCalls(IEnumerable<object> roots)
     {
         { IsArray: true } => IsFollowed(type.GetElementType()!),
         { IsEnum: true } => false,
-        { Namespace: "System.Collections.Generic" } => type.GenericTypeArguments.Any(IsFollowed),
+        // A priority queue keeps its items in tuples.
+        { Namespace: "System.Collections.Generic" } or { Name: "ValueTuple`2" } =>
+            type.GenericTypeArguments.Any(IsFollowed),
         { Namespace: "System.Threading.Tasks" or "System.Runtime.CompilerServices" } => true,
         // The compiler makes these for async methods and closures.
         { Name: ['<', ..] } => true,

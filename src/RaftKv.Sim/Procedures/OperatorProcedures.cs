@@ -22,7 +22,7 @@ internal sealed class OperatorProcedures
     private readonly RestartProcedures _restarts;
     private readonly EtcdFlagProcedures _flags;
 
-    /// <summary>The procedures with their weights. A procedure returns false if the cluster is not fit for it.</summary>
+    /// <summary>The procedures with their weights. Each returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _procedures;
 
     public OperatorProcedures(Site site)

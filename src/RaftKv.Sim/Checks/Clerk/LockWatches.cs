@@ -39,6 +39,11 @@ internal sealed class LockWatches
             ? LockOf(key)
             : null;
 
-    private static string? LockOf(KvKey key) =>
-        key.Span.LastIndexOf((byte)'/') is > 0 and var slash ? $"{new KvKey(key.Span[..slash])}" : null;
+    /// <summary>A waiter's key ends with the long id that a leader has chosen. Other keys have short names.</summary>
+    private static string? LockOf(KvKey key)
+    {
+        const int ShortestId = 8;
+        var slash = key.Span.LastIndexOf((byte)'/');
+        return slash > 0 && key.Length - slash > ShortestId ? $"{new KvKey(key.Span[..slash])}" : null;
+    }
 }

@@ -32,7 +32,7 @@ internal sealed class OverloadCheck(KvServer server)
         var turn = new Turn(_raft.LastIndex, replica.Applied, LagRefusals())
         {
             IsHeapFull = server.Node.Memory.IsHeapFull,
-            HasEarlierWrites = !replica.Snapshots.Paced.IsEmpty,
+            HasEarlierWrites = replica.Proposals.Count > replica.Proposals.Indexes.Count(),
         };
         if (_last is { } last)
             Check(last, turn);
@@ -82,7 +82,7 @@ internal sealed class OverloadCheck(KvServer server)
         /// <summary>Whether it has applied nothing for an election time-out.</summary>
         public bool IsStuck { get; init; }
 
-        /// <summary>Whether writes wait for room in the log. The leader has accepted those before.</summary>
+        /// <summary>Whether writes still wait for their entries. The leader has accepted those before.</summary>
         public bool HasEarlierWrites { get; init; }
     }
 }

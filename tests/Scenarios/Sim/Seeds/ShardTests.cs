@@ -22,7 +22,15 @@ public sealed class ShardTests : IDisposable
 
         Assert.Equal(
             whole with { CpuSeconds = 0, WallSeconds = 0, Findings = [] },
-            merged with { CpuSeconds = 0, WallSeconds = 0, Findings = [], Situations = whole.Situations });
+            merged with
+            {
+                CpuSeconds = 0,
+                WallSeconds = 0,
+                Findings = [],
+                Situations = whole.Situations,
+                Faults = whole.Faults,
+            });
+        Assert.Equal(whole.Faults, merged.Faults);
         Assert.Equal(whole.Situations, merged.Situations);
         Assert.Equal(10, merged.Seeds);
         Assert.Equal(whole.Findings, merged.Findings);

@@ -109,7 +109,8 @@ internal sealed class EtcdMembers
         LookLater();
         return call;
 
-        void NoteFullAccount() => exchange.MetFullAccount |= port.Server.Node.Memory.FreeBytesForWork(isSmall: true) < 0;
+        void NoteFullAccount() =>
+            exchange.MetFullAccount |= port.Server.Node.Memory.FreeBytesForWork(isSmall: true) < 0;
 
         void Run(object? state)
         {
