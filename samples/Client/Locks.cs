@@ -15,7 +15,7 @@ internal static class Locks
             await Task.Delay(TimeSpan.FromSeconds(5), held.Lost); // Your job goes here.
             Console.WriteLine("the job is done");
         }
-        catch (Exception end) when (!held.IsHeld && end is OperationCanceledException or ClerkException)
+        catch (Exception error) when (!held.IsHeld && (error is OperationCanceledException or ClerkException))
         {
             Console.WriteLine("the lock is lost, so the job has stopped");
         }
