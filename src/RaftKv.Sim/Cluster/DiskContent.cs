@@ -28,7 +28,7 @@ internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
     public static string DescribeRestored(KvServer server, IReadOnlyDictionary<string, SimFile> files)
     {
         var store = new KvStateMachine(new KvOptions { Sizes = server.StateMachine.Sizes });
-        var log = Read(server, files, store.BeginRestore());
+        var log = Read(server, files, new ReplicaRestore(store.BeginRestore()));
         return $"{new DiskContent(log, store.StateHash)} at revision {store.Revision}";
     }
 
