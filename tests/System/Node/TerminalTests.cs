@@ -33,7 +33,8 @@ public sealed class TerminalTests : IDisposable
         var output = await RunAsync("", [.. _simulator, "sweep", "--seeds", "7..7"]);
 
         Assert.Matches("[█░]{20} .* of 1 seed, 0 failed", output);
-        Assert.Contains("\e[K\e[1;32mPASSED\e[0m: 1 seed", output, StringComparison.Ordinal);
+        Assert.Contains("\e[KSimulated", output, StringComparison.Ordinal);
+        Assert.Contains("\n\e[1;32mPASSED\e[0m: 1 seed", output, StringComparison.Ordinal);
     }
 
     [TerminalFact]
