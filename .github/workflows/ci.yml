@@ -13,6 +13,15 @@ jobs:
         with:
           global-json-file: global.json
       - run: .ci/run
+  installed:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/installed
   native:
     runs-on: ubuntu-latest
     timeout-minutes: 15

@@ -17,6 +17,8 @@ jobs:
             run: dotnet run --project tools/Torture -- --minutes 30 --seed $((GITHUB_RUN_ID % 1000000))
           - name: loads
             run: dotnet run --project tools/Torture -- loads
+          - name: program
+            run: dotnet run --project src/RaftKv.Sim -- sweep --program --seeds 1..500
           - name: upgrade
             run: tools/Torture/upgrade
           - name: mutants
