@@ -130,10 +130,13 @@ internal sealed class MemberMonitor : IClerkObserver
     {
         var isHeapFull = _server.Node.Memory.IsHeapFull;
         var longAnswers = _calls.Count(call => call.Served.Reserved?.LongBytes > 0);
-        if (!isHeapFull && longAnswers == 0)
+        var isAccountFull = _server.Node.Memory.FreeBytesForWork(isSmall: true) < 0;
+        if (!isHeapFull && !isAccountFull && longAnswers == 0)
             return;
         foreach (var call in _calls)
         {
+            // A refusal may wait for its turn until the memory is free again.
+            call.Exchange.MetFullAccount |= isAccountFull && call.Served.IsEnding;
             call.Exchange.MetFullHeap |= isHeapFull;
             call.Exchange.MetLongAnswer |= longAnswers > (call.Served.Reserved?.LongBytes > 0 ? 1 : 0);
         }
