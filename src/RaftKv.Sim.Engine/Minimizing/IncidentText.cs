@@ -12,28 +12,35 @@ internal static class IncidentText
     {
         var parts = lines.Where(line => line.Kind
                 is not (TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection))
-            .Select(line => Words(line, planned.AtTicks)).Distinct().ToArray();
-        return parts.Length == 0
-            ? vocabulary.DescribeSilent(planned.Incident)
-            : string.Join("; ", parts.Take(MaxParts)) + (parts.Length > MaxParts ? "; …" : "");
+            .Select(line => (Ms: (line.TimeTicks - planned.AtTicks) / TimeSpan.TicksPerMillisecond, Text: Words(line)))
+            .Distinct().ToArray();
+        if (parts.Length == 0)
+            return vocabulary.DescribeSilent(planned.Incident);
+
+        // Each pause counts from the part before it, as in a story.
+        var told = new List<string>();
+        var previousMs = 0L;
+        foreach (var (ms, text) in parts.Take(MaxParts))
+        {
+            var pause = TimeSpan.FromMilliseconds(ms - previousMs);
+            told.Add(pause == TimeSpan.Zero ? text : $"{Seconds.Duration(pause)} later {text}");
+            previousMs = ms;
+        }
+
+        return string.Join("; ", told) + (parts.Length > MaxParts ? "; …" : "");
     }
 
-    private static string Words(TraceLine line, long beganTicks)
+    private static string Words(TraceLine line) => line.Kind switch
     {
-        var what = line.Kind switch
-        {
-            TraceKind.Client when line.Text.Split(' ', 3) is ["calls", var name, var operation]
-                && RepeatedOperation.IsNumber(name) => $"{line.Node}: {operation}",
-            TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>
-                line.Text,
-            TraceKind.Pause => $"{line.Node} stands still",
-            TraceKind.Resume => $"{line.Node} goes on",
-            TraceKind.Lose => $"{line.Node}: lost {line.Text}",
-            TraceKind.Start => $"{line.Node} starts",
-            TraceKind.Crash => $"{line.Node}: {line.Text}",
-            _ => $"{line.Node}: {line.Kind.ToString().ToLowerInvariant()} {line.Text}".TrimEnd(),
-        };
-        var later = TimeSpan.FromMilliseconds((line.TimeTicks - beganTicks) / TimeSpan.TicksPerMillisecond);
-        return later == TimeSpan.Zero ? what : $"{Seconds.Duration(later)} later {what}";
-    }
+        TraceKind.Client when line.Text.Split(' ', 3) is ["calls", var name, var operation]
+            && RepeatedOperation.IsNumber(name) => $"{line.Node}: {operation}",
+        TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>
+            line.Text,
+        TraceKind.Pause => $"{line.Node} stands still",
+        TraceKind.Resume => $"{line.Node} goes on",
+        TraceKind.Lose => $"{line.Node}: lost {line.Text}",
+        TraceKind.Start => $"{line.Node} starts",
+        TraceKind.Crash => $"{line.Node}: {line.Text}",
+        _ => $"{line.Node}: {line.Kind.ToString().ToLowerInvariant()} {line.Text}".TrimEnd(),
+    };
 }

@@ -38,10 +38,12 @@ internal sealed class SimVolume
         {
             const int Named = 6;
             var changes = _names.Values.Where(file => file.UnflushedSectors > 0)
-                .Select(file => $"{file.UnflushedSectors} sectors of {file.Name}")
-                .Concat(_unflushed.Select(change => $"the name {change.To ?? change.From}")).ToArray();
+                .Select(file => $"{Sectors(file.UnflushedSectors)} of {file.Name}")
+                .Concat(_unflushed.Select(change => $"the name {change.To ?? change.From}").Distinct()).ToArray();
             var more = changes.Length > Named ? $" and {changes.Length - Named} more" : "";
             return string.Join(", ", changes.Take(Named)) + more;
+
+            static string Sectors(int count) => count == 1 ? "1 sector" : $"{count} sectors";
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Text;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
@@ -20,14 +21,21 @@ internal static unsafe class HostCalls
     {
         using var outside = HookTable.Leave();
         *entry = default;
-        if (AddressesOf(Marshal.PtrToStringUTF8((nint)name)!) is not [_, ..] addresses)
+        var text = Marshal.PtrToStringUTF8((nint)name)!;
+        if (AddressesOf(text) is not [_, ..] addresses)
+        {
+            // The program may catch the exception and retry for ever. Then only this line shows why.
+            var process = ProgramProcess.Current;
+            process.Scheduler.Record(process.Loop, TraceKind.Connection, 0, 0, $"no host has the name '{text}'");
             return NoName;
+        }
+
         var list = (HostAddress*)NativeMemory.AllocZeroed((nuint)addresses.Length, (nuint)sizeof(HostAddress));
         for (var i = 0; i < addresses.Length; i++)
             System.Buffers.Binary.BinaryPrimitives.WriteUInt32BigEndian(new Span<byte>(list[i].Bytes, 4), addresses[i]);
         *entry = new HostEntry
         {
-            Name = (byte*)Marshal.StringToCoTaskMemUTF8(Marshal.PtrToStringUTF8((nint)name)),
+            Name = (byte*)Marshal.StringToCoTaskMemUTF8(text),
             Addresses = list,
             Count = addresses.Length,
         };
