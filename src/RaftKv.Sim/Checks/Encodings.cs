@@ -19,14 +19,17 @@ internal static class Encodings
             throw new InvariantViolationException(Property, $"{sent} arrives as {received}");
     }
 
-    public static void Check(KvCommand sent, KvResult result)
+    public static void Check(KvCommand sent)
     {
-        var frames = new FrameWriter();
-        _ = CommandCodec.TryWrite(frames, 1, sent, out var frame, out _);
+        _ = CommandCodec.TryWrite(new FrameWriter(), 1, sent, out var frame, out _);
         var problem = CommandCodec.Read(frame[Frame.HeaderBytes..], int.MaxValue, out var received);
         Require(problem?.Text ?? Text(received!), Text(sent));
+    }
 
-        frame = ReplyCodec.Write(frames, 1, new KvReply(result));
+    public static void Check(KvCommand sent, KvResult result)
+    {
+        Check(sent);
+        var frame = ReplyCodec.Write(new FrameWriter(), 1, new KvReply(result));
         var isRead = ReplyCodec.TryRead(frame[Frame.HeaderBytes..], out var reply, out var error);
         Require(isRead ? CallText.Of(reply!.Result) : error!, CallText.Of(result));
     }

@@ -65,6 +65,11 @@ internal sealed class Census
     private static bool IsOfProduct(Type type) =>
         type.Assembly == typeof(Raft).Assembly || type.Assembly == typeof(EtcdServices).Assembly;
 
+    /// <summary>The checks of the simulator subscribe to the same events, and are no leak of the node.</summary>
+    private static IEnumerable<object?> TargetsInProduct(Delegate handlers) => handlers.GetInvocationList()
+        .Where(handler => handler.Method.DeclaringType?.Assembly != typeof(Census).Assembly)
+        .Select(handler => handler.Target);
+
     /// <summary>Other checks hold these to their options, or to the oracle.</summary>
     private static bool IsData(object part) => part is RaftLog or KvHistory or IKvStore or ClientSession.Remembered;
 
@@ -83,7 +88,7 @@ internal sealed class Census
         else if (IsOfProduct(type))
             ReachFields(value, null);
         else if (value is Delegate handlers)
-            Count(handlers.GetInvocationList().Select(handler => handler.Target), owner!);
+            Count(TargetsInProduct(handlers), owner!);
         else if (type.Name == typeof(PriorityQueue<,>).Name)
             Reach(type.GetProperty("UnorderedItems")!.GetValue(value), owner);
         else if (value is object?[] table)

@@ -132,6 +132,9 @@ internal sealed class KnownGroup(SimWorld world, KnownCluster cluster, GroupId i
     {
         _recordedProtocol = Math.Max(_recordedProtocol, command.Parts.Protocol);
         _results.Applied(index, command, result);
+        // Few seeds send such a command from one member to another.
+        if (command.Request.Forbidden is not null)
+            Encodings.Check(command with { Parts = CommandParts.None });
         CommandApplied?.Invoke(index, command, result);
     }
 

@@ -74,6 +74,9 @@ internal sealed class Machine
     /// <summary>Gets the reason if the node refuses to start; null: a refusal fails the run.</summary>
     public Action<IOException>? Refused { get; set; }
 
+    /// <summary>Lists the servers of the <see cref="SideGroup"/>s on this machine. Its node does not.</summary>
+    public Func<IEnumerable<KvServer>> SideServers { get; set; } = () => [];
+
     /// <summary>When a node last refused to start.</summary>
     public TimeSpan? RefusedAt { get; private set; }
 
@@ -347,7 +350,7 @@ internal sealed class Machine
         {
             if (loop.IsStopped)
                 return;
-            if (snapshot is { IsDeleted: true })
+            if (snapshot is { IsGivenUp: true })
             {
                 SurvivedFullDisk?.Invoke();
                 return;

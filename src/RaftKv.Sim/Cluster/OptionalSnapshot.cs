@@ -10,7 +10,8 @@ namespace RaftKv.Sim.Cluster;
 /// </summary>
 internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
 {
-    public bool IsDeleted => !volume.Files.ContainsKey(file);
+    /// <summary>Whether the node has deleted the file, or has tried to while another program held it.</summary>
+    public bool IsGivenUp => volume.Files.GetValueOrDefault(file) is null or { HasOutlivedDeletion: true };
 
     /// <summary>Whether the server still works on a snapshot, because its disk is slow.</summary>
     public bool IsOpen => server.Replica is { IsStopped: false, Snapshots.IsSaving: true };
@@ -20,7 +21,7 @@ internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer s
     {
         if (fault is not { IsDiskFull: true, File: { } file } || !IsUnfinishedSnapshot(file))
             return null;
-        var server = KnownCluster.ServersOf(machine)
+        var server = KnownCluster.ServersOf(machine).Concat(machine.SideServers())
             .FirstOrDefault(each => each.Disk.IsRunning && each.Replica.Snapshots.IsSaving);
         return server is null ? null : new OptionalSnapshot(machine.Disk.Volume, file, server);
     }

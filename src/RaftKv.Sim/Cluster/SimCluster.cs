@@ -243,6 +243,7 @@ internal sealed class SimCluster
     {
         var position = _machines.Count;
         var machine = NewMachine($"n{position + 1}", position + 1);
+        machine.SideServers = () => SideGroups.SelectMany(side => side.ServersOn(position));
         machine.Serving += (node, platform) => OnServing(position, node, platform);
         machine.Host.DiskFaults.Reported += () =>
         {

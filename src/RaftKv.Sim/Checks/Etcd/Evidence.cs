@@ -159,7 +159,8 @@ internal sealed class Evidence
             return;
         if (Line.Of(call.Request) is { } line)
         {
-            ClaimedLeases.Add(line.LeaseOf(call));
+            if (line.Lease == 0)
+                ClaimedLeases.Add(line.LeaseOf(call));
             Facts.Add(new LockFact(call, line));
             return;
         }

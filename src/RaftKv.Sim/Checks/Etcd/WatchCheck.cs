@@ -152,6 +152,9 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
         }
 
         _compacted.Add(response.WatchId);
+        // A member without the memory for a revision ends the watch as if it had compacted that revision.
+        if ((call.MetFullHeap || call.MetFullAccount) && compacted > watch.Next && compacted - 1 <= keys.Revision)
+            return null;
         // A member that gets a snapshot does not know which changes it has skipped.
         var first = Watches.FirstKey(watch.Request);
         return !WasCompacted(revision => revision == compacted) ? Wrong("nobody has compacted that revision")

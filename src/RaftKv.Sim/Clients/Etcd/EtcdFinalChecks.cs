@@ -29,6 +29,7 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
     [
         (new AuthEnableRequest(), null),
         (new AuthDisableRequest(), null),
+        (new AuthUserAddRequest(), GrpcStatus.InvalidArgument),
         (new AuthUserAddRequest { Name = "two\nlines" }, GrpcStatus.InvalidArgument),
         (new AuthUserAddRequest { Name = "new", HashedPassword = "no hash" }, GrpcStatus.InvalidArgument),
         (new AuthUserGetRequest { Name = "nobody" }, GrpcStatus.FailedPrecondition),

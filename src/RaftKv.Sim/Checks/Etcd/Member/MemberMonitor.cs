@@ -24,6 +24,7 @@ internal sealed class MemberMonitor : IClerkObserver
     private readonly RenewalCheck _renewals;
     private readonly QueuedKeys _keys;
     private readonly AuditCheck _audit;
+    private int _runningRenewals;
     private bool _hasRun;
 
     public MemberMonitor(SimWorld world, SimLoop loop, KvServer server, EtcdSettings settings)
@@ -41,6 +42,9 @@ internal sealed class MemberMonitor : IClerkObserver
         world.Scheduler.InstantEnds += OnInstantEnds;
         world.Log?.Logged += OnLogged;
     }
+
+    /// <summary>Whether the member's Clerk still sends a renewal. One that calls share outlasts those calls.</summary>
+    public bool IsRenewing => _runningRenewals > 0 && !_loop.IsStopped;
 
     public void Began(OpenCall call)
     {
@@ -73,21 +77,35 @@ internal sealed class MemberMonitor : IClerkObserver
     void IClerkObserver.Invoked(ClerkOperation operation)
     {
         if (operation.Kind == KvOperation.KeepLease)
+        {
+            _runningRenewals++;
             _renewals.Sent(operation.Request);
+        }
         else if (!operation.Request.IsReadOnly)
+        {
             _keys.Sent(operation.Request);
+        }
     }
 
-    void IClerkObserver.Completed(ClerkOperation operation, in KvResult result) => _keys.Answered(operation.Request);
+    void IClerkObserver.Completed(ClerkOperation operation, in KvResult result)
+    {
+        NoteEnd(operation);
+        _keys.Answered(operation.Request);
+    }
 
     void IClerkObserver.Failed(ClerkOperation operation, string reason)
     {
+        NoteEnd(operation);
         if (operation.Request.FurtherLeases is not null)
             _renewals.SharedOneFailed();
     }
 
-    void IClerkObserver.Unknown(ClerkOperation operation, string reason)
+    void IClerkObserver.Unknown(ClerkOperation operation, string reason) => NoteEnd(operation);
+
+    private void NoteEnd(ClerkOperation operation)
     {
+        if (operation.Kind == KvOperation.KeepLease)
+            _runningRenewals--;
     }
 
     private void Fail(string property, string problem) => _world.Fail(property, $"{_loop} {problem}");

@@ -58,7 +58,8 @@ internal sealed class EtcdMembers
 
     /// <summary>Whether a server still works on a call that its client has given up.</summary>
     public bool HasAbandonedCalls =>
-        _calls.Exists(served => served.Call is { HasEnded: false, Client.Exchange.HasEnded: true });
+        _calls.Exists(served => served.Call is { HasEnded: false, Client.Exchange.HasEnded: true })
+        || _ports.Values.Any(port => port.Monitor.IsRenewing);
 
     /// <summary>Whether a leader has removed a server or has not added it. Such a server owes no answer.</summary>
     public bool IsOutside(int host) => _ports.Values.Any(port => !port.Loop.IsStopped
