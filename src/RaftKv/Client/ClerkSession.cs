@@ -29,13 +29,21 @@ internal sealed class ClerkSession(KvSession session, int maxPending)
 
     private RequestId FirstUnacknowledged => _pending.Count > 0 ? _pending[0] : new RequestId(_last + 1);
 
-    /// <summary>Creates the command for a new request. All retries send the same command.</summary>
+    /// <summary>Creates the command for a new request. All retries have its number.</summary>
     public KvCommand Begin(KvRequest request)
     {
         var number = new RequestId(++_last);
         _pending.Add(number);
         return new KvCommand(request, session.Client, number, FirstUnacknowledged);
     }
+
+    /// <summary>
+    /// Lets a retry acknowledge the responses that have arrived since its first attempt. A leader with little memory
+    /// waits for that.
+    /// </summary>
+    public KvCommand WithAcknowledgement(KvCommand command) => command.FirstUnacknowledged == FirstUnacknowledged
+        ? command
+        : command with { FirstUnacknowledged = FirstUnacknowledged };
 
     /// <summary>Records that the request has ended: it has a response, or its caller has given up.</summary>
     public void End(KvCommand command, bool answered)

@@ -94,7 +94,7 @@ internal sealed class GroupClient : IDisposable
             var answered = false;
             try
             {
-                var (reply, inDoubt) = await Attempts.SettleAsync(command, budget);
+                var (reply, inDoubt) = await Attempts.SettleAsync(command, session, budget);
                 answered = reply?.Status is KvStatus.Ok or KvStatus.Rejected;
                 // All callers of a member share its session, so the results of others may have filled it. The refusal
                 // is the one result of this number, and the next attempt acknowledges it.

@@ -67,6 +67,13 @@ internal sealed class RetryLoop : IDisposable
             (channel, timeout) => SendAsync(channel, WithWaitLeft(command, budget), timeout, budget), budget,
             isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
+    /// <summary>Settles a write of a session.</summary>
+    public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
+        KvCommand write, ClerkSession session, OperationBudget budget) =>
+        SettleAsync(
+            (channel, timeout) => SendAsync(channel, session.WithAcknowledgement(write), timeout, budget), budget,
+            isProbed: budget.Servers is null);
+
     /// <summary>Tries one server after another until a response settles the request.</summary>
     /// <param name="attempt">Sends the request once, with a time-out.</param>
     /// <param name="budget">The budget of the operation.</param>

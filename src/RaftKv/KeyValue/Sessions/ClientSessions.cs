@@ -186,6 +186,10 @@ internal sealed class ClientSessions
     /// <summary>See <see cref="ClientSession.Owner"/>; 0 if there is no such session.</summary>
     public ulong OwnerOf(ClientId client) => _byClient.GetValueOrDefault(client)?.Owner ?? 0;
 
+    /// <summary>See <see cref="ClientSession.FirstUnacknowledged"/>; the default if there is no such session.</summary>
+    public RequestId FirstUnacknowledgedOf(ClientId client) =>
+        _byClient.GetValueOrDefault(client)?.FirstUnacknowledged ?? default;
+
     private static KvResult Gone(KvCommand command) =>
         KvResult.Refused(KvStatus.Expired, KvReason.SessionGone, command.ClientId.Value);
 
