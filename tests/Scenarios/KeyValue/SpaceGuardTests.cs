@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
+using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Etcd;
 using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -7,6 +9,7 @@ using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
+using Member = RaftKv.Consensus.Member;
 
 namespace RaftKv.Scenarios.KeyValue;
 
@@ -46,4 +49,16 @@ public sealed class SpaceGuardTests
         Assert.Equal((2L, 0, alarms), (store!.Revision, store.LeaseCount, store.Alarms.Raised.Count));
         Assert.Single(log.Lines, line => line.Contains($"{replies[2].Result.Refusal}", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public void A_store_above_its_quota_still_lets_etcd_delete_and_change_the_users() => UsersLab.Run(async lab =>
+    {
+        await lab.AsRootAsync(new PutRequest { Key = UsersLab.Bytes("a"), Value = UsersLab.Bytes(new('.', 9_000)) });
+        lab.Server.Settings.Limits = lab.Server.Limits with { MaxStoreBytes = 1_000 };
+
+        await lab.AsRootAsync(new AuthRoleAddRequest { Name = "new" });
+        var deletion = new DeleteRangeRequest { Key = UsersLab.Bytes("a"), PrevKv = true };
+
+        Assert.Single((await lab.AsRootAsync<DeleteRangeResponse>(deletion)).PrevKvs);
+    });
 }

@@ -27,6 +27,19 @@ internal sealed class SpaceGuard(
         HasAlarms && settings.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
         && machine.UsedBytes + cost > quota;
 
+    /// <summary>
+    /// Lifts the quota from what etcd accepts in a full store: deletions that return values, and changes of the users.
+    /// The replicas would refuse them in a store that is larger than its quota, as after a restore.
+    /// </summary>
+    public static KvCommand WithoutNeedlessQuota(KvCommand command)
+    {
+        var request = command.Request;
+        var isExempt = request.Key.IsInternal || (request.IsOfEtcd && request.MayFind);
+        return isExempt && command.Limits.MaxStoreBytes > 0 && KvAlarms.CostOf(request) == 0
+            ? command with { Limits = command.Limits with { MaxStoreBytes = 0 } }
+            : command;
+    }
+
     /// <summary>Changes a write that exceeds the quota, so that the replicas refuse it.</summary>
     public Admission RefuseForQuota(in Admission write) => RefuseByAlarm(write, replica.Raft.Id);
 

@@ -27,6 +27,7 @@ internal sealed class WriteAdmission(
         if (_results.MustWait(command, resultBytes))
             return Busy(RefusalCause.WriteQueue, "the results of earlier writes fill the memory");
 
+        command = SpaceGuard.WithoutNeedlessQuota(command);
         var admitted = new Admission(command) { StoreBytes = storeBytes, ResultBytes = resultBytes };
         // While an alarm is raised, the replicas refuse every write by themselves.
         if (machine.Alarms.Raised.Count > 0)
