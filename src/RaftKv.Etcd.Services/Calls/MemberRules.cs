@@ -71,6 +71,9 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
             && members.Find(self) is null);
     }
 
-    private Task<ServerAnswer[]> AskAsync(string[] addresses) =>
-        MemberCalls.AskAsync(store.Platform, node, addresses, store.Node.Founding, store.Node.Incarnation);
+    private async Task<ServerAnswer[]> AskAsync(string[] addresses)
+    {
+        await using var calls = new MemberCalls(store.Platform, node);
+        return await calls.AskAsync(addresses, store.Node.Founding, store.Node.Incarnation);
+    }
 }

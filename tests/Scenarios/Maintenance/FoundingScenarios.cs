@@ -33,6 +33,16 @@ public sealed class FoundingScenarios
     });
 
     [Fact]
+    public void Members_found_a_cluster_although_each_connection_takes_longer_than_a_call_may() => Run(lab =>
+    {
+        lab.World.Network.ConnectDelay = TimeSpan.FromSeconds(2);
+
+        var nodes = Found(lab, 3);
+
+        Assert.Single(nodes.Select(node => node.Server!.Node.Founding).Distinct());
+    });
+
+    [Fact]
     public void A_member_without_data_waits_while_nobody_answers() => Run(lab =>
     {
         var nodes = Found(lab, 3);

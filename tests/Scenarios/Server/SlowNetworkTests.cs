@@ -23,8 +23,9 @@ public sealed class SlowNetworkTests
     [Fact]
     public void A_member_gets_the_status_of_the_others() => Run(async (cluster, follower) =>
     {
-        var answers = await LabCluster.OnAsync(
-            follower, () => MemberCalls.AskAsync(follower.Node.Platform, cluster.OptionsOf(3), ["n1", "n2", "n3"]));
+        await using var calls = new MemberCalls(follower.Node.Platform, cluster.OptionsOf(3));
+
+        var answers = await LabCluster.OnAsync(follower, () => calls.AskAsync(["n1", "n2", "n3"]));
 
         Assert.All(answers, answer => Assert.Null(answer.Failure));
     });

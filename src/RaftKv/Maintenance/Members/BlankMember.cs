@@ -42,17 +42,18 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         if (!plan.IsNew && _others.Length == 0)
             throw Refusal("the cluster is said to exist, but --initial-cluster names no other member to ask.");
         using var listener = plan.IsNew ? new BlankServer(options, platform) : null;
+        await using var calls = new MemberCalls(platform, options);
         var began = platform.Time.GetTimestamp();
         for (var hasSeenCluster = false; ; await Task.Delay(_pause, platform.Time))
         {
             // Taken before the questions, so that every caller of this time gets one.
             var listened = platform.Time.GetElapsedTime(began);
             string[] asked = [.. _others.Union(listener?.Callers ?? [])];
-            var answers = await MemberCalls.AskAsync(platform, options, asked);
+            var answers = await calls.AskAsync(asked);
             var running = answers.Where(answer => answer.Status is { Term.Value: > 0 }).ToArray();
             hasSeenCluster |= running.Length > 0;
             listener?.HasSeenCluster = hasSeenCluster;
-            if (running.Length > 0 && await AskLeaderAsync(running) is { } members)
+            if (running.Length > 0 && await AskLeaderAsync(calls, running) is { } members)
                 return Enter(members);
             // A caller takes this node for a member, so the cluster exists, even if it does not answer now.
             var isUnknownToOthers = listener?.Callers.Except(_others).Any() == false;
@@ -78,16 +79,16 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         : plan.Initial;
 
     /// <returns>The committed members; <see langword="null"/> if no leader answers.</returns>
-    private async Task<Configuration?> AskLeaderAsync(ServerAnswer[] running)
+    private async Task<Configuration?> AskLeaderAsync(MemberCalls calls, ServerAnswer[] running)
     {
         var newest = running.Select(answer => answer.Status!).MaxBy(status => status.ConfigurationIndex)!;
         var addresses = running.Select(answer => answer.Address)
             .Union(newest.Configuration.Members.Select(member => member.Address));
-        await using var clerk = MemberCalls.CreateClerk(
-            platform, options, addresses.Where(address => address != options.Address), newest.Configuration.Founding);
         try
         {
-            var members = await clerk.GetSettledMembersAsync(CancellationToken.None);
+            var members = await calls.CallAsync(
+                [.. addresses.Where(address => address != options.Address)], newest.Configuration.Founding,
+                incarnation: 0, clerk => clerk.GetSettledMembersAsync(CancellationToken.None));
             // A caller that the flags do not name may stop this node, but it must not become its cluster.
             if (!plan.IsNew)
                 plan.Addresses.Learn(members, newest.ConfigurationIndex);

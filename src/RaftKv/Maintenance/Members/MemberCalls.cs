@@ -4,33 +4,53 @@ using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
 
-/// <summary>The calls of a member to the others, as their client.</summary>
-internal static class MemberCalls
+/// <summary>The calls of a member to the others, as their client. Each gives up after a few elections.</summary>
+/// <remarks>
+/// A connection may take longer than that to open, as behind a slow name server. So the Clerk of a call that has timed
+/// out is kept, and goes on connecting. The next call to the same servers uses it.
+/// </remarks>
+/// <param name="platform">The member's platform.</param>
+/// <param name="options">The member's options.</param>
+internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options) : IAsyncDisposable
 {
-    /// <summary>Creates a Clerk that gives up after a few elections.</summary>
-    /// <param name="platform">The member's platform.</param>
-    /// <param name="options">The member's options.</param>
+    private const int MostKept = 32;
+
+    // The oldest one comes first.
+    private readonly List<(Target Target, Clerk Clerk)> _kept = [];
+
+    private TimeSpan Timeout => options.Replica.Raft.MemberCallTimeout;
+
+    /// <summary>Makes a call that any of some servers can answer.</summary>
     /// <param name="addresses">The servers to ask.</param>
     /// <param name="founding">The fingerprint that they must have; 0: any.</param>
     /// <param name="incarnation">The incarnation to which they must belong; 0: any.</param>
-    public static Clerk CreateClerk(
-        NodePlatform platform, KvServerOptions options, IEnumerable<string> addresses, ulong founding,
-        ulong incarnation = 0) => new(
-        platform,
-        new ClerkOptions
+    /// <param name="call">The call.</param>
+    public async Task<T> CallAsync<T>(
+        IReadOnlyList<string> addresses, ulong founding, ulong incarnation, Func<Clerk, ValueTask<T>> call)
+    {
+        var target = new Target(string.Join(' ', addresses), founding, incarnation);
+        var clerk = TakeKept(target) ?? CreateClerk(addresses, founding, incarnation);
+        var began = platform.Time.GetTimestamp();
+        Clerk? unneeded = clerk;
+        try
         {
-            ClusterId = options.ClusterId,
-            Endpoints = [.. addresses],
-            Founding = () => founding,
-            Incarnation = () => incarnation,
-            OperationTimeout = options.Replica.Raft.MemberCallTimeout,
-            MaxBackoff = TimeSpan.FromMilliseconds(100),
-        }.ForOneCall(options.Replica.Raft.MemberCallTimeout));
+            return await call(clerk);
+        }
+        catch (ClerkException) when (platform.Time.GetElapsedTime(began) > Timeout / 2)
+        {
+            unneeded = Keep(target, clerk);
+            throw;
+        }
+        finally
+        {
+            if (unneeded is not null)
+                await unneeded.DisposeAsync();
+        }
+    }
 
     /// <summary>Asks servers for their status, all at once.</summary>
-    public static async Task<ServerAnswer[]> AskAsync(
-        NodePlatform platform, KvServerOptions options, IReadOnlyList<string> addresses, ulong founding = 0,
-        ulong incarnation = 0)
+    public async Task<ServerAnswer[]> AskAsync(
+        IReadOnlyList<string> addresses, ulong founding = 0, ulong incarnation = 0)
     {
         var answers = new List<ServerAnswer>();
         foreach (var asked in addresses.Select(AskOneAsync).ToArray())
@@ -40,8 +60,57 @@ internal static class MemberCalls
         // A Clerk believes in one cluster, and these servers may belong to several.
         async Task<ServerAnswer> AskOneAsync(string address)
         {
-            await using var clerk = CreateClerk(platform, options, [address], founding, incarnation);
-            return await ServerAnswer.AskAsync(clerk, address);
+            try
+            {
+                var status = await CallAsync([address], founding, incarnation, clerk => clerk.GetStatusAsync(address));
+                return new ServerAnswer(address, status, null);
+            }
+            catch (ClerkException failure)
+            {
+                return new ServerAnswer(address, null, failure);
+            }
         }
     }
+
+    /// <summary>Closes the kept Clerks. Call it when no call is running.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var (_, clerk) in _kept)
+            await clerk.DisposeAsync();
+        _kept.Clear();
+    }
+
+    private Clerk? TakeKept(Target target)
+    {
+        var position = _kept.FindIndex(kept => kept.Target == target);
+        return position < 0 ? null : TakeAt(position);
+    }
+
+    /// <returns>The Clerk that has to make room; <see langword="null"/> if none has.</returns>
+    private Clerk? Keep(Target target, Clerk clerk)
+    {
+        _kept.Add((target, clerk));
+        return _kept.Count > MostKept ? TakeAt(0) : null;
+    }
+
+    private Clerk TakeAt(int position)
+    {
+        var clerk = _kept[position].Clerk;
+        _kept.RemoveAt(position);
+        return clerk;
+    }
+
+    private Clerk CreateClerk(IReadOnlyList<string> addresses, ulong founding, ulong incarnation) => new(
+        platform,
+        new ClerkOptions
+        {
+            ClusterId = options.ClusterId,
+            Endpoints = [.. addresses],
+            Founding = () => founding,
+            Incarnation = () => incarnation,
+            OperationTimeout = Timeout,
+            MaxBackoff = TimeSpan.FromMilliseconds(100),
+        }.ForOneCall(Timeout));
+
+    private readonly record struct Target(string Addresses, ulong Founding, ulong Incarnation);
 }

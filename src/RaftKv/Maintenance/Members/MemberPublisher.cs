@@ -79,14 +79,7 @@ internal sealed partial class MemberPublisher : IDisposable
     {
         while (!IsStopped)
         {
-            if (_plan.Addresses.AreInDoubt)
-                await AskForAddressesAsync();
-            var self = Raft.Configuration.Find(Raft.Id);
-            if (self is { } member && member.Note != _note)
-                await PublishAsync(member);
-            var isCheap = self is null || Raft.Configuration.Members.Count == 1;
-            var timeout = _options.Replica.Raft.ElectionTimeout;
-            await Task.Delay(isCheap && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
+            await WorkAsync();
             if (HasWork || IsStopped)
                 continue;
             _sleep = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -94,7 +87,25 @@ internal sealed partial class MemberPublisher : IDisposable
         }
     }
 
-    private async Task PublishAsync(Member self)
+    /// <summary>Repeats its calls, with pauses, until nothing is left to do.</summary>
+    private async Task WorkAsync()
+    {
+        await using var calls = new MemberCalls(Platform, _options);
+        do
+        {
+            if (_plan.Addresses.AreInDoubt)
+                await AskForAddressesAsync(calls);
+            var self = Raft.Configuration.Find(Raft.Id);
+            if (self is { } member && member.Note != _note)
+                await PublishAsync(calls, member);
+            var isCheap = self is null || Raft.Configuration.Members.Count == 1;
+            var timeout = _options.Replica.Raft.ElectionTimeout;
+            await Task.Delay(isCheap && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
+        }
+        while (HasWork && !IsStopped);
+    }
+
+    private async Task PublishAsync(MemberCalls calls, Member self)
     {
         // The vote comes in one step with the note, so no voter that has joined can lose its data unnoticed.
         var asksForVote = self.Role == MemberRole.Learner && MemberProfile.Of(self) is { AwaitsVote: true };
@@ -107,11 +118,11 @@ internal sealed partial class MemberPublisher : IDisposable
             return;
         }
 
-        await using var clerk = MemberCalls.CreateClerk(
-            Platform, _options, _plan.Addresses.All, _node.Founding, _node.Incarnation);
         try
         {
-            await clerk.ChangeMembersAsync([change], force: !asksForVote);
+            await calls.CallAsync(
+                [.. _plan.Addresses.All], _node.Founding, _node.Incarnation,
+                clerk => clerk.ChangeMembersAsync([change], force: !asksForVote));
             _timeoutsToWait = 1;
         }
         catch (ClerkException failure)
@@ -124,11 +135,10 @@ internal sealed partial class MemberPublisher : IDisposable
         }
     }
 
-    private async Task AskForAddressesAsync()
+    private async Task AskForAddressesAsync(MemberCalls calls)
     {
-        var answers = await MemberCalls.AskAsync(
-            Platform, _options, [.. _plan.Addresses.All.Where(address => address != _options.Address)],
-            _node.Founding, _node.Incarnation);
+        string[] others = [.. _plan.Addresses.All.Where(address => address != _options.Address)];
+        var answers = await calls.AskAsync(others, _node.Founding, _node.Incarnation);
         var known = answers.Select(answer => answer.Status).Where(status => status?.Configuration.Members.Count > 0);
         if (known.MaxBy(status => status!.ConfigurationIndex) is { } newest)
             _plan.Addresses.Learn(newest.Configuration, newest.ConfigurationIndex);
