@@ -88,6 +88,26 @@ public sealed class ClassUpgradeTests
     });
 
     [Fact]
+    public void Later_code_puts_no_new_field_into_a_snapshot_without_a_version() => ClassLab.Run<Unversioned>(
+        async lab =>
+        {
+            await lab.DeployAsync<Counted>();
+            var configure = lab.Cluster.Configure;
+            lab.Cluster.Configure = options =>
+                configure(options with { Replica = options.Replica with { SnapshotEveryEntries = 5 } });
+            for (var i = 0; i < 10; i++)
+                await lab.Client<Unversioned>().CallAsync(c => c.Set("a", Kind.Urgent));
+            await lab.Cluster.StopAsync(1);
+            await lab.Cluster.StartAsync(1);
+            await lab.RestAsync();
+
+            await lab.DeployAsync<Unversioned>(1);
+
+            Assert.Equal(lab.Cluster.Leader.Replica.Applied, lab.Server(1).Replica.Applied);
+            Assert.Empty(lab.Faults);
+        });
+
+    [Fact]
     public void The_directory_of_release_0_3_0_gets_its_first_version() => Rig.Run(async rig =>
     {
         ReleasedData.Unpack("e9dd8e5-class").CopyTo("data/", ((SimStorage)rig.Host.Storage).Volume);
@@ -277,5 +297,13 @@ public sealed class ClassUpgradeTests
     private sealed class Declared : Unversioned
     {
         public Declared() => Kinds = new(StringComparer.Ordinal);
+    }
+
+    [ClassVersion(2)]
+    private sealed class Counted : Unversioned
+    {
+        public Counted() => Kinds = new(StringComparer.Ordinal);
+
+        public int Count { get; set; }
     }
 }

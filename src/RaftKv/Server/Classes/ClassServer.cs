@@ -66,8 +66,18 @@ internal sealed class ClassServer : IDisposable
     /// <inheritdoc cref="IReplicaOwner.LastObsolete"/>
     public LogIndex LastObsolete => _obsolete.Last;
 
-    /// <summary>Whether the state differs from a leader's. With its log, the right code can still repair it.</summary>
-    public bool KeepsLog => State.Comparison.Difference is not null;
+    /// <summary>
+    /// Whether snapshots should wait. If the state differs from a leader's, the right code can still repair it with
+    /// the log. And a snapshot without a version must not have fields that other members do not know.
+    /// </summary>
+    public bool KeepsLog => State.Comparison.Difference is not null || IsAheadOfUnversionedState;
+
+    /// <summary>
+    /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
+    /// code gets such a state when it replays an old log.
+    /// </summary>
+    private bool IsAheadOfUnversionedState =>
+        State is { HasVersion: false, Commands: > 0, Object.Class.Newest.Number: > 1 };
 
     private ClassState State => _machine.State.Class;
 
