@@ -45,7 +45,7 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
                 {
                     await ExecuteAsync(held, stop.Token);
                 }
-                catch (Exception end) when (!held.IsHeld && end is OperationCanceledException or ClerkException)
+                catch (Exception end) when (!held.IsHeld && (end is OperationCanceledException or ClerkException))
                 {
                     // It has stopped because the lock is lost.
                 }

@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -10,7 +9,7 @@ namespace RaftKv.Etcd.Users;
 /// Applies the users and roles to clients that speak RaftKv's own protocol. The name in the client's certificate is its
 /// user.
 /// </summary>
-internal sealed class ClerkAccess(KvStateMachine machine, UserRules rules) : IClientAccess
+internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, UserRules rules) : IClientAccess
 {
     /// <summary>The users and roles.</summary>
     public UserRules Rules => rules;
@@ -22,7 +21,7 @@ internal sealed class ClerkAccess(KvStateMachine machine, UserRules rules) : ICl
         {
             var machine = server.StateMachine;
             var users = new UserRules(server.Replica, machine, server.ExecuteAsync, server.Memory.Users, platform);
-            server.Node.Access = access = new ClerkAccess(machine, users);
+            server.Node.Access = access = new ClerkAccess(machine, server.Replica.State, users);
         }
 
         return access.Rules;
@@ -49,7 +48,7 @@ internal sealed class ClerkAccess(KvStateMachine machine, UserRules rules) : ICl
         if (MayUseLeases(found, request))
             return true;
         // A command that is applied in part may still be taken back, with the keys that it has put on a lease.
-        return ((IAppliesInSlices<KvResult>)machine).IsApplying ? null : false;
+        return state.IsConsistent ? false : null;
     }
 
     /// <inheritdoc/>

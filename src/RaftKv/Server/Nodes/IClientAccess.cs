@@ -49,7 +49,7 @@ public interface IClientAccess
     {
         true => null,
         false => new KvReply(KvStatus.Rejected, WhyDenied(client, administers)),
-        // Without a majority, the server never learns them. A client would stay with a server that is Busy.
-        null => new KvReply(KvStatus.NotLeader, "this server does not know the users yet"),
+        // Without a majority, the server never learns the users. A client would stay with a server that is Busy.
+        null => new KvReply(KvStatus.NotLeader, "this server cannot check the permissions yet"),
     };
 }

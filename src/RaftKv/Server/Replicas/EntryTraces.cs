@@ -17,6 +17,7 @@ internal sealed class EntryTraces
     private readonly SortedDictionary<NodeId, Queue<(LogIndex Index, Activity Span)>> _writing = [];
     private readonly Queue<(LogIndex Index, Activity Request)> _uncommitted = [];
     private readonly Queue<(LogIndex Index, Activity Span)> _applying = [];
+    private LogIndex _configurationIndex;
 
     /// <summary>Notes that the request with this proposal is traced.</summary>
     public void Propose(long number, Activity request) => _proposed.Add(number, request);
@@ -55,9 +56,8 @@ internal sealed class EntryTraces
         End(_writing.GetValueOrDefault(raft.Id), raft.DurableIndex);
         foreach (var follower in raft.Followers)
             End(_writing.GetValueOrDefault(follower.Id), follower.Match);
-        // A removed member never reports its entries.
-        foreach (var removed in _writing.Keys.Where(id => raft.Configuration.Find(id) is null).ToArray())
-            _writing.Remove(removed);
+        if (_configurationIndex != raft.ConfigurationIndex)
+            ForgetRemovedMembers(raft);
         while (_uncommitted.TryPeek(out var next) && next.Index <= raft.CommitIndex)
         {
             _uncommitted.Dequeue();
@@ -73,5 +73,13 @@ internal sealed class EntryTraces
     {
         while (entries is not null && entries.TryPeek(out var next) && next.Index <= last)
             entries.Dequeue().Span.Stop();
+    }
+
+    /// <summary>Drops the spans of members that were removed, because those never report their entries.</summary>
+    private void ForgetRemovedMembers(Raft raft)
+    {
+        _configurationIndex = raft.ConfigurationIndex;
+        foreach (var removed in _writing.Keys.Where(id => raft.Configuration.Find(id) is null).ToArray())
+            _writing.Remove(removed);
     }
 }
