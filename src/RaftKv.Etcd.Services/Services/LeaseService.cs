@@ -107,13 +107,10 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private async Task<LeaseKeepAliveResponse> RenewAsync(long id, Call call)
     {
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
-        var result = id != 0 ? await _renewals.RenewAsync(renew, call.Cancellation) : None();
-        return new LeaseKeepAliveResponse
-        {
-            Header = store.Header(result.Revision),
-            ID = id,
-            TTL = result is { Succeeded: true, Leases: [var lease] } ? Seconds(lease.Ttl) : 0,
-        };
+        var (revision, ttl) = id != 0
+            ? await _renewals.RenewAsync(renew, call.Cancellation)
+            : new Renewals.Outcome(store.Revision, TimeSpan.Zero);
+        return new LeaseKeepAliveResponse { Header = store.Header(revision), ID = id, TTL = Seconds(ttl) };
     }
 
     private async ValueTask<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Call call)

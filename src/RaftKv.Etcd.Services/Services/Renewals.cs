@@ -30,12 +30,19 @@ internal sealed class Renewals(Store store)
 
     /// <summary>Executes the renewal of one lease, whose permissions are checked.</summary>
     /// <exception cref="EtcdException">See <see cref="Store.ExecuteAsync"/>.</exception>
-    public async ValueTask<KvResult> RenewAsync(KvRequest request, CancellationToken cancellationToken)
+    public async ValueTask<Outcome> RenewAsync(KvRequest request, CancellationToken cancellationToken)
     {
         var waiter = new Waiter(request);
-        using var onCancel = cancellationToken.Register(() => waiter.TrySetCanceled(cancellationToken));
+        using var onCancel = cancellationToken.UnsafeRegister(
+            static (state, token) => ((Waiter)state!).TrySetCanceled(token), waiter);
         Add(waiter);
-        return await waiter.Task ?? await store.ExecuteAsync(request, cancellationToken);
+        return await waiter.Task ?? await RenewAloneAsync(request, cancellationToken);
+    }
+
+    private async Task<Outcome> RenewAloneAsync(KvRequest request, CancellationToken cancellationToken)
+    {
+        var result = await store.ExecuteAsync(request, cancellationToken);
+        return new Outcome(result.Revision, result is { Succeeded: true, Leases: [var lease] } ? lease.Ttl : default);
     }
 
     private void Add(Waiter waiter)
@@ -79,7 +86,7 @@ internal sealed class Renewals(Store store)
         {
             var result = await store.ExecuteAsync(waiters[0].Request with { FurtherLeases = further }, default);
             var renewed = result.Leases!.DistinctBy(lease => lease.Id).ToDictionary(lease => lease.Id);
-            waiters.ForEach(waiter => waiter.Answer(result, renewed.GetValueOrDefault(waiter.Request.Lease)));
+            waiters.ForEach(waiter => waiter.Answer(result.Revision, renewed.GetValueOrDefault(waiter.Request.Lease)));
         }
         catch (EtcdException refusal) when (refusal.Reason == KvReason.PermissionDenied)
         {
@@ -92,14 +99,18 @@ internal sealed class Renewals(Store store)
         }
     }
 
+    /// <summary>What a client learns. Thousands of renewals wait at once, so it is much smaller than a result.</summary>
+    /// <param name="Revision">The revision of the store.</param>
+    /// <param name="Ttl">The time of the lease; zero if it does not exist.</param>
+    public readonly record struct Outcome(long Revision, TimeSpan Ttl);
+
     /// <summary>A renewal that waits for its result, or for <see langword="null"/> if it must go alone.</summary>
-    private sealed class Waiter(KvRequest request) : TaskCompletionSource<KvResult?>
+    private sealed class Waiter(KvRequest request) : TaskCompletionSource<Outcome?>
     {
         public KvRequest Request => request;
 
         public void GoAlone() => TrySetResult(null);
 
-        public void Answer(KvResult shared, KvLease? lease) =>
-            TrySetResult(shared with { Succeeded = lease is not null, Leases = lease is null ? [] : [lease] });
+        public void Answer(long revision, KvLease? lease) => TrySetResult(new Outcome(revision, lease?.Ttl ?? default));
     }
 }
