@@ -59,6 +59,28 @@ internal sealed class LocalReads(
     }
 
     /// <summary>
+    /// Reads a page of the changes that this member has in a range. It waits for a leader, unless the client requires
+    /// one.
+    /// </summary>
+    /// <returns><see langword="null"/> if a compaction has removed some.</returns>
+    /// <exception cref="EtcdException">The server refused it, or there was no leader in time.</exception>
+    public async ValueTask<KvEvents?> ReadEventsAsync(KvScan range, long revision, Call call)
+    {
+        var watch = KvRequest.Watch(range, revision, TimeSpan.Zero) with { IsOfEtcd = true };
+        var command = new KvCommand(watch, default, _one, _one) { Consistency = ReadConsistency.Stale };
+        KvReply? reply;
+        while ((reply = await RetryAsync(command, call: null, call.Cancellation)) is null)
+        {
+            if (_isDisposed || call.RequiresLeader)
+                throw Unanswered();
+        }
+
+        if (reply.Status == KvStatus.Ok || reply.Result.Refusal?.Reason == KvReason.Compacted)
+            return reply.Result.Events;
+        throw Failures.Of(ClerkFailures.Rejected(watch, reply.Result), member.HasLeader);
+    }
+
+    /// <summary>
     /// Passes a read barrier: waits until this member has applied every entry that was committed before the call.
     /// All callers of a turn share one, and each can give up alone.
     /// </summary>

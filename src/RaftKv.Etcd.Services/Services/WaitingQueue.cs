@@ -94,8 +94,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
     /// <summary>Reports the changes of one key of a name, or of all, until a compaction has removed some.</summary>
     public async IAsyncEnumerable<ObservedKey> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
     {
-        var queue = QueueOf(name, call, isPatient: true);
-        var range = key is null ? queue.Range : KvScan.Of(key);
+        var range = key is null ? QueueOf(name, call).Range : KvScan.Of(key);
         while (await ReadAsync() is { } changes)
         {
             foreach (var change in changes)
@@ -105,8 +104,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
         async Task<ObservedKey[]?> ReadAsync()
         {
             from = await WaitForEventsAsync(range, from, call);
-            var reading = queue.ReadEventsAsync(range, from, TimeSpan.Zero);
-            if (await store.AskAsync(reading, call.Cancellation) is not { } events)
+            if (await store.Reads.ReadEventsAsync(range, from, call) is not { } events)
                 return null;
             from = events.Revision + 1;
             return [.. events.Changes.Select(change => ObservedKey.Of(change, store.Limits))];

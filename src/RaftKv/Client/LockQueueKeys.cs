@@ -86,7 +86,7 @@ internal sealed class LockQueueKeys(KvKey name, Func<KvRequest, ValueTask<KvResu
 
     /// <summary>Waits a limited time for changes in a part of the queue.</summary>
     /// <returns><see langword="null"/> if a compaction has removed some. The caller must then read again.</returns>
-    public async Task<KvEvents?> ReadEventsAsync(KvScan part, long revision, TimeSpan wait) =>
+    private async Task<KvEvents?> ReadEventsAsync(KvScan part, long revision, TimeSpan wait) =>
         (await UnlessCompactedAsync(KvRequest.Watch(part, revision, wait < Clerk.WatchTurn ? wait : Clerk.WatchTurn)))
         ?.Events;
 
