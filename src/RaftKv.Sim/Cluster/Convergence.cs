@@ -17,7 +17,7 @@ internal static class Convergence
     {
         foreach (var group in cluster.Groups)
         {
-            if (Unsettled([.. cluster.ServersOf(group)]) is { } problem)
+            if (Unsettled(cluster, [.. cluster.ServersOf(group)]) is { } problem)
                 return group.Id == GroupId.First ? problem : $"{group.Id}: {problem}";
         }
 
@@ -32,26 +32,28 @@ internal static class Convergence
             if (cluster.ServerOn(host) is { Replica: { IsStopped: false, Raft.Role: Role.Leader } replica } leader)
             {
                 return leader.StateMachine.LeaseCount == 0 && replica.Applied == replica.Raft.LastIndex
-                    && !HasMemberBehind(cluster, replica.Raft) && cluster.Unsettled() is null;
+                    && !HasMemberBehind(cluster, leader) && cluster.Unsettled() is null;
             }
         }
 
         return false;
     }
 
-    private static bool HasMemberBehind(SimCluster cluster, Raft leader)
+    private static bool HasMemberBehind(SimCluster cluster, KvServer leader)
     {
+        var raft = leader.Replica.Raft;
         for (var host = 0; host < cluster.Machines.Count; host++)
         {
-            if (cluster.ServerOn(host)?.Replica is { IsStopped: false } replica && replica.Applied < leader.LastIndex
-                && leader.Configuration.Find(replica.Raft.Id) is not null)
+            if (cluster.ServerOn(host) is { Replica: { IsStopped: false } replica } server
+                && replica.Applied < raft.LastIndex && raft.Configuration.Find(replica.Raft.Id) is not null
+                && !cluster.IsRefused(server, leader))
                 return true;
         }
 
         return false;
     }
 
-    private static string? Unsettled(KvServer[] servers)
+    private static string? Unsettled(SimCluster cluster, KvServer[] servers)
     {
         var leaders = Array.FindAll(servers, server => server.Replica.Raft.Role == Role.Leader);
         if (leaders is not [var leader])
@@ -64,8 +66,9 @@ internal static class Convergence
         foreach (var member in configuration.Members)
         {
             var server = Array.Find(servers, each => each.Replica.Raft.Id == member.Id);
-            var problem = server is null ? $"{member.Id} does not run" : Difference(server, leader);
-            if (problem is not null)
+            if (server is null)
+                return $"{member.Id} does not run";
+            if (Difference(server, leader) is { } problem && !cluster.IsRefused(server, leader))
                 return problem;
         }
 

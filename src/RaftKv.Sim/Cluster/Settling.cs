@@ -48,6 +48,8 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     /// <param name="clients">The hosts whose Clerks are disposed.</param>
     public void RequireRest(IEnumerable<SimNode> clients)
     {
+        if (cluster.HasRefusedMember())
+            return;
         // Keep-alive probes end these within minutes.
         foreach (var connection in world.Nodes.SelectMany(node => node.Connections).Where(each => each.IsHalfOpen))
             connection.Break();
@@ -137,10 +139,13 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
     {
         foreach (var group in cluster.Groups)
         {
-            Raft[] servers = [.. cluster.ServersOf(group).Select(server => server.Replica.Raft)];
-            if (servers.Where(raft => raft.Role == Role.Leader).MaxBy(raft => raft.Term) is not { } leader)
+            KvServer[] servers = [.. cluster.ServersOf(group)];
+            var leaders = servers.Where(server => server.Replica.Raft.Role == Role.Leader);
+            if (leaders.MaxBy(server => server.Replica.Raft.Term) is not { Replica.Raft: var leader } newest)
                 return $"{group.Id} has no leader";
-            var members = Array.FindAll(servers, raft => leader.Configuration.Find(raft.Id) is not null);
+            var members = servers.Where(server => !cluster.IsRefused(server, newest))
+                .Select(server => server.Replica.Raft)
+                .Where(raft => leader.Configuration.Find(raft.Id) is not null).ToArray();
             // A leader sends nothing to a voter that has lost its disk.
             members = Array.FindAll(members, raft => !(raft.IsBlank && leader.Configuration.IsVoter(raft.Id)));
             var following = members.Count(raft => raft.Term == leader.Term && raft.Leader == leader.Id);

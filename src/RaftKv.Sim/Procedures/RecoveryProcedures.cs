@@ -54,11 +54,15 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
             isAnyMachine ? RecoverGroupAsync(node, platform) : CompleteAsync(node, copies, bump, platform);
         var operations = 16 + (8 * copies.Length) + (10 * old.Shards);
         site.Insist("recover", () => site.Attempt(node, operations, command) || HasChanged(node, found));
-        if (judged is not null)
+        if (etcd is not null)
         {
             var log = found.Copies[0].Log;
             var last = old.Groups[0].StepAt(log.LastIndex, log.LastTerm);
-            etcd!.BeginHistory(judged, LogStep.Replay(last, site.Sizes), bump);
+            // `recover` applies the entries that were not committed, and no server sees that.
+            if (judged is null)
+                LogStep.Replay(last, site.Sizes, created: etcd.Observe);
+            else
+                etcd.BeginHistory(judged, LogStep.Replay(last, site.Sizes), bump);
         }
 
         Begin(old, node, found, bump);

@@ -19,7 +19,7 @@ internal static class RestoredModel
     /// <param name="endOf">Gives the earliest end of a lease with a remaining time.</param>
     public static Instant Of(Instant judged, KvStateMachine log, long bump, Func<TimeSpan, long> endOf)
     {
-        var keys = judged.Since(Math.Min(log.Revision, judged.Revision)).Last().Keys;
+        var keys = judged.Since(LastCommonRevision(judged.Keys, log)).Last().Keys;
         while (keys.Revision < log.Revision)
             keys = WithNextRevision(keys, log);
         // The first revision that can be read has no changes, so it needs one before it.
@@ -38,13 +38,33 @@ internal static class RestoredModel
     public static Accounts AccountsOf(KvStateMachine store) =>
         AccountsOf(StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!);
 
+    /// <summary>The log of a deposed leader may end with other changes than the clients have seen.</summary>
+    private static long LastCommonRevision(KeySpace judged, KvStateMachine log)
+    {
+        var last = Math.Min(log.Revision, judged.Revision);
+        for (var revision = Math.Max(log.OldestRevision, judged.FirstRevision) + 1; revision <= last; revision++)
+        {
+            var seen = judged.EventsAt(revision).Select(change => (change.Kv.Key, change.Kv.Value, change.Kv.Version));
+            var logged = ChangesAt(revision, log).Select(
+                item => (ByteString.CopyFrom(item.Key.Span), ByteString.CopyFrom(item.Value.Span), item.Version));
+            if (!seen.ToHashSet().SetEquals(logged))
+                return revision - 1;
+        }
+
+        return last;
+    }
+
+    private static List<KvItem> ChangesAt(long revision, KvStateMachine log) =>
+    [
+        .. log.ReadEvents(new KvScan(), revision).Events!.Changes.Select(change => change.Item)
+            .Where(item => item.ModRevision == revision && !item.Key.IsInternal),
+    ];
+
     /// <summary>A recovery also keeps the entries that no client has seen, because they were not committed.</summary>
     private static KeySpace WithNextRevision(KeySpace keys, KvStateMachine log)
     {
-        var next = keys.Revision + 1;
-        var changes = log.ReadEvents(new KvScan(), next).Events!.Changes
-            .Where(change => change.Item.ModRevision == next && !change.Key.IsInternal).ToList();
-        foreach (var item in changes.Select(change => change.Item))
+        var changes = ChangesAt(keys.Revision + 1, log);
+        foreach (var item in changes)
         {
             var key = ByteString.CopyFrom(item.Key.Span);
             keys = item.Version == 0

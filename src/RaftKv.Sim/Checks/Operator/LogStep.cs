@@ -25,14 +25,17 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
     /// <param name="sizes">The sizes of the seed. The results of some commands depend on them.</param>
     /// <param name="applied">Gets each command with its result.</param>
     /// <param name="bumped">Gets each move of the revision.</param>
+    /// <param name="created">Gets the store while it is empty.</param>
     public static KvStateMachine Replay(
-        LogStep? last, Sizes sizes, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null)
+        LogStep? last, Sizes sizes, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null,
+        Action<KvStateMachine>? created = null)
     {
         var steps = new Stack<LogStep>();
         for (var step = last; step is not null; step = step._before)
             steps.Push(step);
         var store = new KvStateMachine(new KvOptions { Sizes = sizes, Class = last?.Class });
         store.Applied += applied;
+        created?.Invoke(store);
         foreach (var step in steps)
         {
             if (step._entry is { Kind: EntryKind.Command } command)

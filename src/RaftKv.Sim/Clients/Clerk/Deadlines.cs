@@ -18,11 +18,15 @@ internal sealed class Deadlines
     public Deadlines(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
         (_world, _slack) = (world, configuration.ElectionTimeout * 2);
+        PageTime = (configuration.Faults.Latency * 4) + configuration.Faults.FlushLatency;
         IsFaultFree = configuration.Operations is { IsFaultFree: true };
         cluster.Elected += leader => _elections.Add((world.Now, leader.Member.Id));
     }
 
     public bool IsFaultFree { get; }
+
+    /// <summary>The time for one page of a scan: to the leader, from there to a majority, and back.</summary>
+    public TimeSpan PageTime { get; }
 
     /// <summary>When the last leader was elected.</summary>
     public TimeSpan ElectedAt => _elections is [.., var last] ? last.At : _world.Now;

@@ -122,7 +122,20 @@ internal sealed class LockOperations
         job.Require(
             _oracle.StatesSince(claim.Position).Any(state => Line(state, claim.Name).Count() > 1), InTime,
             "gives up, although nobody else was in line");
-        job.Require(_deadlines?.IsLate(job.Began, wait) != true, InTime, "waits too long");
+        job.Require(!IsLate(claim, job.Began, wait), InTime, "waits too long");
+    }
+
+    /// <summary>A waiter reads all keys below its name, and some seeds have pages of one key.</summary>
+    private bool IsLate(Claim claim, TimeSpan since, TimeSpan wait = default)
+    {
+        if (_deadlines?.IsLate(since, wait) != true)
+            return false;
+        var states = _oracle.StatesSince(claim.Position).ToList();
+        var keys = states.Max(state => state.In(Below(claim.Name)).Count());
+        var furtherPages = keys / _oracle.Limits.Min(limits => limits.MaxScanItems);
+        // A read that the Clerk has begun for other waiters comes first, and each compaction restarts a read.
+        var reads = 1 + states.DistinctBy(state => state.Oldest).Count();
+        return _deadlines.IsLate(since, wait + (_deadlines.PageTime * furtherPages * reads));
     }
 
     /// <summary>The token must be the revision that made the owner's key, and all earlier keys must be gone.</summary>
@@ -150,7 +163,7 @@ internal sealed class LockOperations
             $"gets the token {token}, but its key was deleted before it was the first in line");
         var enteredAt = _oracle.Changes(Below(name), token).First().At;
         job.Require(
-            _deadlines?.IsLate(left is null ? enteredAt : freeAt) != true, InTime,
+            !IsLate(claim, left is null ? enteredAt : freeAt), InTime,
             $"gets it {Seconds.Duration(job.Now - (left is null ? enteredAt : freeAt))} after it was free");
         job.Client.Reach(
             left?.Previous is { } former && _ended.GetValueOrDefault(former.Lease) is { HasExpired: true },

@@ -41,7 +41,7 @@ internal sealed class EtcdWorkload : IWorkload
         cluster.ServerStarted += (host, _, _, _) =>
         {
             if (cluster.ServerOn(host) is { } server)
-                _notes.Space.Observe(server.StateMachine);
+                Observe(server.StateMachine);
         };
         _witness = _notes.Witness;
         for (var number = 1; number <= configuration.Workload.Clerks; number++)
@@ -78,6 +78,9 @@ internal sealed class EtcdWorkload : IWorkload
 
     public void Start() => _hosts.ForEach(host => host.Start());
 
+    /// <inheritdoc cref="SpaceLog.Observe"/>
+    public void Observe(KvStateMachine store) => _notes.Space.Observe(store);
+
     public void Stop() => _notes.End = _world.Now;
 
     public void CancelCalls(SimNode server) => _notes.Members.BreakCalls(server);
@@ -101,9 +104,10 @@ internal sealed class EtcdWorkload : IWorkload
         _isVisited = true;
         AddClient(name, async client =>
         {
+            // A full store needs a compaction, and no client compacts what the witness lacks.
+            _witness.Follow(client, () => isDone);
             await client.InsistAsync(KeyRequests.Put("fresh", name));
             await client.InsistAsync(KeyRequests.Everything);
-            _witness.Follow(client, () => isDone);
             await _witness.CatchUpAsync(client);
             isDone = true;
         }).Start();
