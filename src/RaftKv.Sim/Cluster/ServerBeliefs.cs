@@ -77,7 +77,11 @@ internal sealed class ServerBeliefs
                 if (server.Node != host.Node || server.Replica.IsStopped || host.Shards.Contains(server))
                     continue;
                 var id = server.Replica.Raft.Id;
-                if (group.Members is not { } members || members.Find(id) is not null || members.HighestId < id)
+                // A leader may commit the removal long before anybody applies it.
+                var committed = cluster.Nodes.SelectMany(node => group.ReplicasOf(node.Id))
+                    .Select(replica => replica.Server!.Replica.Raft)
+                    .Select(raft => raft.ConfigurationAt(raft.CommitIndex)).Append(group.Members);
+                if (!committed.Any(members => members?.Find(id) is null && members?.HighestId >= id))
                     throw new InvariantViolationException(
                         Truth, $"{id} deletes its copy of {group.Id}, but the committed members are {group.Members}");
             }
@@ -159,7 +163,10 @@ internal sealed class ServerBeliefs
         var snapshots = _server.Replica.Snapshots;
         var hasBegunOne = snapshots.IsSaving || snapshots.LastCut != _lastCut;
         _lastCut = snapshots.LastCut;
-        _commandsWithoutSnapshot = hasBegunOne ? 0 : _commandsWithoutSnapshot + 1;
+        // Code beyond version 1 keeps the log of a class without a version, up to the limit of its bytes.
+        var keepsLog = _server.StateMachine.State.Class
+            is { HasVersion: false, Commands: > 0, Object.Class.Newest.Number: > 1 };
+        _commandsWithoutSnapshot = hasBegunOne || keepsLog ? 0 : _commandsWithoutSnapshot + 1;
         // With a percentage, the log may grow with the state. The snapshot begins after the command that is due.
         if (_machine.Node?.Options.Replica is { SnapshotLogPercent: 0, SnapshotEveryEntries: var every }
             && _commandsWithoutSnapshot > every + 1)

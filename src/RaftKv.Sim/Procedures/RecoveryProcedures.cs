@@ -4,6 +4,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 
@@ -62,7 +63,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
             if (judged is null)
                 LogStep.Replay(last, site.Sizes, created: etcd.Observe);
             else
-                etcd.BeginHistory(judged, LogStep.Replay(last, site.Sizes), bump);
+                etcd.BeginHistory(judged, ReplayedLog.UpTo(last, site.Sizes), bump);
         }
 
         Begin(old, node, found, bump);

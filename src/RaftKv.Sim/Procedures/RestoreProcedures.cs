@@ -3,6 +3,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
@@ -37,7 +38,7 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
         site.Say($"stops the cluster, and restores backup {backups.Saved.IndexOf(backup) + 1} on "
             + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
         var mapVersion = Succession.StopAll(site, backups);
-        etcd?.BeginHistory(backup.History!, LogStep.Replay(backup.Parts[0].Step, site.Sizes), bump);
+        etcd?.BeginHistory(backup.History!, ReplayedLog.UpTo(backup.Parts[0].Step, site.Sizes), bump);
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)

@@ -14,14 +14,15 @@ namespace RaftKv.Sim.Checks.Etcd;
 internal static class RestoredModel
 {
     /// <param name="judged">The end of the history in which the backup was made.</param>
-    /// <param name="log">The store that the log yields up to the backup's last entry.</param>
+    /// <param name="replayed">The log up to the backup's last entry.</param>
     /// <param name="bump">How far the revision moves ahead.</param>
     /// <param name="endOf">Gives the earliest end of a lease with a remaining time.</param>
-    public static Instant Of(Instant judged, KvStateMachine log, long bump, Func<TimeSpan, long> endOf)
+    public static Instant Of(Instant judged, ReplayedLog replayed, long bump, Func<TimeSpan, long> endOf)
     {
-        var keys = judged.Since(LastCommonRevision(judged.Keys, log)).Last().Keys;
+        var log = replayed.Store;
+        var keys = judged.Since(LastCommonRevision(judged.Keys, replayed)).Last().Keys;
         while (keys.Revision < log.Revision)
-            keys = WithNextRevision(keys, log);
+            keys = WithNextRevision(keys, replayed);
         // The first revision that can be read has no changes, so it needs one before it.
         keys = bump > 0
             ? keys.Bump(bump - 1).Skip().Compact(keys.Revision + bump)
@@ -39,13 +40,13 @@ internal static class RestoredModel
         AccountsOf(StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span)!);
 
     /// <summary>The log of a deposed leader may end with other changes than the clients have seen.</summary>
-    private static long LastCommonRevision(KeySpace judged, KvStateMachine log)
+    private static long LastCommonRevision(KeySpace judged, ReplayedLog log)
     {
-        var last = Math.Min(log.Revision, judged.Revision);
-        for (var revision = Math.Max(log.OldestRevision, judged.FirstRevision) + 1; revision <= last; revision++)
+        var last = Math.Min(log.Store.Revision, judged.Revision);
+        for (var revision = judged.FirstRevision + 1; revision <= last; revision++)
         {
             var seen = judged.EventsAt(revision).Select(change => (change.Kv.Key, change.Kv.Value, change.Kv.Version));
-            var logged = ChangesAt(revision, log).Select(
+            var logged = log.ChangesAt(revision).Select(
                 item => (ByteString.CopyFrom(item.Key.Span), ByteString.CopyFrom(item.Value.Span), item.Version));
             if (!seen.ToHashSet().SetEquals(logged))
                 return revision - 1;
@@ -54,16 +55,10 @@ internal static class RestoredModel
         return last;
     }
 
-    private static List<KvItem> ChangesAt(long revision, KvStateMachine log) =>
-    [
-        .. log.ReadEvents(new KvScan(), revision).Events!.Changes.Select(change => change.Item)
-            .Where(item => item.ModRevision == revision && !item.Key.IsInternal),
-    ];
-
     /// <summary>A recovery also keeps the entries that no client has seen, because they were not committed.</summary>
-    private static KeySpace WithNextRevision(KeySpace keys, KvStateMachine log)
+    private static KeySpace WithNextRevision(KeySpace keys, ReplayedLog log)
     {
-        var changes = ChangesAt(keys.Revision + 1, log);
+        var changes = log.ChangesAt(keys.Revision + 1);
         foreach (var item in changes)
         {
             var key = ByteString.CopyFrom(item.Key.Span);

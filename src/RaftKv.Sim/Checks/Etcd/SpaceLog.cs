@@ -41,8 +41,10 @@ internal sealed class SpaceLog
         store.Applied += (index, command, result) => Applied(store, index, command, result);
 
     /// <summary>Begins with the state of a restore or a recovery, which keeps its alarms.</summary>
-    public void Inherit(KvStateMachine origin, long revision)
+    public void Inherit(ReplayedLog log, long revision)
     {
+        var origin = log.Store;
+        _index = log.LastIndex;
         Alarms[0] = (0, [.. origin.Alarms.Raised.Select(alarm => ((AlarmType)alarm.Kind, alarm.Member))]);
         _inherited = revision;
         NoteSize(origin, now: 0);
