@@ -10,8 +10,8 @@ internal static class IncidentText
 
     public static string Of(PlannedIncident planned, IEnumerable<TraceLine> lines, Vocabulary vocabulary)
     {
-        var parts = lines.Where(line => line.Kind
-                is not (TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection))
+        var parts = lines.Where(line => line.Kind is not (
+                TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection or TraceKind.Failure))
             .Select(line => (Ms: (line.TimeTicks - planned.AtTicks) / TimeSpan.TicksPerMillisecond, Text: Words(line)))
             .Distinct().ToArray();
         if (parts.Length == 0)

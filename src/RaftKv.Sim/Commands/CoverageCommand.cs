@@ -46,6 +46,8 @@ internal static class CoverageCommand
             var coverage = new Coverage(probed.Places, place => reached[place]);
             foreach (var place in coverage.Unreached)
                 list.WriteLine(place);
+            output.WriteLine();
+            output.WriteLine("the code that the seeds have reached:");
             output.WriteLine("share  unreached  blocks  folder");
             foreach (var (share, missed) in coverage.Shares.Select(share => (share, share.Places - share.Reached)))
                 output.WriteLine($"{share.Percent,3} %  {missed,9}  {share.Places,6}  {share.Folder}");

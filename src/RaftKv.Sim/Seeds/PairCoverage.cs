@@ -38,6 +38,7 @@ internal sealed class PairCoverage
         }
 
         output.WriteLine($"{_seeds.Count} of {_waits.Length * _interruptions.Length} pairs have met.");
+        output.WriteLine("The others are no failure. Some cannot meet, and most need more seeds:");
         foreach (var wait in _waits)
         {
             var missing = Array.FindAll(_interruptions, interruption => !_seeds.ContainsKey((wait, interruption)));

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.KeyValue;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.Settings;
@@ -210,9 +211,11 @@ public sealed class EtcdJudgementTests
 
     private void RestoreFirstPut()
     {
-        var log = new KvStateMachine(new KvOptions());
-        log.State.BeginHistory();
-        log.BumpRevision(2 - log.Revision);
+        var log = new ReplayedLog(new KvStateMachine(new KvOptions()));
+        log.Store.State.BeginHistory();
+        var client = log.Store.Apply(new(1), KvCommands.Open(1)).Session!.Client.Value;
+        var first = _changes[0].Kv;
+        log.Store.Apply(new(2), KvCommands.Put(first.Key.ToStringUtf8(), first.Value.ToStringUtf8(), client));
         _start = RestoredModel.Of(Verdict().Last!, log, Bump, _ => 0);
         _calls.Clear();
         _changes.Clear();
