@@ -30,6 +30,7 @@ internal sealed class ServerBeliefs
     private readonly CrashPoints? _crashPoints;
     private readonly LogIndex _committedAtStart;
     private SnapshotId _snapshot;
+    private SnapshotId _newest;
     private SnapshotId _lastCut;
     private int _commandsWithoutSnapshot;
     private long _bytesWithoutSnapshot;
@@ -161,8 +162,10 @@ internal sealed class ServerBeliefs
     {
         // A snapshot may begin and end between two commands, and never be in force if the leader sends the same one.
         var snapshots = _server.Replica.Snapshots;
-        var hasBegunOne = snapshots.IsSaving || snapshots.LastCut != _lastCut;
+        // One that a full disk has ended resets the last cut, and so may hide the one before it.
+        var hasBegunOne = snapshots.IsSaving || snapshots.LastCut != _lastCut || snapshots.Newest != _newest;
         _lastCut = snapshots.LastCut;
+        _newest = snapshots.Newest;
         // Code beyond version 1 keeps the log of a class without a version, up to the limit of its bytes.
         var keepsLog = _server.StateMachine.State.Class
             is { HasVersion: false, Commands: > 0, Object.Class.Newest.Number: > 1 };

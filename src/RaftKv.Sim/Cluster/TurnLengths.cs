@@ -12,8 +12,11 @@ internal sealed class TurnLengths(SimWorld world)
 {
     public const string Property = "no turn exceeds its budget";
 
-    /// <summary>A slice ends after a whole step, which may search the indexes several times.</summary>
-    private const int SearchWork = 100;
+    /// <summary>
+    /// A slice ends after a whole step, which may search the indexes several times. The first step of a watch makes the
+    /// most searches.
+    /// </summary>
+    private const int SearchWork = 130;
 
     /// <summary>The same for a skip list, whose searches are longer, and vary with the heights of its nodes.</summary>
     private const int SkipListSearchWork = 400;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.KeyValue;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.World;
 
@@ -49,11 +50,19 @@ internal sealed class EtcdClient(SimNode host, Notes notes)
     /// <summary>Like <c>RepeatAsync</c>, but frees space and disarms alarms if they refuse the call.</summary>
     public async Task<Exchange> InsistAsync(IMessage request)
     {
+        var sessionsEnd = notes.World.Now + (2 * KvLimits.Default.SessionTimeout);
         for (var recoveries = 0; ; recoveries++)
         {
             var call = await RepeatAsync(request);
             if (!AlarmCheck.IsRefused(call))
                 return call;
+            // The session of a member that has crashed keeps the values of its last results until it expires.
+            if (recoveries == MostRecoveries && notes.Members.DoSessionsKeepBallast && notes.World.Now < sessionsEnd)
+            {
+                await WaitAsync(TimeSpan.FromSeconds(5));
+                recoveries--;
+            }
+
             if (recoveries == MostRecoveries)
             {
                 notes.World.Fail(

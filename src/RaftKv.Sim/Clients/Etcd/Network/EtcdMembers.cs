@@ -61,6 +61,10 @@ internal sealed class EtcdMembers
         _calls.Exists(served => served.Call is { HasEnded: false, Client.Exchange.HasEnded: true })
         || _ports.Values.Any(port => port.Monitor.IsRenewing);
 
+    /// <summary>Whether the results that sessions remember contain a large value, which counts for the quota.</summary>
+    public bool DoSessionsKeepBallast => _ports.Values.Any(port =>
+        !port.Loop.IsStopped && port.Server.StateMachine.State.Sessions.FoundBytes >= SpaceSettings.BallastBytes);
+
     /// <summary>Whether a leader has removed a server or has not added it. Such a server owes no answer.</summary>
     public bool IsOutside(int host) => _ports.Values.Any(port => !port.Loop.IsStopped
         && port.Server.Replica.Raft is { Role: Role.Leader } raft
