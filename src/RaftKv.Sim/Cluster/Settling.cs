@@ -82,6 +82,9 @@ internal sealed class Settling(SimWorld world, SimCluster cluster, SeedConfigura
 
     private void RequireQuiet()
     {
+        // A member without a leader has asked the others about itself. Slow connections for that may still open.
+        if (world.Network.ConnectDelay > TimeSpan.Zero)
+            world.RunFor(world.Network.ConnectDelay);
         var messagesBefore = MessagesBetweenServers();
         var entriesBefore = CommittedEntries();
         var linesBefore = world.Log?.Lines;

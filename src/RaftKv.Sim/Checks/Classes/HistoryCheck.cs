@@ -18,8 +18,22 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
     private bool _hasFailedToDelete;
 
     /// <summary>Notes the commands that a server runs itself. It lacks those that it gets with a snapshot.</summary>
-    public void Observe(KvStateMachine store) =>
-        store.Applied += (_, _, _) => _commands.Add(store.State.Class.Commands);
+    public void Observe(KvStateMachine store)
+    {
+        var last = store.State.Class.Commands;
+        store.Restored += () =>
+        {
+            // The leader's snapshot also replaces the end of the log, even if the server has run that before a restart.
+            last = store.State.Class.Commands;
+            _commands.Remove(last);
+        };
+        store.Applied += (_, _, _) =>
+        {
+            if (store.State.Class.Commands > last)
+                _commands.Add(store.State.Class.Commands);
+            last = store.State.Class.Commands;
+        };
+    }
 
     public void OperationFailed(bool isDeletion)
     {

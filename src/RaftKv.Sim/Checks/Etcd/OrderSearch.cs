@@ -16,7 +16,7 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// <param name="changes">The events of each revision, as the watch of all keys has reported them.</param>
 internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<long, Event> changes)
 {
-    private const int MostPositions = 20_000;
+    private const int MostPositions = 200_000;
 
     private readonly List<Fact> _facts = evidence.Facts;
     private readonly HashSet<(ulong, EtcdState)> _visited = [];
