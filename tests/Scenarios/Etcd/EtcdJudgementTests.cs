@@ -213,9 +213,10 @@ public sealed class EtcdJudgementTests
     {
         var log = new ReplayedLog(new KvStateMachine(new KvOptions()));
         log.Store.State.BeginHistory();
-        var client = log.Store.Apply(new(1), KvCommands.Open(1)).Session!.Client.Value;
+        var client = log.Store.Apply(new(1), KvCommandCodec.Encode(KvCommands.Open(1))).Session!.Client.Value;
         var first = _changes[0].Kv;
-        log.Store.Apply(new(2), KvCommands.Put(first.Key.ToStringUtf8(), first.Value.ToStringUtf8(), client));
+        var put = KvCommands.Put(first.Key.ToStringUtf8(), first.Value.ToStringUtf8(), client);
+        log.Store.Apply(new(2), KvCommandCodec.Encode(put));
         _start = RestoredModel.Of(Verdict().Last!, log, Bump, _ => 0);
         _calls.Clear();
         _changes.Clear();

@@ -14,25 +14,17 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
     private const int ArrivingFiles = 3;
 
     private readonly HashSet<long> _commands = [];
+
+    /// <summary>The number of commands in each snapshot that the server has got from a leader.</summary>
+    private readonly List<long> _installed = [];
     private bool _hasFailed;
     private bool _hasFailedToDelete;
 
     /// <summary>Notes the commands that a server runs itself. It lacks those that it gets with a snapshot.</summary>
     public void Observe(KvStateMachine store)
     {
-        var last = store.State.Class.Commands;
-        store.Restored += () =>
-        {
-            // The leader's snapshot also replaces the end of the log, even if the server has run that before a restart.
-            last = store.State.Class.Commands;
-            _commands.Remove(last);
-        };
-        store.Applied += (_, _, _) =>
-        {
-            if (store.State.Class.Commands > last)
-                _commands.Add(store.State.Class.Commands);
-            last = store.State.Class.Commands;
-        };
+        store.Applied += (_, _, _) => _commands.Add(store.State.Class.Commands);
+        store.Restored += () => _installed.Add(store.State.Class.Commands);
     }
 
     public void OperationFailed(bool isDeletion)
@@ -68,6 +60,9 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
     {
         foreach (var (before, after) in numbers.Zip(numbers.Skip(1)))
         {
+            // The entries after a leader's snapshot need that snapshot, and it may be deleted before the log is.
+            if (_installed.Exists(number => number >= before && number <= after))
+                continue;
             if (after > before + 1 && !_hasFailed && Enumerable.Sequence(before + 1, after, 1).All(_commands.Contains))
                 fail($"a replay skips from command {before} to {after}, although the server has run them all");
         }
