@@ -119,8 +119,10 @@ public sealed class ReplicatedClient<T>
             {
                 result = await sender.SendAsync(method, arguments, ending.Token);
             }
-            catch (OperationCanceledException) when (ending.IsCancellationRequested)
+            catch (Exception end)
+                when (ending.IsCancellationRequested && end is (OperationCanceledException or ObjectDisposedException))
             {
+                // A host that stops quickly disposes its Clerk before the wait has noticed the cancellation.
                 cancellationToken.ThrowIfCancellationRequested();
                 yield break;
             }
