@@ -99,7 +99,7 @@ internal sealed class Renewals(Store store)
         }
     }
 
-    /// <summary>What a client learns. It is smaller than a result, because thousands wait at once.</summary>
+    /// <summary>The outcome of one renewal. It is smaller than a result, because thousands wait at once.</summary>
     /// <param name="Revision">The revision of the store.</param>
     /// <param name="Ttl">The time of the lease; zero if it does not exist.</param>
     public readonly record struct Outcome(long Revision, TimeSpan Ttl);

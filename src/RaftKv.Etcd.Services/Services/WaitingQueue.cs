@@ -94,7 +94,7 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
     /// <summary>Reports the changes of one key of a name, or of all, until a compaction has removed some.</summary>
     public async IAsyncEnumerable<ObservedKey> ChangesAsync(ByteString name, KvKey? key, long from, Call call)
     {
-        var range = key is null ? QueueOf(name, call).Range : KvScan.Of(key);
+        var range = key is null ? RangeOf(name) : KvScan.Of(key);
         while (await ReadAsync() is { } changes)
         {
             foreach (var change in changes)

@@ -162,7 +162,7 @@ internal sealed class ServerBeliefs
     {
         // A snapshot may begin and end between two commands, and never be in force if the leader sends the same one.
         var snapshots = _server.Replica.Snapshots;
-        // One that a full disk has ended resets the last cut, and so may hide the one before it.
+        // A snapshot that fails on a full disk resets the last cut, so look at the newest file, too.
         var hasBegunOne = snapshots.IsSaving || snapshots.LastCut != _lastCut || snapshots.Newest != _newest;
         _lastCut = snapshots.LastCut;
         _newest = snapshots.Newest;

@@ -43,7 +43,7 @@ internal sealed class MemberMonitor : IClerkObserver
         world.Log?.Logged += OnLogged;
     }
 
-    /// <summary>Whether the member's Clerk still sends a renewal. One that calls share outlasts those calls.</summary>
+    /// <summary>Whether the member's Clerk still sends a renewal. A shared renewal can outlast its calls.</summary>
     public bool IsRenewing => _runningRenewals > 0 && !_loop.IsStopped;
 
     public void Began(OpenCall call)
