@@ -13,7 +13,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Releases;
 
-/// <summary>Real nodes start on the directories and backups that fdd79b6, e9dd8e5 and 19f6340 wrote.</summary>
+/// <summary>Real nodes start on the directories and backups that the releases since fdd79b6 wrote.</summary>
 public sealed class LaterReleasesNodeTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -45,6 +45,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [Theory]
     [InlineData("e9dd8e5")]
     [InlineData("19f6340")]
+    [InlineData("8a6ae6b")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -86,11 +87,13 @@ public sealed class LaterReleasesNodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(bool fromBackup)
+    [InlineData("19f6340", false)]
+    [InlineData("19f6340", true)]
+    [InlineData("8a6ae6b", false)]
+    [InlineData("8a6ae6b", true)]
+    public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
-        Unpack("19f6340-class");
+        Unpack($"{release}-class");
         if (fromBackup)
         {
             Directory.Delete(_directory.File("data"), recursive: true);
