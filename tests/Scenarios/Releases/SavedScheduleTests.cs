@@ -17,6 +17,8 @@ public sealed class SavedScheduleTests
         { "e9dd8e5", "parts" }, { "e9dd8e5", "class" },
         { "19f6340", "consensus" }, { "19f6340", "etcd" }, { "19f6340", "operations" }, { "19f6340", "operator" },
         { "19f6340", "class" },
+        { "8a6ae6b", "consensus" }, { "8a6ae6b", "etcd" }, { "8a6ae6b", "operations" }, { "8a6ae6b", "operator" },
+        { "8a6ae6b", "class" },
     };
 
     [Theory]
