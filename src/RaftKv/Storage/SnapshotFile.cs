@@ -49,16 +49,21 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     {
         foreach (var name in names)
         {
-            if (!SnapshotHeader.TryParseName(name, out var owner, out var id) || (owner, id.Index) != (group, index))
-                continue;
-            var snapshot = await OpenAsync(disk, name);
-            if (snapshot.Group == group && snapshot.Id == id)
-                return snapshot;
-            snapshot.Dispose();
-            throw new CorruptStorageException(name, 0, $"the header says snapshot {snapshot.Id} of {snapshot.Group}");
+            if (SnapshotHeader.TryParseName(name, out var owner, out var id) && (owner, id.Index) == (group, index))
+                return await OpenAsync(disk, name, group, id);
         }
 
         return null;
+    }
+
+    /// <summary>Opens a file of a node, and verifies that its header has the snapshot that its name promises.</summary>
+    public static async Task<SnapshotFile> OpenAsync(IDisk disk, string name, GroupId group, SnapshotId id)
+    {
+        var snapshot = await OpenAsync(disk, name);
+        if (snapshot.Group == group && snapshot.Id == id)
+            return snapshot;
+        snapshot.Dispose();
+        throw new CorruptStorageException(name, 0, $"the header says snapshot {snapshot.Id} of {snapshot.Group}");
     }
 
     /// <summary>Opens any snapshot file, such as a backup, and verifies its header.</summary>
@@ -99,6 +104,8 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
             != SnapshotHeader.Checksum(chunk, data.AsSpan(0, bytes)))
             throw new CorruptStorageException(
                 Name, place, $"the checksum of chunk {chunk} is wrong");
+        if (!header.AgreesWith(offset - skipped, data.AsSpan(0, bytes)))
+            throw new CorruptStorageException(Name, place, "the content belongs to another snapshot than the header");
         return data.AsMemory((int)skipped..bytes);
     }
 

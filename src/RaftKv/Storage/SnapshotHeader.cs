@@ -71,6 +71,23 @@ internal sealed record SnapshotHeader(
     /// </summary>
     public static uint Checksum(long chunk, ReadOnlySpan<byte> data) => Crc32C.Append((uint)chunk, data);
 
+    /// <summary>
+    /// Whether a chunk agrees with <see cref="ContentChecksum"/>, as far as it has the last bytes of the stream. Only
+    /// these bytes tie a stream to its header: a whole stream of another snapshot has valid checksums, too.
+    /// </summary>
+    /// <param name="offset">The offset of the chunk in the stream.</param>
+    /// <param name="chunk">The chunk.</param>
+    public bool AgreesWith(long offset, ReadOnlySpan<byte> chunk)
+    {
+        var checksumOffset = StreamBytes - ChecksumBytes;
+        var start = Math.Max(offset, checksumOffset);
+        if (ContentChecksum == 0 || start >= offset + chunk.Length)
+            return true;
+        Span<byte> expected = stackalloc byte[ChecksumBytes];
+        BinaryPrimitives.WriteUInt32LittleEndian(expected, ContentChecksum);
+        return expected[(int)(start - checksumOffset)..].StartsWith(chunk[(int)(start - offset)..]);
+    }
+
     /// <summary>Encodes the header.</summary>
     public byte[] Encode()
     {

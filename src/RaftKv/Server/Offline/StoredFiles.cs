@@ -130,7 +130,7 @@ internal sealed class StoredFiles : IDisposable
         if (SegmentHeader.TryParseName(name, out var sequence))
             _segments.Add(new Segment(keptName, sequence, () => StorageInspection.ReadAsync(_history!, keptName)));
         else if (SnapshotHeader.TryParseName(name, out var group, out var id) && group == GroupId.First)
-            _snapshots[id.Index] = () => SnapshotFile.OpenAsync(_history!, keptName);
+            _snapshots[id.Index] = () => SnapshotFile.OpenAsync(_history!, keptName, group, id);
     }
 
     private async Task AddOwnAsync(IDisk data, string name)
@@ -145,7 +145,7 @@ internal sealed class StoredFiles : IDisposable
             Newest = id.Index;
             try
             {
-                var file = await SnapshotFile.OpenAsync(data, name);
+                var file = await SnapshotFile.OpenAsync(data, name, group, id);
                 _held.Add(file);
                 _snapshots[id.Index] = () => Task.FromResult(file);
             }
