@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
@@ -54,6 +55,10 @@ internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine
         }
     }
 
+    /// <summary>A command that is applied in part may have raised the revision, which no client sees yet.</summary>
+    private long VisibleRevision =>
+        ((IAppliesInSlices<KvResult>)machine).IsApplying ? machine.Revision - 1 : machine.Revision;
+
     /// <summary>Notes the revision, and finds old history. Call it in time, whether or not this member leads.</summary>
     public void Check()
     {
@@ -66,7 +71,7 @@ internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine
         if (options.KeepHistoryFor == TimeSpan.Zero)
             return;
         if (time.GetElapsedTime(_lastNote) >= _noteInterval)
-            _notes.Enqueue((_lastNote = time.GetTimestamp(), machine.Revision));
+            _notes.Enqueue((_lastNote = time.GetTimestamp(), VisibleRevision));
         while (_notes.TryPeek(out var note) && time.GetElapsedTime(note.At) >= options.KeepHistoryFor)
             _expired = Math.Max(_expired, _notes.Dequeue().Revision);
     }
