@@ -71,7 +71,8 @@ internal sealed class Census
         .Select(handler => handler.Target);
 
     /// <summary>Other checks hold these to their options, or to the oracle.</summary>
-    private static bool IsData(object part) => part is RaftLog or KvHistory or IKvStore or ClientSession.Remembered;
+    private static bool IsData(object part) =>
+        part is RaftLog or KvHistory or KvLeases or IKvStore or ClientSession.Remembered;
 
     private void Reach(object? value, FieldInfo? owner)
     {
