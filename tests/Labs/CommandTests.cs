@@ -26,7 +26,8 @@ public sealed class CommandTests
     [Fact]
     public void Json_has_the_labs_that_passed_and_every_failed_seed_of_the_chosen_range()
     {
-        var solution = Student.Edit(("IsMajority(copies)", "copies > 1"), ("AppendToOwnLog(command: null);", ""));
+        var solution = Student.Edit(
+            ("&& Log.TermAt(index) == CurrentTerm", ""), ("AppendToOwnLog(command: null);", ""));
 
         var (exitCode, output) = solution.Run("3", "--seeds", "101..130", "--json");
 
@@ -54,6 +55,26 @@ public sealed class CommandTests
         Assert.Contains("votedFor n", picture, StringComparison.Ordinal);
         Assert.Contains("dotnet run -- 1 replay", picture, StringComparison.Ordinal);
         Assert.Equal(1, solution.Run("1", "replay", Path.ChangeExtension(page, ".json")).ExitCode);
+    }
+
+    [Fact]
+    public void A_report_begins_with_the_picture_of_the_last_exchange_of_messages()
+    {
+        const string Page = "failures/truncation.html";
+        var solution = Student.Edit(("var index = request.PrevLogIndex;",
+            "var index = request.PrevLogIndex; Log.RemoveFrom(index + 1);"));
+
+        solution.Run("2.2", "report", $"{solution.Judge("2.2", seeds: 1).Findings[0].Seed}", "--output", Page);
+
+        var page = File.ReadAllText(Page);
+        Assert.DoesNotContain("<h2>", page.Split("<svg id=\"view\"")[0], StringComparison.Ordinal);
+        var run = JsonNode.Parse(page.Split("id=\"data\">")[1].Split("</script>")[0])!;
+        var (start, end) = ((long)run["opensAt"]!, (long)run["end"]!);
+        var commandsAt = run["messages"]!.AsArray()
+            .Where(message => $"{message!["text"]}".Contains("cmd", StringComparison.Ordinal))
+            .Min(message => (long)message!["sent"]!);
+        // The ten commands come after an idle half second, and fill at least half of the picture.
+        Assert.InRange(commandsAt, start, (start + end) / 2);
     }
 
     [Fact]
@@ -125,6 +146,8 @@ public sealed class CommandTests
     [InlineData("2 --seeds 9..1")]
     [InlineData("2 --seeds")]
     [InlineData("2 --fast")]
+    [InlineData("hand-out")]
+    [InlineData("hand-out --help")]
     [InlineData("2 break")]
     [InlineData("2 break 1 --at soon")]
     public void Wrong_arguments_get_the_usage(string arguments)

@@ -114,6 +114,10 @@ public sealed class CorrectRaftTests
                 if (!IsCurrent(request, reply, Role.Candidate)
                 """),
         ],
+        ["resets its election timer whenever it steps down to a higher term"] =
+        [
+            ("Role = Role.Follower; Save();", "Role = Role.Follower; Save(); ResetElectionTimer();"),
+        ],
         ["saves as late as is safe"] =
         [
             ("Role = Role.Follower; Save();", "Role = Role.Follower;"),
@@ -182,11 +186,25 @@ public sealed class CorrectRaftTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_judge_accepts(string name)
+    public void The_judge_accepts(string name) => AssertAccepted(Student.Edit(_rafts[name]));
+
+    [Fact]
+    public void The_judge_accepts_a_design_that_counts_ticks_and_pipelines() => AssertAccepted(SecondDesign.Edit());
+
+    [Fact]
+    public void The_answer_to_a_write_needs_no_value()
+    {
+        var solution = Student.Edit(("Host.Answer(request, ValueOf(request.Key));", """
+            if (request.Operation == KvOperation.Get) Host.Answer(request, ValueOf(request.Key));
+            else Host.Answer(request);
+            """));
+
+        Assert.True(solution.Judge("5.1", seeds: 1).IsPassed);
+    }
+
+    private static void AssertAccepted(Solution solution)
     {
         var seeds = int.Parse(Environment.GetEnvironmentVariable("LAB_SEEDS") ?? "10", CultureInfo.InvariantCulture);
-        var solution = Student.Edit(_rafts[name]);
-
         foreach (var stage in Stages.All)
         {
             var result = solution.Judge(stage.Id, seeds);

@@ -1,10 +1,11 @@
 using Labs.Rules;
+using Labs.Simulation;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Labs.Tests;
 
-/// <summary>The judge finds each planted mistake with a student's seeds, and names the right rule.</summary>
+/// <summary>The judge finds each planted mistake in two designs with a student's seeds, and names the rule.</summary>
 public sealed class MistakeTests(ITestOutputHelper output)
 {
     private const string NoOp = "AppendToOwnLog(command: null);";
@@ -13,6 +14,7 @@ public sealed class MistakeTests(ITestOutputHelper output)
     private const string CurrentReply = "return Role == role && request.Term == CurrentTerm;";
     private const string SnapshotAgrees = "if (!Has(request.LastIncludedIndex, request.LastIncludedTerm))";
     private const string LastTerms = "if (request.LastLogTerm != Log.LastTerm)";
+    private const string Refusal = "return new RequestVoteReply(CurrentTerm, VoteGranted: false);";
     private const string IsNew = "if (request.Sequence > _state.LastSequences.GetValueOrDefault(request.ClientId))";
 
     private static readonly Dictionary<string, Mistake> _mistakes = new()
@@ -69,8 +71,12 @@ public sealed class MistakeTests(ITestOutputHelper output)
             ("request.PrevLogIndex + request.Entries.Count", "Log.LastIndex")),
         ["matchIndex survives a term"] = new("2", Rule.MatchIndex,
             ("MatchIndex[peer] = 0;", "MatchIndex.TryAdd(peer, 0);")),
-        ["old acknowledgements count"] = new("2", Rule.MatchIndex,
+        ["old acknowledgements count"] = new("2.6", Rule.MatchIndex,
             (CurrentReply, "return Role == role && (request is AppendEntries || request.Term == CurrentTerm);")),
+        ["a refused vote resets the timer"] = new("2.5", Rule.Elects,
+            (Refusal, $"{{ ResetElectionTimer(); {Refusal} }}")),
+        ["each candidate of the current term resets the timer"] = new("2.5", Rule.Elects,
+            ("var isFree", "if (request.Term == CurrentTerm) ResetElectionTimer(); var isFree")),
         ["figure 8"] = new("2", Rule.CommitOwnTerm, ("&& Log.TermAt(index) == CurrentTerm", ""), (NoOp, "")),
         ["one copy is enough"] = new("2", Rule.CommitByMajority, ("IsMajority(copies)", "copies > 1")),
         ["commits need everybody"] = new("2.3", Rule.Commits, ("IsMajority(copies)", "copies > Host.Peers.Count")),
@@ -94,6 +100,7 @@ public sealed class MistakeTests(ITestOutputHelper output)
         ["a snapshot keeps a conflicting tail"] = new("4", Rule.AfterSnapshot, (SnapshotAgrees, "if (false)")),
         ["an installed snapshot is not saved"] = new("4", Rule.SavesFirst,
             ("Save(); RestoreService();", "RestoreService();")),
+        ["an old snapshot takes the service back"] = new("4", Rule.ApplyInOrder, VerdictTests.RestoresOldSnapshots),
         ["the service is not restored"] = new("4.3", Rule.ApplyInOrder, ("Host.Restore(Log.Snapshot);", "")),
         ["retries apply again"] = new("5.2", Rule.Once, (IsNew, "")),
         ["late retries apply again"] = new("5", null, ("request.Sequence > _state", "request.Sequence != _state")),
@@ -118,11 +125,16 @@ public sealed class MistakeTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_judge_finds(string name)
-    {
-        var mistake = _mistakes[name];
+    public void The_judge_finds(string name) => AssertFound(_mistakes[name], Student.Edit(_mistakes[name].Edits));
 
-        var result = Student.Edit(mistake.Edits).Judge(mistake.Stage, seeds: 1000);
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void In_a_design_that_counts_ticks_and_pipelines_the_judge_finds(string name) =>
+        AssertFound(_mistakes[name], SecondDesign.Edit(_mistakes[name].Edits));
+
+    private void AssertFound(Mistake mistake, Solution solution)
+    {
+        var result = solution.Judge(mistake.Stage, seeds: 1000);
 
         Assert.NotEmpty(result.Findings);
         var (seed, violation) = result.Findings[0];

@@ -27,6 +27,7 @@ internal static class Student
     private static readonly MetadataReference[] _references =
     [
         MetadataReference.CreateFromFile(typeof(RaftServer).Assembly.Location),
+        MetadataReference.CreateFromFile(typeof(TickingHost).Assembly.Location),
         .. new[] { "Private.CoreLib", "Runtime", "Collections", "Linq", "Text.Json", "Memory" }
             .Select(name => MetadataReference.CreateFromFile(Assembly.Load($"System.{name}").Location)),
     ];

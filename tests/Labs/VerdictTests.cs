@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Labs.Tests;
@@ -7,6 +9,11 @@ public sealed class VerdictTests
 {
     private const string Time = @"\d+\.\d{7} s";
     private const string Waits = "else _waiting[request.ClientId] = request;";
+
+    internal static readonly (string, string) RestoresOldSnapshots = ("// A late snapshot has nothing new.", """
+        if (request.Term == CurrentTerm && request.LastIncludedIndex <= CommitIndex)
+            Host.Restore(new Snapshot(request.LastIncludedIndex, request.LastIncludedTerm, request.Data));
+        """);
 
     private static readonly (string, string) _answersWritesAtOnce =
         (Waits, "else if (request.Operation != KvOperation.Get) Host.Answer(request, \"\"); " + Waits);
@@ -21,6 +28,60 @@ public sealed class VerdictTests
 
         Assert.Matches(@"In that time, n\d(, n\d)* never began an election", verdict);
         Assert.DoesNotContain("leaders were elected", verdict, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_server_that_only_refuses_votes_is_asked_who_resets_its_timer()
+    {
+        var verdict = FirstVerdict("2.5", ("var isFree", "ResetElectionTimer(); var isFree"));
+
+        Assert.Matches(@"(n\d) never began an election. Who resets the election timer of \1\?", verdict);
+    }
+
+    [Fact]
+    public void A_hurried_server_begins_one_election_whether_it_counts_ticks_or_not()
+    {
+        foreach (var solution in new[] { Student.Edit(), SecondDesign.Edit() })
+        {
+            var traces = Enumerable.Range(1, 10).Select(seed => solution.Run("1", "replay", $"{seed}", "--trace"));
+
+            // Between the two changes of its clock's rate, the server takes one step that the trace shows.
+            Assert.Contains(traces, trace => Regex.IsMatch(
+                trace.Output, @"(n\d) +clock +rate 1000/1\n.*\n.*\1 +clock +rate 1/1\n.*\1 +state +Candidate"));
+        }
+    }
+
+    [Fact]
+    public void Figure_8_names_a_rival_only_if_its_log_could_win()
+    {
+        var solution = Student.Edit(
+            ("&& Log.TermAt(index) == CurrentTerm", ""), ("AppendToOwnLog(command: null);", ""));
+
+        var verdicts = Enumerable.Range(1, 100).Select(seed => solution.Run("2", "replay", $"{seed}").Output)
+            .Where(output => output.Contains("figure 8", StringComparison.Ordinal))
+            .ToLookup(output => output.Contains("could still win", StringComparison.Ordinal));
+
+        Assert.NotEmpty(verdicts[true]);
+        Assert.NotEmpty(verdicts[false]);
+        Assert.All(verdicts[true], verdict =>
+        {
+            // A log without the entry can only beat one with it by a later last term.
+            var entryTerm = Number(verdict, @"commits entry \d+ of term (\d+)");
+            var rival = Number(verdict, @"n(\d) lacks it");
+            Assert.True(Number(verdict, $@"\nn{rival}.* last index \d+ of term (\d+)") > entryTerm, verdict);
+        });
+
+        static int Number(string text, string pattern) =>
+            int.Parse(Regex.Match(text, pattern).Groups[1].Value, CultureInfo.InvariantCulture);
+    }
+
+    [Fact]
+    public void Entries_that_an_old_snapshot_has_undone_are_blamed_on_that_snapshot()
+    {
+        var verdict = FirstVerdict("4", RestoresOldSnapshots);
+
+        Assert.Matches(
+            @"(n\d) took its service back from index \d+ .*\nThe event: \1 handles from n\d: InstallSnapshot", verdict);
     }
 
     [Fact]

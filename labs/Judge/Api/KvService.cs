@@ -35,7 +35,7 @@ public interface IServiceHost
     /// <summary>Tells the client that its request has taken effect. It ignores all but the first answer.</summary>
     /// <param name="request">The request.</param>
     /// <param name="value">For a Get, the value; "" if the key has none. The client ignores it otherwise.</param>
-    void Answer(KvRequest request, string value);
+    void Answer(KvRequest request, string value = "");
 
     /// <summary>Tells the client to try another server. Without any answer, it does so after a time-out.</summary>
     void Refuse(KvRequest request);

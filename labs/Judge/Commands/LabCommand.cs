@@ -15,6 +15,7 @@ public static class LabCommand
             --at SECONDS                  Stop before the first event from this time on instead.
         dotnet run -- STAGE replay RUN    Run it again. With --trace, print every event.
         dotnet run -- STAGE --help        List the simulator's other commands, such as report and timeline.
+        dotnet run -- hand-out FOLDER     For a course: write the labs into a new folder, without the solution.
 
         STAGE is the number before a line of the output, such as 2.1 or 2. RUN is a seed, or a file in failures/.
         Exit codes: 0 passed, 1 failed, 2 wrong usage, 3 interrupted.
@@ -30,6 +31,13 @@ public static class LabCommand
         ArgumentNullException.ThrowIfNull(output);
         if (arguments is [] or ["--help" or "-h"])
             return Explain(output, problem: null);
+        if (arguments is ["hand-out", .. var folders])
+        {
+            return folders is [var folder] && !folder.StartsWith('-')
+                ? HandOut.Run(clone: Path.GetFullPath(".."), folder, output)
+                : Explain(output, "hand-out takes the name of a new folder.");
+        }
+
         if (Stages.All.FirstOrDefault(each => each.Id == arguments[0]) is not { } stage)
             return Explain(output, $"'{arguments[0]}' is neither a lab nor a stage.");
         var solution = new Solution(createRaft, createService);

@@ -54,8 +54,8 @@ internal sealed class CommitRules(Facts facts)
         {
             if (facts.IsCommand(facts.Committed[skipped - 1].Entry))
             {
-                throw Rule.ApplyInOrder.Broken($"{subject}, but its service is at index {applied}. It has got neither "
-                    + $"entry {skipped} nor a snapshot with it, in this life.");
+                throw Rule.ApplyInOrder.Broken($"{subject}, but its service is at index {applied}. In this life, it "
+                    + $"still needs entry {skipped}, or a snapshot with it.");
             }
         }
 
@@ -104,10 +104,25 @@ internal sealed class CommitRules(Facts facts)
         if (!isSafe)
         {
             throw Rule.CommitOwnTerm.Broken($"{step.Name} leads term {term}, and commits entry {index} of term "
-                + $"{entryTerm}. A later leader could still replace it.");
+                + $"{entryTerm}. {DangerTo(index, entryTerm)}");
         }
 
         for (var next = facts.Committed.Count + 1; next <= index; next++)
             facts.Committed.Add((log[next], term));
     }
+
+    /// <summary>Says whether a server without an entry could win an election with the logs as they are now.</summary>
+    private string DangerTo(int index, int term)
+    {
+        foreach (var rival in facts.Ids.Where(id => !facts.HasStored(id, index, term)))
+        {
+            var voters = facts.Ids.Where(id => EndOfLog(rival).CompareTo(EndOfLog(id)) >= 0).ToArray();
+            if (facts.IsMajority(voters.Length))
+                return $"n{rival} lacks it, and could still win with the votes of {Words.Servers(voters)}.";
+        }
+
+        return "No server without it could win at this moment, but a count of copies does not tell the leader that.";
+    }
+
+    private (int Term, int Index) EndOfLog(int id) => (facts.Stored(id).Log.LastTerm, facts.Stored(id).Log.LastIndex);
 }

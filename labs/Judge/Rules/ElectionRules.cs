@@ -4,7 +4,7 @@ namespace Labs.Rules;
 internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
 {
     /// <summary>The longest election timeout that the labs allow.</summary>
-    private static readonly TimeSpan _longestTimeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan LongestTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<(int Voter, int Term), int> _votes = [];
     private readonly HashSet<(int Voter, int Candidate, int Term)> _receivedVotes = [];
@@ -14,6 +14,9 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
 
     /// <summary>The moments at which servers have become leaders.</summary>
     public List<TimeSpan> Won { get; } = [];
+
+    /// <summary>By server: when it last refused a candidate its vote or its pre-vote.</summary>
+    public Dictionary<int, TimeSpan> LastRefusal { get; } = [];
 
     /// <summary>Whether a RequestVote has fields of the student's own, which may say that it binds nobody.</summary>
     public static bool MayBePreVote(Request request) =>
@@ -40,6 +43,8 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
 
     public void AfterRequest(Step step, RequestVote request, RequestVoteReply? reply)
     {
+        if (reply is not { VoteGranted: true })
+            LastRefusal[step.Id] = now();
         var isRecorded = step.After.Term == request.Term && step.After.VotedFor == request.CandidateId;
         if (MayBePreVote(request) && !isRecorded)
             return;
@@ -105,7 +110,7 @@ internal sealed class ElectionRules(Facts facts, Func<TimeSpan> now)
         var silence = now() - _lastSignOfLeader.GetValueOrDefault(step.Id);
         var mayHaveLeader = step.Before.Role switch
         {
-            Role.Follower => silence <= _longestTimeout,
+            Role.Follower => silence <= LongestTimeout,
             Role.Candidate => false,
             _ => true,
         };

@@ -14,6 +14,9 @@ internal sealed class Judge(Facts facts, Func<TimeSpan> now)
     /// <summary>By server: when it last sent RequestVote.</summary>
     public Dictionary<int, TimeSpan> LastRequestVote { get; } = [];
 
+    /// <summary>By server: when it last refused a vote.</summary>
+    public IReadOnlyDictionary<int, TimeSpan> LastRefusal => _elections.LastRefusal;
+
     /// <summary>The moments at which servers have become leaders.</summary>
     public IReadOnlyList<TimeSpan> ElectionsWon => _elections.Won;
 

@@ -13,6 +13,11 @@ internal sealed record Call(ulong Seed, TimeSpan At, int Id, string Action, obje
         $"n{Id} {Action}{(From is null ? "" : $" from {From}:")} {Subject}".TrimEnd();
 }
 
+/// <summary>A call that has restored an older snapshot. The service has not reached its former index again.</summary>
+/// <param name="Call">The call.</param>
+/// <param name="Reached">The index that the service had reached before.</param>
+internal sealed record Setback(Call Call, int Reached);
+
 /// <summary>Watches the calls of the student's code. The thread that runs the world calls it.</summary>
 internal interface ICallObserver
 {

@@ -93,6 +93,32 @@ internal sealed class Cluster
         RunFor(_pollInterval);
     }
 
+    /// <summary>Delivers a message once more, as a network may do at any time.</summary>
+    public void Repeat(int from, int to, object message) => Node(from).Post(() => Node(from).Send(Node(to), message));
+
+    /// <summary>
+    /// Lets a server's clock race until the server sends something, which on a follower begins an election. A jump
+    /// would not do: it gives only one tick to a server that counts the ticks of a short timer.
+    /// </summary>
+    public void Hurry(int id)
+    {
+        const int Rate = 1000;
+        var (server, clock, isRacing) = (this[id], Node(id).Time, true);
+        clock.SetRate(Rate, 1);
+        server.Sent += OnSent;
+        World.After(ElectionRules.LongestTimeout / Rate, Stop);
+
+        void OnSent(int to, object message) => Stop();
+
+        void Stop()
+        {
+            server.Sent -= OnSent;
+            if (isRacing)
+                clock.SetRate(1, 1);
+            isRacing = false;
+        }
+    }
+
     /// <exception cref="OperationCanceledException">The run has failed, so the scenario cannot go on.</exception>
     public void RunFor(TimeSpan duration)
     {

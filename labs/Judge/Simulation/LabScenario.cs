@@ -65,7 +65,7 @@ internal sealed record LabSettings : ScenarioSettings
     /// <summary>The mean time between two commands for each server, or two requests of each client.</summary>
     public TimeSpan CommandEvery { get; init; }
 
-    /// <summary>The mean time between two jumps of a server's clock, which end its timers early; zero: none.</summary>
+    /// <summary>The mean time until a server's clock runs ahead, which ends its timers early; zero: never.</summary>
     public TimeSpan HurryEvery { get; init; }
 
     /// <summary>The mean time until a leader is cut off; zero: never.</summary>

@@ -116,11 +116,19 @@ internal sealed class Progress(Cluster cluster)
         var elections = cluster.Connected.Any(id => HasStoodSince(id, cluster.World.Now - _longestPause))
             ? $"Elections go on, up to term {lastTerm}, but there is no leader."
             : "There is no leader, and elections have stopped.";
-        return ServersWhere(server => !HasStoodSince(server.Id, calmSince)) is { } passive
-            ? $"{elections} In that time, {passive} never began an election. Does every follower have a running "
-                + "election timer, even one that was a leader or a candidate before?"
-            : $"{elections} Does every follower and candidate have a running timer, and can one of them win?";
+        if (ServersWhere(IsPassive) is not { } passive)
+            return $"{elections} Does every follower and candidate have a running timer, and can one of them win?";
+        var resets = ServersWhere(server => IsPassive(server) && KeepsRefusing(server.Id)) is { } refusing
+            ? $" Who resets the election timer of {refusing}? A vote that a server refuses is no reason to wait longer."
+            : "";
+        return $"{elections} In that time, {passive} never began an election.{resets} Does every follower have a "
+            + "running election timer, even one that was a leader or a candidate before?";
+
+        bool IsPassive(Server server) => !HasStoodSince(server.Id, calmSince);
     }
+
+    private bool KeepsRefusing(int id) =>
+        cluster.Judge.LastRefusal.TryGetValue(id, out var at) && at >= cluster.World.Now - _longestPause;
 
     private bool HasStoodSince(int id, TimeSpan since) =>
         cluster.Judge.LastRequestVote.TryGetValue(id, out var at) && at >= since;

@@ -87,8 +87,10 @@ internal sealed class RandomFaults(
     {
         if (settings.Lab is >= 2 and <= 4)
             Repeat("Submit a command", id, settings.CommandEvery, _ => cluster[id].Offer(cluster.NextCommand()));
-        Repeat("its timers end early", id, settings.HurryEvery, choose => Hurry(id, choose));
-        Repeat("it is cut off if it leads", id, settings.CutOffLeaderEvery, choose => CutOffIfLeader(id, choose));
+        // This provokes elections while a leader lives, whichever time-outs the student has chosen.
+        Repeat("its clock runs ahead to its next time-out", id, settings.HurryEvery, _ => cluster.Hurry(id));
+        Repeat("cut off from the other servers while it leads", id, settings.CutOffLeaderEvery,
+            choose => CutOffIfLeader(id, choose));
     }
 
     private void Repeat(string name, int id, TimeSpan meanInterval, Action<IDecisions> action)
@@ -103,10 +105,6 @@ internal sealed class RandomFaults(
             return Task.CompletedTask;
         });
     }
-
-    /// <summary>Provokes elections while a leader lives, whichever time-outs the student has chosen.</summary>
-    private void Hurry(int id, IDecisions choose) =>
-        cluster.Node(id).Time.Skip(choose.Between("jump", TimeSpan.Zero, TimeSpan.FromSeconds(2)));
 
     /// <summary>Leaves a leader with entries that few others have, which is how logs come to conflict.</summary>
     private void CutOffIfLeader(int id, IDecisions choose)

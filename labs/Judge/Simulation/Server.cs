@@ -18,12 +18,16 @@ internal sealed class Server : IServiceHost
     private RaftServer? _raft;
     private KvService? _service;
     private int _lastCompaction;
+    private Setback? _setback;
 
     public Server(SimNode node, NodePlatform platform, ServerContext context)
     {
         (_node, _life, _context) = (node, node.Generation, context);
         _host = new RaftHost(Id, platform, context.Facts, context.Supervisor, RunTimer);
     }
+
+    /// <summary>Occurs with the receiver's id for each message of this life, even if the network loses it.</summary>
+    public event Action<int, object>? Sent;
 
     public int Id => _node.Index + 1;
 
@@ -115,7 +119,7 @@ internal sealed class Server : IServiceHost
     }
 
     private void Run(string action, object? subject, string? from, Action code) =>
-        _context.Supervisor.Run(Id, action, subject, from, () =>
+        _context.Supervisor.Run(Id, action, subject, from, _setback, () =>
         {
             code();
             // The service runs after Raft has returned, so that neither is called while it is in a method.
@@ -186,6 +190,10 @@ internal sealed class Server : IServiceHost
                 Judge.BeforeRestoring(step, snapshot);
             else
                 Judge.BeforeApplying(step, Applied, delivery.Index, delivery.Command);
+            if (delivery.Index < Applied)
+                _setback = new Setback(_context.Supervisor.Current!, Math.Max(Applied, _setback?.Reached ?? 0));
+            else if (delivery.Index >= _setback?.Reached)
+                _setback = null;
             Applied = delivery.Index;
             _deliveries.Enqueue(delivery);
         }
@@ -235,6 +243,7 @@ internal sealed class Server : IServiceHost
     {
         _context.Supervisor.CountMessage();
         _node.Send(_context.World.Nodes[to - 1], message, message is Envelope { IsHeartbeat: true });
+        Sent?.Invoke(to, message);
     }
 }
 

@@ -21,6 +21,8 @@ internal static class Stages
         new("2.2", "all servers apply ten commands that came at once", ApplyMany),
         new("2.3", "a follower that was cut off catches up", CatchUp),
         new("2.4", "a new leader replaces the entries that the old one could not commit", ReplaceEntries),
+        new("2.5", "a candidate that cannot win does not keep the others from an election", OutlastCandidate),
+        new("2.6", "a server leads again, and gets a reply from its earlier term", LeadAgain) { Servers = 5 },
         new("2", "the same faults, with commands"),
         new("3.1", "all servers restart, and keep their commands", RestartAll),
         new("3.2", "a restarted follower carries a command to the next leader", CarryCommand),
@@ -103,6 +105,82 @@ internal static class Stages
         progress.AwaitCommand();
         cluster.Reconnect();
         progress.AwaitCatchUp();
+    }
+
+    /// <summary>
+    /// The request is repeated within its term. New terms alone would also delay a correct server that resets its timer
+    /// when it steps down, and they come so seldom that the mistake would win an election by chance.
+    /// </summary>
+    private static void OutlastCandidate(Cluster cluster, Progress progress, Clients clients)
+    {
+        progress.AwaitCommand();
+        var candidate = FollowerOf(cluster, progress.AwaitLeader());
+        cluster.CutOff(candidate);
+        progress.AwaitCommand();
+        var leader = progress.AwaitLeader();
+        var voter = FollowerOf(cluster, leader);
+        Envelope? request = null;
+        cluster[candidate].Sent += (to, message) =>
+        {
+            if (to == voter && message is Envelope { Request: RequestVote, Reply: null } latest)
+                request = latest;
+        };
+        cluster.RunFor(ElectionRules.LongestTimeout);
+        cluster.CutOff(leader);
+        RepeatRequest();
+        progress.AwaitLeader();
+
+        void RepeatRequest()
+        {
+            if (request is not null)
+                cluster.Repeat(candidate, voter, request);
+            cluster.World.After(TimeSpan.FromMilliseconds(50), RepeatRequest);
+        }
+    }
+
+    /// <summary>Random faults seldom delay a reply until its entries are gone and its server leads again.</summary>
+    private static void LeadAgain(Cluster cluster, Progress progress, Clients clients)
+    {
+        var first = progress.AwaitLeader();
+        var follower = FollowerOf(cluster, first);
+        var reply = AcknowledgeInMinority(cluster, first, follower);
+        progress.AwaitCommand();
+        cluster.Reconnect();
+        progress.AwaitCatchUp();
+
+        // With pre-vote, a hurried server does not win, and only chance can elect it.
+        for (var round = 0; round < 20 && progress.AwaitLeader() is var leader && leader != first; round++)
+        {
+            cluster.CutOff(leader);
+            cluster.Hurry(first);
+        }
+
+        cluster.Reconnect();
+        if (reply is not null)
+            cluster.Repeat(follower, first, reply);
+        progress.AwaitCommand();
+    }
+
+    /// <summary>Cuts two servers off, and lets one replicate commands to the other.</summary>
+    /// <returns>The reply that acknowledges the most entries; null: there is none.</returns>
+    private static Envelope? AcknowledgeInMinority(Cluster cluster, int leader, int follower)
+    {
+        (Envelope? Reply, int Index) highest = (null, 0);
+        cluster.CutOff(leader, follower);
+        cluster[follower].Sent += Keep;
+        cluster.Offer(leader, commands: 25);
+        cluster.RunFor(ElectionRules.LongestTimeout);
+        cluster[follower].Sent -= Keep;
+        return highest.Reply;
+
+        void Keep(int to, object message)
+        {
+            if (message is not Envelope { Request: AppendEntries request, Reply: AppendEntriesReply result } reply)
+                return;
+            var index = request.PrevLogIndex + request.Entries.Count;
+            if (to == leader && result.Success && index > highest.Index)
+                highest = (reply, index);
+        }
     }
 
     private static void RestartAll(Cluster cluster, Progress progress, Clients clients)

@@ -21,12 +21,15 @@ internal sealed class Supervisor(ScenarioRun run, ICallObserver observer, Func<I
     /// <summary>The number of messages that the servers have sent.</summary>
     public long Messages { get; private set; }
 
-    /// <summary>Runs one event of a server.</summary>
-    public void Run(int id, string action, object? subject, string? from, Action code)
+    /// <summary>The event that runs now, or ran last.</summary>
+    public Call? Current { get; private set; }
+
+    /// <summary>Runs one event of a server. After a setback, a missing entry is blamed on that earlier event.</summary>
+    public void Run(int id, string action, object? subject, string? from, Setback? setback, Action code)
     {
         if (run.World.Failure is not null)
             return;
-        var call = new Call(run.Seed, run.World.Now, id, action, subject, from);
+        var call = Current = new Call(run.Seed, run.World.Now, id, action, subject, from);
         _hostCalls = 0;
         observer.Begins(call);
         try
@@ -35,7 +38,7 @@ internal sealed class Supervisor(ScenarioRun run, ICallObserver observer, Func<I
         }
         catch (InvariantViolationException violation)
         {
-            Fail(violation, call);
+            Fail(violation, call, violation.Invariant == Rule.ApplyInOrder.Text ? setback : null);
         }
         catch (NotWrittenException missing)
         {
@@ -44,7 +47,7 @@ internal sealed class Supervisor(ScenarioRun run, ICallObserver observer, Func<I
         catch (Exception exception)
         {
             var rule = new Rule($"Your code throws no {exception.GetType().Name}");
-            Fail(rule.Broken($"{exception.Message}{PlaceOf(exception)}"), call);
+            Fail(rule.Broken($"{exception.Message}{PlaceOf(exception)}"), call, setback);
         }
         finally
         {
@@ -53,13 +56,12 @@ internal sealed class Supervisor(ScenarioRun run, ICallObserver observer, Func<I
     }
 
     /// <summary>Ends the run, and adds the event and the variables of all servers to the facts.</summary>
-    public void Fail(InvariantViolationException violation, Call? call = null)
+    public void Fail(InvariantViolationException violation, Call? call = null, Setback? setback = null)
     {
         if (run.World.Failure is not null)
             return;
         List<string> lines = [violation.Message[$"{violation.Invariant}: ".Length..]];
-        if (call is not null)
-            lines.Add($"The event: {call}");
+        lines.AddRange(EventsOf(call, setback));
         lines.AddRange(describeServers());
         lines.Add("The run ends here");
         run.Fail(violation.Invariant, string.Join('\n', lines));
@@ -81,6 +83,21 @@ internal sealed class Supervisor(ScenarioRun run, ICallObserver observer, Func<I
             throw Rule.NoFlood.Broken($"The servers send over {MostMessagesInOneSecond} messages in one second. "
                 + "Does each reply cause another request, or does each heartbeat add another timer?");
         }
+    }
+
+    private static string[] EventsOf(Call? call, Setback? setback)
+    {
+        if (call is null)
+            return [];
+        if (setback is not var (earlier, reached))
+            return [$"The event: {call}"];
+        return
+        [
+            $"At {earlier.At.TotalSeconds:F6} s, n{earlier.Id} took its service back from index {reached} to an older "
+                + "snapshot, and it has not applied the entries between them again.",
+            $"The event: {earlier}",
+            $"It shows in this later event: {call}",
+        ];
     }
 
     /// <summary>Names the innermost method of the student's code in the stack of an exception.</summary>

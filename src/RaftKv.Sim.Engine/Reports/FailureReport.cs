@@ -8,8 +8,8 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Reports;
 
 /// <summary>
-/// Explains a failing seed on one page: the violated property, the smallest schedule that still violates it, its
-/// picture, the event that decided, and the commands to go on with.
+/// Explains a failing seed on one page: the violated property, the picture, the smallest schedule that still violates
+/// it, the event that decided, and the commands to go on with.
 /// </summary>
 internal static class FailureReport
 {
@@ -62,17 +62,19 @@ internal static class FailureReport
             Incidents(file, minimizer.WasStopped),
             .. Operations(failure),
         ];
+        long? causeAt = null;
         // The searches take many runs. If the process is killed meanwhile, the page has everything else.
         WritePage([], isComplete: false);
         var settings = Settings(minimizer, time.BeginStep(1.0 / 3), out var hasSettings);
         var hasCause = true;
         var mayHaveCause = minimizer.Smallest.Scenario.WhyNoCause(failure) is null;
-        var likely = mayHaveCause ? Likely(finder, time.BeginStep(1), out hasCause) : [];
+        var likely = mayHaveCause ? Likely(finder, time.BeginStep(1), out hasCause, out causeAt) : [];
         WritePage([.. settings, .. likely], hasSettings && hasCause);
 
         void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(
             timeline with
             {
+                OpensAt = DecisiveEvents.StartOf(timeline, causeAt),
                 Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete)])],
             }));
     }
@@ -80,7 +82,7 @@ internal static class FailureReport
     private static IEnumerable<Timeline.Section> Demand(SeedResult failure)
     {
         if (failure.Property is { } property && failure.Vocabulary.Explain(property) is var text && text != property)
-            yield return new("What must hold", text, []) { IsAbovePicture = true };
+            yield return new("What must hold", text, []) { IsAboveEvents = true };
     }
 
     private static Timeline.Section Incidents(ScheduleFile file, bool wasStopped) => new(
@@ -93,7 +95,7 @@ internal static class FailureReport
         [.. file.Incidents!.Select(line => string.Create(
             CultureInfo.InvariantCulture, $"{line.At,9:F4} s  {line.What}"))])
     {
-        IsAbovePicture = true,
+        IsAboveEvents = true,
     };
 
     /// <summary>If operations contradict each other: everything that clients did with these keys.</summary>
@@ -124,7 +126,8 @@ internal static class FailureReport
         return text.Length == 0 ? [] : [new("Settings that the failure needs", text.TrimEnd(), settings)];
     }
 
-    private static Timeline.Section[] Likely(CauseFinder finder, Func<bool> mustStop, out bool isComplete)
+    private static Timeline.Section[] Likely(
+        CauseFinder finder, Func<bool> mustStop, out bool isComplete, out long? causeAt)
     {
         const string Title = "When it became likely";
         const string OutOfTime = "The time ran out before the search for the deciding event was complete.";
@@ -136,6 +139,7 @@ internal static class FailureReport
             foreach (var line in found is null ? [] : CauseText.Explain(finder, found))
                 lines.Add(line);
         });
+        causeAt = found?.LinesOf(finder.Failure) is [var first, ..] ? Timeline.Micros(first.TimeTicks) : null;
         // The end of the run is always a point of the curve.
         if (!isComplete && finder.Shares.Count < 2)
             return [new(Title, OutOfTime, [])];
@@ -146,7 +150,7 @@ internal static class FailureReport
                 : isComplete ? CauseText.NoDecidingEvent : OutOfTime);
         var curve = new Timeline.Section(Title, text, []) { Picture = CauseCurve.Of(finder, found) };
         return lines is [var summary, ..]
-            ? [new("The cause", summary, lines[1..]) { IsAbovePicture = true }, curve]
+            ? [new("The cause", summary, lines[1..]) { IsAboveEvents = true }, curve]
             : [curve];
     }
 

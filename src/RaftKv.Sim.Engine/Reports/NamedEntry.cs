@@ -20,7 +20,7 @@ internal static class NamedEntry
             $"{timeline.Lanes[first.Lane]} committed it at {first.At / 1e6:F6} s: {Words(committed)}. At the end:");
         var servers = timeline.States.GroupBy(state => state.Lane).OrderBy(lane => lane.Key)
             .Select(lane => $"{timeline.Lanes[lane.Key]}  {Compare(lane.Last(), committed)}");
-        yield return new($"Entry {index}", text, [.. servers]) { IsAbovePicture = true };
+        yield return new($"Entry {index}", text, [.. servers]) { IsAboveEvents = true };
     }
 
     private static string Compare(Timeline.State state, NodeLogEntry committed)

@@ -115,12 +115,12 @@ internal sealed partial record Timeline
     private static IEnumerable<Section> Explanations(SeedResult result, string[] details)
     {
         if (details.Length > 0)
-            yield return new("Details", "", details) { IsAbovePicture = true };
+            yield return new("Details", "", details) { IsAboveEvents = true };
         if (result.Exception is not { } exception)
             yield break;
         var title = result.IsExceptionEarlier ? "The last exception in a request" : "The exception";
         var stack = exception.ReplaceLineEndings("\n").Split('\n').Take(StackLinesMost);
-        yield return new(title, "", [.. stack]) { IsAbovePicture = true };
+        yield return new(title, "", [.. stack]) { IsAboveEvents = true };
     }
 
     private static string Words(in TraceLine line, Vocabulary vocabulary)
@@ -163,7 +163,7 @@ internal sealed partial record Timeline
                 && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text))));
             yield return new Message(
                 Array.IndexOf(hosts, sender), Lane(hosts, line), Micros(line.SentTicks), Micros(line.TimeTicks),
-                !isBetweenServers ? "client" : isBeat ? "beat" : vocabulary.KindOf(text), text);
+                !isBetweenServers ? "client" : isBeat ? Message.Heartbeat : vocabulary.KindOf(text), text);
         }
     }
 
@@ -180,12 +180,15 @@ internal sealed partial record Timeline
         /// <summary>An SVG element between the sentence and the lines.</summary>
         public string Picture { get; init; } = "";
 
-        /// <summary>Whether the section comes before the picture of the run.</summary>
-        public bool IsAbovePicture { get; init; }
+        /// <summary>Whether the section comes between the picture of the run and the list of its events.</summary>
+        public bool IsAboveEvents { get; init; }
     }
 
     /// <summary>A message that arrived. The page draws each kind in its own colour.</summary>
-    internal sealed record Message(int From, int To, long Sent, long Arrived, string Kind, string Text);
+    internal sealed record Message(int From, int To, long Sent, long Arrived, string Kind, string Text)
+    {
+        public const string Heartbeat = "beat";
+    }
 
     /// <summary>A change of a node's <see cref="NodeState"/>.</summary>
     internal sealed record State(

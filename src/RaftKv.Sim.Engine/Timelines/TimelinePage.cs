@@ -39,8 +39,8 @@ internal static partial class TimelinePage
         {
             "{title}" => WebUtility.HtmlEncode(timeline.Title),
             "{violation}" => WebUtility.HtmlEncode(timeline.Headline),
-            "{above}" => string.Concat(timeline.Sections.Where(each => each.IsAbovePicture).Select(Html)),
-            "{below}" => string.Concat(timeline.Sections.Where(each => !each.IsAbovePicture).Select(Html)),
+            "{above}" => string.Concat(timeline.Sections.Where(each => each.IsAboveEvents).Select(Html)),
+            "{below}" => string.Concat(timeline.Sections.Where(each => !each.IsAboveEvents).Select(Html)),
             "{style}" => Resource("page.css"),
             "{script}" => string.Join('\n', _scripts.Select(Resource)),
             // The serializer escapes < and >, so the data cannot end its element.

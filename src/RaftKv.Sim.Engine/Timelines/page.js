@@ -49,7 +49,7 @@ function lookToEnd(start) {
   look(start - span * 0.03, run.end + span * 0.02);
 }
 
-// The failure, together with the first incident and the operations that contradict each other.
+// The failure, together with the decisive events and the operations that contradict each other.
 const opening = Math.min(run.opensAt ?? Math.max(0, run.end - run.end / 12 - 3e4),
   ...run.operations.filter(operation => operation.isWrong).map(operation => operation.from));
 const actions = {

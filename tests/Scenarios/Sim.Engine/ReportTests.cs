@@ -63,7 +63,7 @@ public sealed class ReportTests : IDisposable
     }
 
     [Fact]
-    public void A_report_opens_at_its_first_incident_and_shows_the_stack_above_the_picture()
+    public void A_short_report_opens_at_its_first_incident_and_shows_the_stack_between_picture_and_events()
     {
         FailureReport.Write(_scenario.ScheduleOf(1), Page);
 
@@ -73,7 +73,8 @@ public sealed class ReportTests : IDisposable
         Assert.Equal(3, plan.Count);
         Assert.Equal(Timeline.Micros(plan[0].AtTicks), data.RootElement.GetProperty("opensAt").GetInt64());
         Assert.Matches(
-            @"<pre>System.OverflowException: &lt;b&gt;three\n +at .*Counter[\s\S]*<svg id=""view""", page);
+            @"<svg id=""view""[\s\S]*<pre>System.OverflowException: &lt;b&gt;three\n +at .*Counter[\s\S]*<h2>Events",
+            page);
     }
 
     [Fact]

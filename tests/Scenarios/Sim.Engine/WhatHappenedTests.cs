@@ -105,7 +105,7 @@ public sealed class WhatHappenedTests : IDisposable
             void Show(string name, NodeState state) => run.Describe(Started(run, name), () => state);
         });
 
-        var above = AbovePicture(scenario);
+        var above = AboveEvents(scenario);
 
         Assert.Contains("a committed it at 0.000000 s: x = 1 (term 1)", above, StringComparison.Ordinal);
         Assert.Contains(
@@ -114,7 +114,7 @@ public sealed class WhatHappenedTests : IDisposable
     }
 
     [Fact]
-    public void A_report_shows_the_cause_above_the_picture()
+    public void A_report_shows_the_cause_above_the_events()
     {
         var scenario = new Scripted(run =>
         {
@@ -130,7 +130,7 @@ public sealed class WhatHappenedTests : IDisposable
         var seed = Enumerable.Sequence(1UL, 500UL, 1UL)
             .First(each => scenario.ScheduleOf(each).Run().Verdict == SeedVerdict.Failed);
 
-        Assert.Matches(@"The cause</h2>\s*<p>Event \d+ made the failure likely", AbovePicture(scenario, seed));
+        Assert.Matches(@"The cause</h2>\s*<p>Event \d+ made the failure likely", AboveEvents(scenario, seed));
     }
 
     [Fact]
@@ -226,11 +226,11 @@ public sealed class WhatHappenedTests : IDisposable
         return [.. file.Incidents!.Select(incident => incident.What)];
     }
 
-    private string AbovePicture(Scenario scenario, ulong seed = 1)
+    private string AboveEvents(Scenario scenario, ulong seed = 1)
     {
         var path = _directory.File("report.html");
         Assert.True(FailureReport.Write(scenario.ScheduleOf(seed), path));
-        return File.ReadAllText(path).Split("<svg id=\"view\"")[0];
+        return File.ReadAllText(path).Split("<h2>Events</h2>")[0];
     }
 
     private sealed class Scripted(Action<ScenarioRun> script) : Scenario<ScenarioSettings>
