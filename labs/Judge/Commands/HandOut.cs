@@ -46,11 +46,18 @@ internal static partial class HandOut
             <EnableSourceControlManagerQueries>false</EnableSourceControlManagerQueries>
             <ProduceReferenceAssembly>false</ProduceReferenceAssembly>
             <GenerateDependencyFile>false</GenerateDependencyFile>
+            <GenerateAssemblyInfo>false</GenerateAssemblyInfo>
+            <EnableNETAnalyzers>false</EnableNETAnalyzers>
             <NuGetAudit>false</NuGetAudit>
           </PropertyGroup>
           <ItemGroup>
             <Reference Include="$(MSBuildThisFileDirectory)Judge/lib/*.dll" />
           </ItemGroup>
+          <Target Name="SkipGeneratorsForNativeCalls" BeforeTargets="CoreCompile">
+            <ItemGroup>
+              <Analyzer Remove="@(Analyzer)" Condition="$([System.String]::new('%(Filename)').Contains('.Interop.'))" />
+            </ItemGroup>
+          </Target>
         </Project>
 
         """;

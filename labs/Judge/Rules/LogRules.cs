@@ -161,7 +161,9 @@ internal sealed class LogRules(Facts facts)
                 : $"{removal}, although its leader n{leader.Id} has that same entry.");
         }
 
-        if (index <= facts.Committed.Count && facts.Committed[index - 1].Entry.Term == term)
+        // A late request of an earlier leader may replace an entry that only a later term has committed.
+        var committed = facts.Committed.ElementAtOrDefault(index - 1);
+        if (committed.Entry?.Term == term && committed.InTerm <= step.After.Term)
             throw Rule.OnlyConflicts.Broken($"{removal}, although that entry is committed.");
     }
 
