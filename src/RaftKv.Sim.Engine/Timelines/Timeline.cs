@@ -154,11 +154,14 @@ internal sealed partial record Timeline
     private static IEnumerable<Message> Delivered(TraceLine[] lines, string[] hosts, SeedResult result)
     {
         var vocabulary = result.Vocabulary;
+        // A run without faults names no servers. Then they are the hosts that describe their state.
+        HashSet<string?> servers =
+            [.. result.Servers.Count > 0 ? result.Servers : result.States.Select(change => change.Node)];
         var seen = new HashSet<(string, string?, string)>();
         foreach (var line in lines.Where(line => line.Kind == TraceKind.Deliver))
         {
             var (sender, text) = Content(line, vocabulary);
-            var isBetweenServers = result.Servers.Contains(sender) && result.Servers.Contains(line.Node);
+            var isBetweenServers = servers.Contains(sender) && servers.Contains(line.Node);
             var isBeat = line.IsHeartbeat || (vocabulary.IsHeartbeatIfRepeated(text)
                 && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text))));
             yield return new Message(
