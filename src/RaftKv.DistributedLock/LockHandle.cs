@@ -8,8 +8,10 @@ internal sealed class LockHandle(Clerk clerk, ClerkLock held) : IDistributedSync
 {
     private bool _isReleased;
 
-    /// <summary>Releases a lock whose owner has forgotten it.</summary>
-    ~LockHandle() => _ = held.DisposeAsync().AsTask();
+    /// <summary>
+    /// Gives up a lock whose owner has forgotten the handle. The owner may still work, and have only its token.
+    /// </summary>
+    ~LockHandle() => held.Abandon();
 
     public long Token => held.Token;
 

@@ -17,7 +17,8 @@ namespace RaftKv.Extensions;
 
 /// <summary>Runs the server of a replicated class in a .NET host. It starts and stops like any node.</summary>
 internal sealed partial class ClassHost(
-    ClassHostOptions options, KvServerOptions server, ILoggerFactory logging, IHostApplicationLifetime lifetime)
+    ClassHostOptions options, KvServerOptions server, OwnCluster cluster, ILoggerFactory logging,
+    IHostApplicationLifetime lifetime)
     : IHostedLifecycleService, IHealthCheck, IDisposable
 {
     /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
@@ -34,9 +35,16 @@ internal sealed partial class ClassHost(
     private StoreNode? _node;
     private bool _waitsForCluster;
 
-    /// <summary>The program's own client of the cluster.</summary>
+    /// <summary>The program's own client. Other clusters than that of its server refuse it.</summary>
     public Clerk Clerk { get; } = RaftKvClient.Connect(
-        new ClerkOptions { ClusterId = server.ClusterId, Endpoints = [.. options.Members.Values], Tls = options.Tls() },
+        new ClerkOptions
+        {
+            ClusterId = server.ClusterId,
+            Endpoints = [.. options.Members.Values],
+            Tls = options.Tls(),
+            Founding = () => cluster.Life.Founding,
+            Incarnation = () => cluster.Life.Incarnation,
+        },
         logging);
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -87,9 +95,10 @@ internal sealed partial class ClassHost(
             return HealthCheckResult.Unhealthy($"the server of {_name} does not run");
         var report = await _health.ReadyPageAsync(query: "");
         var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
-        return report.IsHealthy
-            ? HealthCheckResult.Healthy()
-            : HealthCheckResult.Unhealthy(string.Join("; ", failures));
+        var conflict = cluster.Conflict;
+        if (!report.IsHealthy)
+            return HealthCheckResult.Unhealthy(string.Join("; ", failures.Append(conflict).OfType<string>()));
+        return conflict is null ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(conflict);
     }
 
     public void Dispose()
@@ -106,11 +115,6 @@ internal sealed partial class ClassHost(
 
     [LoggerMessage(4, LogLevel.Critical, "the server of {Class} has stopped because of a fault")]
     private static partial void LogFault(ILogger logger, string @class, Exception fault);
-
-    [LoggerMessage(
-        8, LogLevel.Warning,
-        "{Node} is the only member of a new cluster. Run it without Start, and add members with ids above {Highest}")]
-    private static partial void LogRecovered(ILogger logger, NodeId node, int highest);
 
     [LoggerMessage(
         9, LogLevel.Warning,
@@ -157,7 +161,10 @@ internal sealed partial class ClassHost(
 
         _waitsForCluster = true;
         var hasData = NewStorage.HasData(await platform.Disk.ListAsync());
-        var plan = MemberPlan.OfClass(server.Replica.Raft.Id, store.Members);
+        var plan = MemberPlan.OfClass(server.Replica.Raft.Id, store.Members) with
+        {
+            WaitsForAll = options.WaitForAllMembers,
+        };
         var starting = StartNodeAsync(store with { Plan = plan }, platform);
         // The others may start only when this program has started, so it must not wait for their answers.
         if (hasData)
@@ -169,6 +176,7 @@ internal sealed partial class ClassHost(
     {
         var node = await _host!.StartAsync(store, platform);
         _node = node;
+        cluster.Follow(node, options.Members.Values, platform, _log);
         _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = node.Server.Node.Health };
         _meter = new KvServerMeter(node.Server, scope: this);
         LogServing(_log, node.Options.Replica.Raft.Id, server.ClusterId, _name, server.Address);
@@ -184,6 +192,7 @@ internal sealed partial class ClassHost(
             if (node.Server.Replica.Raft is { IsBlank: true, Id: var id })
                 LogNoMember(_log, id.Value, server.Address);
             await node.Publisher!.WaitUntilKnownAsync();
+            cluster.Update(node);
             _waitsForCluster = false;
         }
         catch (Exception fault)
@@ -202,11 +211,7 @@ internal sealed partial class ClassHost(
 
     private async Task RecoverAsync(NodePlatform platform)
     {
-        using var recovery = await StoreRecovery.OpenAsync(server, shards: 0, platform.Disk);
-        if (recovery.Copies.SelectMany(copy => copy.Log.Unreadable).ToArray() is [var entry, ..])
-            throw new IOException($"Nothing has changed, because entry {entry.Index} would be lost: {entry.Problem}");
-        await recovery.CompleteAsync(platform.Entropy);
-        LogRecovered(_log, server.Replica.Raft.Id, recovery.HighestId.Value);
+        await new ClassRecovery(server, platform, _log).RunAsync();
         lifetime.ApplicationStarted.Register(lifetime.StopApplication);
     }
 

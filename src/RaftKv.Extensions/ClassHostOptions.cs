@@ -1,6 +1,8 @@
 using System.Globalization;
+using Microsoft.Extensions.Configuration;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
@@ -41,6 +43,9 @@ internal sealed class ClassHostOptions
 
     public ClassStart Start { get; set; }
 
+    /// <summary>Whether <see cref="ClassStart.Auto"/> founds a cluster only when all members have answered.</summary>
+    public bool WaitForAllMembers { get; set; }
+
     public int Id { get; set; }
 
     public string ClusterId { get; set; } = RaftKvClient.DefaultClusterId;
@@ -70,6 +75,18 @@ internal sealed class ClassHostOptions
     /// <summary>The most MiB of old segments and snapshots in the folder of the history; 0: none are kept.</summary>
     public int KeepHistoryMegabytes { get; set; }
 
+    /// <summary>Reads the options from a section.</summary>
+    /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
+    public static ClassHostOptions Read(IConfiguration section)
+    {
+        if (section[nameof(Start)] is { Length: > 0 } start && EnumSetting.Parse(typeof(ClassStart), start) is null)
+            throw new InvalidOperationException(
+                $"Start must be one of {string.Join(", ", Enum.GetNames<ClassStart>())}, but is '{start}'.");
+        var options = new ClassHostOptions();
+        section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+        return options;
+    }
+
     /// <summary>The files for TLS; <see langword="null"/> if nothing is encrypted.</summary>
     public TlsOptions? Tls() => $"{CaFile}{CertFile}{KeyFile}{ClientCaFile}".Length == 0
         ? null
@@ -83,6 +100,10 @@ internal sealed class ClassHostOptions
     /// <exception cref="FormatException">An address is not of the form host:port.</exception>
     public KvServerOptions ToServerOptions(IHostedClass hosted)
     {
+        if (Members.FirstOrDefault(member => string.IsNullOrWhiteSpace(member.Value)).Key is { } id)
+            throw new ArgumentException($"Member {id} has no address. Give it one as host:port, or leave it out.");
+        if (WaitForAllMembers && Start == ClassStart.Init)
+            throw new ArgumentException("Start=Init asks no other member, so WaitForAllMembers needs Start=Auto.");
         foreach (var member in Founders().Members)
             HostPort.ParseRemote(member.Address);
         if (!Members.TryGetValue($"{Id}", out var address))

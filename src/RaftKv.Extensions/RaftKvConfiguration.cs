@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 
 namespace RaftKv.Extensions;
@@ -6,6 +8,9 @@ namespace RaftKv.Extensions;
 /// <summary>Adds the keys of a RaftKv store to a program's configuration.</summary>
 public static class RaftKvConfiguration
 {
+    // Not in the builder's properties: a ConfigurationManager loads all its sources again when those change.
+    private static readonly ConditionalWeakTable<IConfigurationBuilder, OptionalWait> _waits = [];
+
     /// <summary>
     /// Adds the keys that begin with a prefix, and reloads them when they change. The prefix is cut off, and a slash
     /// separates sections like a colon: <c>config/shop/Logging/LogLevel/Default</c>.
@@ -15,6 +20,7 @@ public static class RaftKvConfiguration
     /// <param name="prefix">The prefix, for example <c>config/shop/</c>.</param>
     /// <param name="optional">
     /// Whether the program starts without these keys if the store does not answer. They are added when it does.
+    /// All optional prefixes share <see cref="SetRaftKvOptionalWait">one wait</see>.
     /// </param>
     /// <exception cref="ClerkException">The store does not answer, and the keys are not optional.</exception>
     public static IConfigurationBuilder AddRaftKv(
@@ -29,12 +35,31 @@ public static class RaftKvConfiguration
         this IConfigurationBuilder builder, ClerkOptions options, string prefix, bool optional = false)
     {
         options.Validate();
-        return builder.Add(new Source(options, prefix, optional));
+        return builder.Add(new Source(options, prefix, optional ? _waits.GetOrCreateValue(builder) : null));
     }
 
-    private sealed class Source(ClerkOptions options, string prefix, bool optional) : IConfigurationSource
+    /// <summary>
+    /// Sets how long all optional prefixes together wait for a store that does not answer. The default is
+    /// <see cref="ClerkOptions.OperationTimeout"/>. Call this before you add them.
+    /// </summary>
+    /// <param name="builder">The configuration.</param>
+    /// <param name="wait">The time. With zero, the program starts at once, and gets the keys a moment later.</param>
+    /// <param name="logger">Hears of the wait. Without one, the lines go to the standard error.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The time is negative, and not infinite.</exception>
+    public static IConfigurationBuilder SetRaftKvOptionalWait(
+        this IConfigurationBuilder builder, TimeSpan wait, ILogger? logger = null)
+    {
+        if (wait != Timeout.InfiniteTimeSpan)
+            ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
+        var shared = _waits.GetOrCreateValue(builder);
+        shared.Limit = wait;
+        shared.Logger = logger;
+        return builder;
+    }
+
+    private sealed class Source(ClerkOptions options, string prefix, OptionalWait? optional) : IConfigurationSource
     {
         public IConfigurationProvider Build(IConfigurationBuilder builder) =>
-            new RaftKvConfigurationProvider(RaftKvClient.Connect(options), prefix, optional);
+            new RaftKvConfigurationProvider(RaftKvClient.Connect(options), options, prefix, optional);
     }
 }

@@ -6,7 +6,8 @@ using RaftKv.KeyValue;
 namespace RaftKv.Extensions;
 
 /// <summary>Reads the configuration from the store, and again after each change.</summary>
-internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bool optional)
+internal sealed class RaftKvConfigurationProvider(
+    Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional)
     : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
@@ -24,9 +25,11 @@ internal sealed class RaftKvConfigurationProvider(Clerk clerk, string prefix, bo
         var revision = 0L;
         try
         {
-            revision = clerk.Block(ReadAsync);
+            revision = optional is not null && _watch is null
+                ? optional.Read(() => clerk.OnLoopAsync(ReadAsync), prefix, options)
+                : clerk.Block(ReadAsync);
         }
-        catch (ClerkException) when (optional)
+        catch (ClerkException) when (optional is not null)
         {
             // The watch reads the keys as soon as the store answers.
         }

@@ -27,11 +27,10 @@ public static class ReplicatedServices
     public static IServiceCollection AddReplicated<T>(this IServiceCollection services, IConfiguration configuration)
         where T : class, new()
     {
-        var options = new ClassHostOptions();
-        configuration.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+        var options = ClassHostOptions.Read(configuration);
         var server = options.ToServerOptions(ReplicatedClass.ForServer(typeof(T)));
         services.AddKeyedSingleton(typeof(T), (provider, _) => new ClassHost(
-            options, server, provider.GetRequiredService<ILoggerFactory>(),
+            options, server, new OwnCluster(options.DataDirectory), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<IHostApplicationLifetime>()));
         services.AddSingleton<IHostedService>(HostOf);
         services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk)

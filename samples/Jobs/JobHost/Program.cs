@@ -7,7 +7,8 @@ foreach (var id in new[] { "1", "2", "3" })
         .WithHttpHealthCheck("/health")
         .WithEnvironment("Jobs__Id", id)
         .WithEnvironment("Jobs__DataDirectory", Path.Combine(data, id))
-        .WithEnvironment("Jobs__Start", "Auto");
+        .WithEnvironment("Jobs__Start", "Auto")
+        .WithEnvironment("Jobs__WaitForAllMembers", "true");
 }
 
 builder.Build().Run();

@@ -10,14 +10,20 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal static partial class UnixFile
 {
-    private const int ReadOnly = 0;
     private const int Interrupted = 4;
     private const int WouldBlockOnLinux = 11;
     private const int WouldBlockOnMac = 35;
+    private const int InvalidArgument = 22;
+    private const int WrongDevice = 25;
     private const int NotSupportedOnMac = 45;
     private const int FullSyncOnMac = 51;
     private const int ExclusiveWithoutWaiting = 2 | 4;
     private const int PunchHoleAndKeepSize = 2 | 1;
+    private const int CloseOnExecOnLinux = 0x80000;
+    private const int CloseOnExecOnMac = 0x1000000;
+
+    /// <summary>The flags for reading. A child that inherited a file would keep it after its deletion.</summary>
+    private static int ReadOnly => OperatingSystem.IsMacOS() ? CloseOnExecOnMac : CloseOnExecOnLinux;
 
     /// <summary>Makes the content and the length of a file durable.</summary>
     /// <exception cref="IOException">
@@ -93,11 +99,14 @@ internal static partial class UnixFile
     public static bool IsInUse(Exception failure) =>
         failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolation.Code;
 
+    /// <summary>Whether an error of <c>F_FULLFSYNC</c> only says that the file system lacks it.</summary>
+    internal static bool LacksFullSync(int error) => error is NotSupportedOnMac or WrongDevice or InvalidArgument;
+
     /// <summary>Some file systems of macOS, such as network shares, offer only <c>fsync</c>.</summary>
     private static int FullSync(SafeFileHandle file)
     {
         var result = Control(file, FullSyncOnMac);
-        return result != 0 && Marshal.GetLastPInvokeError() == NotSupportedOnMac ? Sync(file) : result;
+        return result != 0 && LacksFullSync(Marshal.GetLastPInvokeError()) ? Sync(file) : result;
     }
 
     private static void ThrowUnlessInterrupted(string what, string path)

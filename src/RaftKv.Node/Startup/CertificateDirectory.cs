@@ -23,6 +23,11 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
     private static readonly TimeSpan _ofAuthorities = TimeSpan.FromDays(3650);
     private static readonly TimeSpan _ofCertificates = TimeSpan.FromDays(365);
 
+    private readonly List<string> _warnings = [];
+
+    /// <summary>Names the new certificates that end early.</summary>
+    public IReadOnlyList<string> Warnings => _warnings;
+
     /// <summary>The absolute path of the directory.</summary>
     public string FullPath { get; } = Path.GetFullPath(directory);
 
@@ -116,11 +121,31 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
                 $"it has only one of {file}.crt and {file}.key. Put the other one back: the nodes would not trust a "
                 + "new CA.");
         if (Has(file))
-            return X509Certificate2.CreateFromPemFile(FileOf($"{file}.crt"), FileOf($"{file}.key"));
+            return Load(file);
         var authority = SignSelf(commonName);
         using var key = authority.GetECDsaPrivateKey()!;
         Write(file, authority, key);
         return authority;
+    }
+
+    private X509Certificate2 Load(string file)
+    {
+        var authority = X509Certificate2.CreateFromPemFile(FileOf($"{file}.crt"), FileOf($"{file}.key"));
+        if (WhyUnfit(authority) is not { } problem)
+            return authority;
+        authority.Dispose();
+        throw new IOException($"{file}.crt {problem}");
+    }
+
+    private string? WhyUnfit(X509Certificate2 authority)
+    {
+        var (from, to) = (authority.NotBefore.ToUniversalTime(), authority.NotAfter.ToUniversalTime());
+        if (Now < from || Now >= to)
+            return $"is valid from {from:u} to {to:u}, but it is {Now:u}. Check the clock, or use a new directory.";
+        if (!authority.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority))
+            return "is no certificate of an authority.";
+        using var key = authority.GetECDsaPublicKey();
+        return key is null ? "has no ECDSA key, and this command signs with no other kind." : null;
     }
 
     private void Issue(X509Certificate2 authority, string file, string commonName, string[] hosts)
@@ -142,8 +167,16 @@ internal sealed class CertificateDirectory(string directory, TimeProvider? time 
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        using var certificate = request.Create(
-            authority, Start, Now + _ofCertificates, RandomNumberGenerator.GetBytes(16));
+        // A certificate is valid only while its authority is.
+        var from = Start > authority.NotBefore ? Start : authority.NotBefore;
+        var to = Now + _ofCertificates;
+        if (to > authority.NotAfter)
+        {
+            to = authority.NotAfter;
+            _warnings.Add($"{file}.crt ends on {to:u}, with its authority. Make a new directory before then.");
+        }
+
+        using var certificate = request.Create(authority, from, to, RandomNumberGenerator.GetBytes(16));
         Write(file, certificate, key);
     }
 

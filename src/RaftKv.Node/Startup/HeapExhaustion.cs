@@ -6,7 +6,8 @@ namespace RaftKv.Node.Startup;
 
 /// <summary>
 /// Handles the first <see cref="OutOfMemoryException"/> of the process where it is thrown, before anything can catch
-/// it. The log needs memory for each line, so a prepared line goes to the standard error.
+/// it. The log needs memory for each line, so a prepared line goes to the standard error. The runtime throws the
+/// same exception if the system refuses it a thread.
 /// </summary>
 internal static partial class HeapExhaustion
 {
@@ -34,7 +35,16 @@ internal static partial class HeapExhaustion
         var report = PrepareReport();
         var exhausted = new ManualResetEventSlim();
         var reporter = new Thread(Report) { Name = "heap exhaustion", IsBackground = true };
-        reporter.Start();
+        try
+        {
+            reporter.Start();
+        }
+        catch (OutOfMemoryException)
+        {
+            report();
+            ExitAtOnce();
+        }
+
         Subscribe(() =>
         {
             exhausted.Set();
@@ -54,8 +64,22 @@ internal static partial class HeapExhaustion
         var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
         var line = Encoding.UTF8.GetBytes(
             $"out of memory: the heap has reached its limit of {limit >> 20} MiB. Give this process more memory\n");
+        var lineForThreads = Encoding.UTF8.GetBytes(
+            "out of threads: the system lets this process start no further thread. Raise its limit of processes, such "
+            + "as `ulimit -u`, TasksMax or pids.max\n");
         var error = Console.OpenStandardError();
-        return () => error.Write(line);
+        return () => error.Write(CanStartThread() ? line : lineForThreads);
+    }
+
+    /// <summary>Tries it with a thread that needs no heap.</summary>
+    private static unsafe bool CanStartThread()
+    {
+        if (OperatingSystem.IsWindows()
+            || !NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "pthread_create", out var address))
+            return true;
+        var create = (delegate* unmanaged<nint*, nint, nint, nint, int>)address;
+        nint thread;
+        return create(&thread, 0, HarmlessFunction.Address, 0) == 0;
     }
 
     private static void Subscribe(Action exhausted) => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>

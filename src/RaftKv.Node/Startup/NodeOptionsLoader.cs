@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftKv.Hosting;
 
 namespace RaftKv.Node.Startup;
 
@@ -108,7 +109,7 @@ internal static class NodeOptionsLoader
         try
         {
             option.SetValue(options, option.PropertyType.IsEnum
-                ? Enum.Parse(option.PropertyType, value, ignoreCase: true)
+                ? EnumSetting.Parse(option.PropertyType, value) ?? throw new FormatException()
                 : Convert.ChangeType(value, option.PropertyType, CultureInfo.InvariantCulture));
             return null;
         }

@@ -71,6 +71,20 @@ internal sealed class StoppedNode : IDisposable
             return hasConsent;
         });
 
+    /// <summary>Like <see cref="RecoverAsync"/>, after that has found the data damaged.</summary>
+    /// <returns>Whether the node is a lone member whose data can be salvaged.</returns>
+    public Task<bool> SalvageAsync(long revisionBump, bool hasConsent, Action<StoreSalvage> review) =>
+        _machine.RunAsync(async platform =>
+        {
+            var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
+            if (_survivors.Count > 0 || await StoreSalvage.OpenAsync(options, platform.Disk) is not { } salvage)
+                return false;
+            review(salvage);
+            if (hasConsent)
+                await salvage.CompleteAsync(platform.Entropy, revisionBump);
+            return true;
+        });
+
     public void Dispose()
     {
         _machine.Dispose();

@@ -118,6 +118,12 @@ internal enum Situation
 
     /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
     SnapshotGivenUpOnFullDisk,
+
+    /// <summary>The cluster of a class grows from one server to three.</summary>
+    ClassGrown,
+
+    /// <summary>A lone member with a lost sector becomes a new cluster.</summary>
+    LoneMemberSalvaged,
 }
 
 /// <summary>The situations that one run has reached.</summary>

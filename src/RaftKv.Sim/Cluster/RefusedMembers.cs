@@ -26,7 +26,7 @@ internal static class RefusedMembers
 
     /// <summary>
     /// Only the first group can replace a proposal of an incarnation that has lost. A founder that was removed from it
-    /// before that cannot tell its cluster from a second founding, and so hears no other group.
+    /// before that cannot tell its cluster from a second founding, and so hears no other group. Its log says so.
     /// </summary>
     private static bool HasMissedItsIncarnation(SimCluster cluster, KvServer member)
     {

@@ -88,6 +88,8 @@ internal sealed class SimCluster
 
     public Situations Situations { get; } = new();
 
+    public ClientProxies Proxies { get; } = new();
+
     /// <summary>Follows the waits of the servers, once it is started.</summary>
     public WaitMonitor Waits { get; }
 

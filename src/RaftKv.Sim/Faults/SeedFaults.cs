@@ -26,6 +26,7 @@ internal sealed class SeedFaults
         [
             new PartitionFaults(world, cluster.Hosts, configuration.Faults),
             new SlowConnectFaults(world, configuration),
+            new SilentProxyFaults(world, cluster, configuration),
             new SlowLinkFaults(world, cluster, configuration),
             new CrashFaults(world, cluster.Hosts, configuration.Faults),
             new LeaderFaults(world, cluster, configuration),

@@ -6,6 +6,7 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Wire;
 
 namespace RaftKv.Sim.Procedures;
 
@@ -24,8 +25,8 @@ internal sealed class BackupProcedures
 {
     private readonly Site _site;
 
-    /// <summary>The group and the time of each backup of this cluster's name in the directory.</summary>
-    private readonly Dictionary<string, (int Group, DateTime At)> _names = [];
+    /// <summary>The cluster, the group and the time of each backup that the operator has begun.</summary>
+    private readonly Dictionary<string, (KnownCluster Cluster, int Group, DateTime At)> _names = [];
 
     private Func<bool>? _running;
     private Machine? _guest;
@@ -36,11 +37,8 @@ internal sealed class BackupProcedures
         _site = site;
         foreach (var other in (string[])["sim-eu-19990101T000000Z.backup", "sum-19990101T000000Z.backup", "sim-notes"])
             site.Vault.Files.Write(other, []);
-        foreach (var (group, end) in ((int, string)[])[(0, ""), (1, "-group1"), (2, "-group2")])
-        {
-            _names[$"sim-19990102T000000Z{end}.backup"] = (group, new DateTime(1999, 1, 2, 0, 0, 0, DateTimeKind.Utc));
+        foreach (var end in (string[])["", "-group1", "-group2"])
             site.Vault.Files.Write($"sim-19990102T000000Z{end}.backup", []);
-        }
     }
 
     /// <summary>The backups so far, of any cluster.</summary>
@@ -129,7 +127,7 @@ internal sealed class BackupProcedures
         var now = DateTime.UnixEpoch.AddYears(_site.Choose.Choose("clock", 4) == 0 ? 20 : 40).AddDays(++_days);
         var names = new BackupNames(SimCluster.ClusterId, group);
         var name = names.At(now);
-        _names[name] = (group, now);
+        _names[name] = (cluster, group, now);
         _site.Say($"begins the backup {name}, and keeps {keep}");
         IReadOnlyList<SavedPart>? saved = null;
         LogIndex[] committed = [];
@@ -178,13 +176,17 @@ internal sealed class BackupProcedures
     private async Task DeleteOldAsync(IDisk disk, BackupNames names, string newest, int keep)
     {
         var before = await disk.ListAsync();
-        await names.DeleteOldAsync(disk, newest, keep);
+        var unknown = await names.DeleteOldAsync(disk, newest, keep);
+        var (cluster, group, _) = _names[newest];
         string[] deleted = [.. before.Except(await disk.ListAsync())];
-        var old = before
-            .Where(name => name != newest && _names.TryGetValue(name, out var of) && of.Group == _names[newest].Group)
+        var old = before.Except([newest, .. unknown])
+            .Where(name => _names.TryGetValue(name, out var of) && (of.Cluster, of.Group) == (cluster, group))
             .OrderByDescending(name => _names[name].At).Skip(keep - 1).ToHashSet();
+        // A cluster that an older release has founded gets its incarnation late, and so does a recovered one.
+        var isAlwaysKnown = _site.Configuration.Operator!.FirstProtocol == ProtocolVersions.Supported.Newest
+            && cluster.Groups[cluster.Stores.First()].FirstState is null;
         Promise.Keep.Require(
-            old.SetEquals(deleted),
+            isAlwaysKnown ? old.SetEquals(deleted) : old.IsSupersetOf(deleted),
             $"--keep {keep} after {newest} deletes [{string.Join(", ", deleted)}], not [{string.Join(", ", old)}]");
     }
 

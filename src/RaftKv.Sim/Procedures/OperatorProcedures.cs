@@ -65,6 +65,7 @@ internal sealed class OperatorProcedures
             (4 * inUnrest, () => unrest.During(recovery.Recover)),
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
             (inUnrest, () => unrest.During(_backups.Save)),
+            (_settings.Salvages ? 12 : 0, new SalvageProcedures(_site, _backups).Salvage),
         ];
     }
 

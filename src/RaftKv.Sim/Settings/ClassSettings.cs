@@ -31,6 +31,9 @@ internal sealed record ClassSettings
     /// <summary>Whether the servers have <c>Start=Auto</c>; see <see cref="Clients.AutoStart"/>.</summary>
     public bool StartsAuto { get; init; }
 
+    /// <summary>Whether such servers have <c>WaitForAllMembers</c>; see <see cref="Clients.ClassGrowth"/>.</summary>
+    public bool WaitsForAllMembers { get; init; }
+
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode)
@@ -50,6 +53,7 @@ internal sealed record ClassSettings
             AsksFollowers = true,
             BeginsWithWrongClock = Often(choose, "wrong first clock"),
             StartsAuto = deploys && keepsFounders && Often(choose, "starts by itself"),
+            WaitsForAllMembers = Often(choose, "waits for all members"),
         };
     }
 }

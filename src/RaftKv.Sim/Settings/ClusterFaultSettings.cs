@@ -74,6 +74,9 @@ internal sealed record ClusterFaultSettings
     /// <summary>True for <see cref="Faults.SlowConnectFaults"/>.</summary>
     public bool ConnectsSlowly { get; init; }
 
+    /// <summary>Mean time between <see cref="Faults.SilentProxyFaults"/>; zero: the Clerks have no proxy.</summary>
+    public TimeSpan SilentProxyEvery { get; init; }
+
     /// <summary>Mean time between transfers of leadership and orderly shutdowns; zero: none.</summary>
     public TimeSpan TransferEvery { get; init; }
 

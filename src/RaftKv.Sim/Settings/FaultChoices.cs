@@ -65,6 +65,7 @@ internal sealed record FaultChoices
         StandsStill = OneIn(8, true),
         LosesLinksForGood = OneIn(4, true),
         ConnectsSlowly = OneIn(25, true),
+        SilentProxyEvery = OneIn(8, 12.0),
     };
 
     /// <summary>The faults that make a kind of seed, so that all its seeds have them.</summary>
@@ -91,6 +92,7 @@ internal sealed record FaultChoices
     public double[] LateApplyEvery { get; init; } = [0];
     public double[] SlowReadsEvery { get; init; } = [0];
     public double[] PoorLinkEvery { get; init; } = [0];
+    public double[] SilentProxyEvery { get; init; } = [0];
     public double[] LongTurnsEvery { get; init; } = [0];
     public double[] FullHeapEvery { get; init; } = [0];
     public double[] StallsEvery { get; init; } = [0];
@@ -173,6 +175,7 @@ internal sealed record FaultChoices
             UpgradesFrom = choose.One(Upgrades) ? oldest : 0,
             StandsStill = choose.One(StandsStill),
             ConnectsSlowly = choose.One(ConnectsSlowly),
+            SilentProxyEvery = timeout * choose.One(SilentProxyEvery),
         };
     }
 

@@ -163,10 +163,14 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         OptionsFor(servers) with { Group = group, Reads = ReadOptions.Default, RoundFailed = roundFailed },
         Open);
 
-    /// <summary>Creates a Clerk that other clusters of the same name refuse; 0: the name alone counts.</summary>
-    internal Clerk Within(ulong founding, IReadOnlyList<string>? servers = null) => new(
+    /// <summary>Creates a Clerk that other clusters and incarnations refuse. A value of 0 changes nothing.</summary>
+    internal Clerk Within(ulong founding, ulong incarnation, IReadOnlyList<string>? servers = null) => new(
         _platform,
-        OptionsFor(servers) with { Founding = founding == 0 ? _options.Founding : () => founding },
+        OptionsFor(servers) with
+        {
+            Founding = founding == 0 ? _options.Founding : () => founding,
+            Incarnation = incarnation == 0 ? _options.Incarnation : () => incarnation,
+        },
         Open);
 
     private ClerkOptions OptionsFor(IReadOnlyList<string>? servers) =>

@@ -3,11 +3,11 @@ namespace RaftKv.Client;
 /// <summary>A lock that this process has. Dispose it to release the lock.</summary>
 public sealed class ClerkLock : IAsyncDisposable
 {
-    private readonly ClerkLease _lease;
+    private readonly KeptLease _lease;
 
     internal ClerkLock(KeptLease lease, long token)
     {
-        _lease = new ClerkLease(lease);
+        _lease = lease;
         Token = token;
     }
 
@@ -28,5 +28,8 @@ public sealed class ClerkLock : IAsyncDisposable
     public CancellationToken Lost => _lease.Lost;
 
     /// <summary>Releases the lock. If no server answers soon, others get it when its time is over.</summary>
-    public ValueTask DisposeAsync() => _lease.DisposeAsync();
+    public ValueTask DisposeAsync() => new(_lease.RevokeAsync());
+
+    /// <inheritdoc cref="KeptLease.Abandon"/>
+    internal void Abandon() => _lease.Abandon();
 }

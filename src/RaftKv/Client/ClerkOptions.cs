@@ -137,7 +137,7 @@ public sealed record ClerkOptions
     /// <summary>How the Clerk introduces itself to a server.</summary>
     internal RpcIdentity CreateIdentity() => new(ClusterId, NodeId.None)
     {
-        Founding = Founding?.Invoke() ?? 0,
+        PresentFounding = Founding,
         Incarnation = Incarnation,
         Trust = Trust,
         IsEtcdApi = IsEtcdApi,

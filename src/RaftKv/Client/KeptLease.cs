@@ -89,6 +89,11 @@ internal sealed class KeptLease
         }
     }
 
+    /// <summary>
+    /// Reports the lease as lost, and lets it expire. So its owner has the usual time to stop. Any thread may call it.
+    /// </summary>
+    public void Abandon() => _clerk.Loop.Post(_ => Close(isLost: true), null);
+
     private async Task RenewAsync(long asked)
     {
         var isKnown = true;

@@ -7,9 +7,9 @@ namespace RaftKv.Maintenance;
 internal static class EndpointCluster
 {
     /// <summary>Asks each endpoint once.</summary>
-    /// <returns>The <see cref="Configuration.Founding"/>; 0 if no endpoint tells it.</returns>
+    /// <returns>The identity, as far as the endpoints tell it.</returns>
     /// <exception cref="ClerkRefusedException">The endpoints belong to different clusters.</exception>
-    public static async Task<ulong> FindAsync(Clerk clerk, CancellationToken cancellationToken)
+    public static async Task<ClusterLife> FindAsync(Clerk clerk, CancellationToken cancellationToken)
     {
         await using var first = clerk.For(GroupId.First, clerk.Endpoints);
         var questions = clerk.Endpoints.Select(address => ServerAnswer.AskAsync(first, address, cancellationToken));
@@ -20,7 +20,9 @@ internal static class EndpointCluster
             throw new ClerkRefusedException(
                 $"The endpoints belong to different clusters of the same name: {clusters}. "
                 + "Name the nodes of one cluster only.");
-        return answers.Max(answer => answer.Status?.Configuration.Founding) ?? 0;
+        return new ClusterLife(
+            answers.Max(answer => answer.Status?.Configuration.Founding) ?? 0,
+            answers.Max(answer => answer.Status?.Incarnation) ?? 0);
     }
 
     /// <summary>

@@ -39,8 +39,8 @@ internal static class StoreBackup
         CancellationToken cancellationToken = default)
     {
         // The address of a member may have gone to another cluster of the same name.
-        var founding = await EndpointCluster.FindAsync(clerk, cancellationToken);
-        await using var ours = clerk.Within(founding);
+        var life = await EndpointCluster.FindAsync(clerk, cancellationToken);
+        await using var ours = clerk.Within(life.Founding, life.Incarnation);
         var silent = new HashSet<string>();
         if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
             return [await SaveGroupAsync(ours, name)];
@@ -81,13 +81,15 @@ internal static class StoreBackup
                 .. members.Members.OrderBy(member => (silent.Contains(member.Address), member.Id == leader))
                     .Select(member => member.Address),
             ];
-            await using var reader = group.Within(founding == 0 ? members.Founding : founding, servers);
+            var founding = life.Founding == 0 ? members.Founding : life.Founding;
+            await using var reader = group.Within(founding, life.Incarnation, servers);
             for (var i = 0; ; i++)
             {
                 try
                 {
                     var (snapshot, bytes) = await ClusterBackup.SaveAsync(
-                        reader.ReadSnapshotAsync(servers[i], cancellationToken), group.Group, disk, file);
+                        reader.ReadSnapshotAsync(servers[i], cancellationToken), group.Group, disk, file,
+                        () => FindOriginAsync(life with { Founding = founding }, reader, servers[i]));
                     return new SavedPart(0, snapshot, bytes, servers[i]);
                 }
                 catch (ClerkException failure) when (i < servers.Length - 1 && failure is not KvRejectedException)
@@ -186,6 +188,15 @@ internal static class StoreBackup
                     new SnapshotId(old.Index.Next, old.Term.Next),
                     new Configuration(founders.Members, highest, founding), options.KeyValue, bump, load);
         });
+    }
+
+    /// <summary>The endpoints may not have known the incarnation yet. The server that sent the backup does.</summary>
+    private static async Task<uint> FindOriginAsync(ClusterLife life, Clerk reader, string server)
+    {
+        if (life.Incarnation != 0)
+            return life.Origin;
+        var answer = await ServerAnswer.AskAsync(reader, server);
+        return answer.Status is { } status ? (life with { Incarnation = status.Incarnation }).Origin : 0;
     }
 
     private static async Task<ShardMap?> ReadMapAsync(Clerk clerk, CancellationToken cancellationToken)

@@ -92,9 +92,8 @@ internal sealed partial class StoreNode(
         }
         catch (CorruptStorageException damage) when (!options.Server.NodesReturn)
         {
-            LogRepairing(log, damage.Message);
             options.Repairing?.Invoke(damage);
-            LogRepaired(log, await RepairAsync(options, platform, damage));
+            LogRepaired(log, await RepairAsync(options, platform, damage, log));
             return await StartOnceAsync();
         }
 
@@ -104,7 +103,7 @@ internal sealed partial class StoreNode(
     }
 
     private static async Task<SnapshotId> RepairAsync(
-        StoreNodeOptions options, NodePlatform platform, CorruptStorageException damage)
+        StoreNodeOptions options, NodePlatform platform, CorruptStorageException damage, ILogger log)
     {
         var server = options.Server;
         var self = new Member(server.Replica.Raft.Id, server.Address, MemberRole.Voter);
@@ -115,12 +114,21 @@ internal sealed partial class StoreNode(
                 server.ClusterId, self, server.Storage, platform.Disk, options.Members.Select(member => member.Address),
                 (addresses, founding) =>
                 {
+                    LogRepairing(log, damage.Message);
                     var incarnation = founding == 0 ? stored.Incarnation : stored.IncarnationOf(founding);
                     var clerk = new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses }
                         .AllowingFor(server.Replica.Raft.ElectionTimeout);
                     return RepairSnapshot.ReadAsync(
                         platform, clerk with { Incarnation = () => incarnation }, self, founding);
                 });
+        }
+        catch (LoneMemberException alone)
+        {
+            var advice = server.KeyValue.Class is null ? MemberAdvice.ForEtcd : MemberAdvice.ForClass;
+            throw new IOException(
+                $"{options.Directory}: {damage.Message}. The node cannot repair itself, because {alone.Message}. To "
+                    + $"keep what is whole before the damage, {advice.Recover}. Or restore a backup.",
+                alone);
         }
         catch (Exception failure) when (failure is IOException or ClerkException)
         {

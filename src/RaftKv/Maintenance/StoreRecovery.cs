@@ -87,8 +87,9 @@ internal sealed class StoreRecovery : IDisposable
     /// <summary>Makes the node the only member of a new cluster, with all shards.</summary>
     /// <param name="entropy">Creates the new cluster's fingerprint.</param>
     /// <param name="revisionBump">See <see cref="StoreBackup.RestoreAsync"/>.</param>
+    /// <returns>The new cluster's fingerprint.</returns>
     /// <exception cref="IOException">A disk fails or is damaged, or there is no copy at all.</exception>
-    public async Task CompleteAsync(IEntropy entropy, long revisionBump = StoreBackup.DefaultRevisionBump)
+    public async Task<ulong> CompleteAsync(IEntropy entropy, long revisionBump = StoreBackup.DefaultRevisionBump)
     {
         StoreRestart.RequireBump(revisionBump);
         if (Copies.Count == 0)
@@ -108,10 +109,20 @@ internal sealed class StoreRecovery : IDisposable
         await _storages[0].FlushAsync();
         foreach (var copy in own)
             await copy.Data.Persister.MaintainAsync();
+        return founding;
     }
 
     /// <summary>Closes the files.</summary>
     public void Dispose() => _storages.ForEach(storage => storage.Dispose());
+
+    /// <exception cref="IOException">The log has commands of a class that this program lacks.</exception>
+    internal static void RequireHost(NodeId node, StoredMembers log)
+    {
+        if (log.Unreadable.Any(entry => entry.Problem == ClassState.NeedsHost))
+            throw new IOException(
+                $"The log of {node.Name} has commands of a replicated class. Recover it with the program that hosts "
+                + "the class, and the option Start=RecoverWithDataLoss.");
+    }
 
     private Copy? Newest(int group) => _copies
         .Where(copy => copy.Group == group && copy.Log.Configuration.Members.Count > 0)
@@ -146,10 +157,7 @@ internal sealed class StoreRecovery : IDisposable
         var data = await storage.OpenGroupAsync(stored, FirstStart.Joins);
         var reader = new KvStateMachine(new KvOptions { Class = _options.KeyValue.Class });
         var log = await StoredMembers.ReadAsync(data, reader.WhyUnreadable);
-        if (log.Unreadable.Any(entry => entry.Problem == ClassState.NeedsHost))
-            throw new IOException(
-                $"The log of {node.Name} has commands of a replicated class. Recover it with the program that hosts "
-                + "the class, and the option Start=RecoverWithDataLoss.");
+        RequireHost(node, log);
         return new Copy(storage, node, group.Value, replica, data, log);
     }
 

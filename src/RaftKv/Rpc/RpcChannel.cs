@@ -9,15 +9,23 @@ namespace RaftKv.Rpc;
 /// The client side of a connection to one server, with many calls in flight. Correlation numbers are never reused, not
 /// even on the next connection, so a late or repeated response matches no call. Use it on the loop only.
 /// </summary>
-internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
+internal sealed class RpcChannel : IKvChannel
 {
+    /// <summary>The most silent connections that stay open for their calls.</summary>
+    private const int MostFormer = 4;
+
+    /// <summary>The longest silence before a new connection, in connect time-outs.</summary>
+    private const int MostSilenceFactor = 8;
+
     private readonly RpcOptions _options;
     private readonly GroupId _group;
-    private readonly RpcDialer _dialer;
+    private readonly Func<ChannelConnection> _connect;
     private readonly FrameWriter _frames;
-    private readonly PendingCalls _calls;
-    private readonly LongPolls _longPolls;
     private readonly PollChannels _pollChannels;
+    private readonly List<ChannelConnection> _former = [];
+    private ChannelConnection _current;
+    private int _silenceFactor = 1;
+    private TimeSpan _earlierTimeToOpen;
     private ulong _lastCorrelation;
     private bool _disposed;
 
@@ -35,28 +43,24 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         GroupId group = default)
     {
         (_options, _group) = (options, group);
-        _dialer = new RpcDialer(platform, self, address, expected, options, this);
+        _connect = () => new ChannelConnection(platform, self, address, expected, options);
+        _current = _connect();
         _frames = new FrameWriter(options.MaxBodyBytes);
-        // Before the welcome, the request was not sent and never will be: see Wants.
-        _calls = new PendingCalls(platform, () => IsOpen
-            ? RpcResult.Failed(RpcOutcome.TimedOut, "no response in time")
-            : RpcResult.Failed(RpcOutcome.NotSent, "no handshake in time"));
-        _longPolls = new LongPolls(platform.Time);
         _pollChannels = new PollChannels(
             options.MaxRequestsInFlight, () => new RpcChannel(platform, self, address, expected, options, group));
     }
 
     /// <summary>The number of calls that wait for a response.</summary>
-    public int Calls => _calls.Count;
+    public int Calls => _current.Calls.Count + _former.Sum(static connection => connection.Calls.Count);
 
     /// <summary>The number of watches and waiting queries that the server holds for this connection.</summary>
-    public int LongPolls => _longPolls.Count;
+    public int LongPolls => _current.LongPolls.Count;
 
     /// <summary>Whether the server has welcomed this client and the connection is still open.</summary>
-    public bool IsOpen => _dialer.IsReady;
+    public bool IsOpen => _current.Dialer.IsReady;
 
     /// <inheritdoc/>
-    public TimeSpan TimeToOpen => _dialer.TimeToOpen;
+    public TimeSpan TimeToOpen => _current.Dialer.Version > 0 ? _current.Dialer.TimeToOpen : _earlierTimeToOpen;
 
     /// <summary>
     /// Sends a command and waits for the response, the end of the connection, the cancellation or
@@ -92,6 +96,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     private Task<RpcResult> CallHereAsync(
         GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
     {
+        RenewConnection();
         if (command.Request.IsOfEtcd && !IsOpen
             && (AllKeysRules.AreNeededBy(command.Request) || AllKeysRules.PutsLowKey(command.Request)))
             return SendWhenOpenAsync(group, command, timeout, cancellationToken);
@@ -108,9 +113,9 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         }
     }
 
-    private bool LacksEtcdRules => IsOpen && _dialer.Version < ProtocolVersions.WithEtcdRules;
+    private bool LacksEtcdRules => IsOpen && _current.Dialer.Version < ProtocolVersions.WithEtcdRules;
 
-    private bool LacksAllKeys => IsOpen && _dialer.Version < ProtocolVersions.WithAllKeys;
+    private bool LacksAllKeys => IsOpen && _current.Dialer.Version < ProtocolVersions.WithAllKeys;
 
     /// <summary>Opens the connection first, because an older server would not refuse this command.</summary>
     private async Task<RpcResult> SendWhenOpenAsync(
@@ -129,7 +134,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
         var correlation = ++_lastCorrelation;
-        if (command.Trace is not null && !(IsOpen && _dialer.Version >= ProtocolVersions.WithTraces))
+        if (command.Trace is not null && !(IsOpen && _current.Dialer.Version >= ProtocolVersions.WithTraces))
             command = command with { Trace = null };
         // An older server would take the cluster's own keys for a part of the range.
         if (command.Request.IsOfEtcd && LacksAllKeys)
@@ -147,7 +152,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         if (!CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group))
             return Failed(RpcOutcome.TooLarge, problem);
         if (IsLongPoll(command))
-            _longPolls.Add(correlation, timeout);
+            _current.LongPolls.Add(correlation, timeout);
         return Call(correlation, frame, timeout, cancellationToken, commandOf: group, extension: extension);
     }
 
@@ -157,7 +162,8 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     /// <summary>Ends the commands of a group, like the other overload.</summary>
     public void AbandonCommands(GroupId group)
     {
-        _calls.ExpireCommands(group);
+        foreach (var connection in _former.Append(_current).ToArray())
+            connection.Calls.ExpireCommands(group);
         foreach (var channel in _pollChannels.All())
             channel.AbandonCommands(group);
     }
@@ -171,6 +177,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public Task<RpcResult> CallAsync(
         GroupId group, AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        RenewConnection();
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
         var correlation = ++_lastCorrelation;
@@ -182,6 +189,7 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
     public Task<RpcResult> CallAsync(
         Route route, ReadOnlyMemory<byte> request, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        RenewConnection();
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
         if (request.Length > _frames.MaxBodyBytes)
@@ -198,10 +206,10 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         if (cancellationToken.IsCancellationRequested)
             return RpcResult.Failed(RpcOutcome.NotSent, "cancelled before it was sent");
-        if (!_dialer.IsUsable)
-            return _dialer.LastFailure with { Outcome = NeverSent(_dialer.LastFailure.Outcome) };
-        return _calls.Count >= _options.MaxRequestsInFlight
-            ? RpcResult.Failed(RpcOutcome.NotSent, $"{_calls.Count} requests are already in flight")
+        if (!_current.Dialer.IsUsable)
+            return _current.Dialer.LastFailure with { Outcome = NeverSent(_current.Dialer.LastFailure.Outcome) };
+        return _current.Calls.Count >= _options.MaxRequestsInFlight
+            ? RpcResult.Failed(RpcOutcome.NotSent, $"{_current.Calls.Count} requests are already in flight")
             : null;
     }
 
@@ -210,79 +218,58 @@ internal sealed class RpcChannel : IRpcDialerOwner, IKvChannel
         bool isBytes = false, GroupId? commandOf = null, TimeSpan extension = default)
     {
         // Add the call before sending. The dial may fail during Send, and that must end the call.
-        var call = _calls.Add(correlation, isBytes, commandOf);
-        if (!_dialer.Send(frame))
+        var connection = _current;
+        var call = connection.Add(correlation, isBytes, commandOf);
+        if (!connection.Dialer.Send(frame))
         {
-            _longPolls.Remove(correlation);
-            _calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
+            connection.LongPolls.Remove(correlation);
+            connection.Calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
         }
 
-        _calls.Limit(correlation, timeout, extension, cancellationToken);
+        connection.Calls.Limit(correlation, timeout, extension, cancellationToken);
         return call;
     }
 
-    /// <inheritdoc/>
-    public int MaxBodyBytes => _options.MaxBodyBytes;
-
-    /// <inheritdoc/>
-    public void Received(in Frame frame)
-    {
-        string? error = null;
-        _longPolls.Remove(frame.Correlation);
-        switch (frame.Kind)
-        {
-            // Only its call knew the format of a late response.
-            case FrameKind.Response when HasEnded(frame.Correlation):
-                break;
-            case FrameKind.Response when _calls.ExpectsBytes(frame.Correlation):
-                _calls.Complete(
-                    frame.Correlation, new RpcResult(RpcOutcome.Replied, null, null) { Body = frame.Body.ToArray() });
-                break;
-            case FrameKind.Response:
-                if (ReplyCodec.TryRead(frame.Body, out var reply, out error))
-                    _calls.Complete(frame.Correlation, RpcResult.Replied(reply));
-                break;
-            case FrameKind.Rejection:
-                if (ReplyCodec.TryReadRejection(frame.Body, out var reason, out error))
-                    _calls.Complete(frame.Correlation, RpcResult.Failed(RpcOutcome.Rejected, reason));
-                break;
-            case FrameKind.HelloReply:
-                break;
-            default:
-                error = $"the server sent an unexpected {frame.Kind}";
-                break;
-        }
-        if (error is not null)
-            _dialer.Abandon(error);
-    }
-
-    /// <inheritdoc/>
-    public void ReceivedPartOfLargeFrame() => _calls.NoteProgress();
-
-    /// <inheritdoc/>
-    public bool Wants(ulong correlation) => _calls.Contains(correlation);
-
-    /// <inheritdoc/>
-    public void Lost(in RpcResult failure)
-    {
-        _longPolls.Clear();
-        _calls.CompleteAll(failure);
-    }
-
-    /// <summary>Closes the connection. Calls without a response end as lost.</summary>
+    /// <summary>Closes the connections. Calls without a response end as lost.</summary>
     public void Dispose()
     {
         if (_disposed)
             return;
         _disposed = true;
-        _dialer.Dispose();
-        _calls.Dispose();
-        Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
+        foreach (var connection in _former.Append(_current).ToArray())
+            connection.Dispose();
         _pollChannels.Dispose();
     }
 
-    private bool HasEnded(ulong correlation) =>
-        correlation > 0 && correlation <= _lastCorrelation && !_calls.Contains(correlation);
+    /// <summary>
+    /// Gives new calls a new connection if the present one is silent, or leads to another cluster. A proxy that has
+    /// lost its server still acknowledges each packet, so TCP never notices. Calls in progress keep their connection.
+    /// </summary>
+    private void RenewConnection()
+    {
+        if (_former.Count > 0)
+            CloseIdleFormer();
+        if (_current.HasAnswered)
+            _silenceFactor = 1;
+        var isSilent = _former.Count < MostFormer && _current.IsSilentFor(_options.ConnectTimeout * _silenceFactor);
+        if (_disposed || !(isSilent || _current.Dialer.LeadsToOtherCluster))
+            return;
+        // A server that is overloaded is silent on each new connection, too.
+        _silenceFactor = Math.Min(2 * _silenceFactor, MostSilenceFactor);
+        _earlierTimeToOpen = TimeToOpen;
+        _former.Add(_current);
+        _current = _connect();
+        CloseIdleFormer();
+    }
+
+    private void CloseIdleFormer()
+    {
+        foreach (var idle in _former.FindAll(connection => connection.Calls.Count == 0))
+        {
+            _former.Remove(idle);
+            idle.Dispose();
+        }
+    }
 
     private static Task<RpcResult> Failed(RpcOutcome outcome, string reason) =>
         Task.FromResult(RpcResult.Failed(outcome, reason));

@@ -65,6 +65,12 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>The protocol version of the last connection; 0 if there was none.</summary>
     public int Version { get; private set; }
 
+    /// <summary>Whether the peer has not taken all that was sent.</summary>
+    public bool HasUnsentBytes => _connection?.UnsentBytes > 0;
+
+    /// <summary>Whether this side has learned its cluster since the handshake, and the peer has another.</summary>
+    public bool LeadsToOtherCluster => IsReady && _self.IsForeign(_welcome);
+
     /// <summary>Whether <see cref="Send"/> can work. False during the pause after a failure.</summary>
     public bool IsUsable =>
         !_disposed && (IsReady || _attempts.IsConnecting || _connection is not null
@@ -154,7 +160,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _reader = new FrameReader(Hello.MaxBodyBytes);
         _welcomeTimer.FireIn(_welcomeTimeout.Current);
         connection.Start(this);
-        var self = _self.Trust?.IdentityAt(_address, _self) ?? _self;
+        var own = _self.WithPresentFounding();
+        var self = own.Trust?.IdentityAt(_address, own) ?? own;
         if (_connection == connection)
             connection.Send(self.Introduce(_expected).Write(new FrameWriter()));
     }

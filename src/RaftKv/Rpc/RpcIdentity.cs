@@ -15,6 +15,11 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// </summary>
     public ulong Founding { get; init; }
 
+    /// <summary>
+    /// For a client inside a node, which may learn its fingerprint late: returns the <see cref="Founding"/> now.
+    /// </summary>
+    public Func<ulong>? PresentFounding { get; init; }
+
     /// <summary>Returns the incarnation of the cluster to which this side is bound now; 0 if it is unknown.</summary>
     public Func<ulong>? Incarnation { get; init; }
 
@@ -50,6 +55,15 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
         MemoryBytes = MemoryBytes,
         Incarnation = Incarnation?.Invoke() ?? 0,
     };
+
+    /// <summary>This identity with the fingerprint that it has now.</summary>
+    public RpcIdentity WithPresentFounding() =>
+        PresentFounding is null ? this : this with { Founding = PresentFounding() };
+
+    /// <summary>Whether a server's welcome names another cluster or incarnation than this side has now.</summary>
+    public bool IsForeign(Welcome welcome) =>
+        AreForeign(PresentFounding?.Invoke() ?? Founding, welcome.Founding)
+        || AreForeign(Incarnation?.Invoke() ?? 0, welcome.Incarnation);
 
     /// <summary>Whether two fingerprints prove that their owners belong to different clusters.</summary>
     public static bool AreForeign(ulong one, ulong other) => one != 0 && other != 0 && one != other;

@@ -44,6 +44,9 @@ internal sealed record SegmentHeader(
             ? SectorBytes
             : Math.Max(SectorBytes, BinaryPrimitives.ReadInt32LittleEndian(sector[LengthOffset..]));
 
+    /// <summary>The length that an intact header gives for its file.</summary>
+    public static long FileLengthOf(ReadOnlySpan<byte> segment) => Read(segment[16..], 2)[1];
+
     /// <summary>Whether the beginning of a segment has a header with the right checksum.</summary>
     public static bool IsIntact(ReadOnlySpan<byte> segment)
     {

@@ -7,8 +7,8 @@ namespace RaftKv.Storage;
 
 /// <summary>
 /// The first 64 bytes of a snapshot file: magic (8), format version (4), chunk length (4), snapshot index (8) and term
-/// (8), stream length (8), group (4), index of the base (8), checksum of the content (4), zeros, checksum of all that
-/// (4). The stream follows in chunks of that length, each followed by its checksum (4). The last chunk may be shorter.
+/// (8), stream length (8), group (4), index of the base (8), checksum of the content (4), origin (4), checksum of all
+/// that (4). The stream follows in chunks of that length, each with its checksum (4). The last chunk may be shorter.
 /// The header's length and the places of magic, version and checksum are the same in every version.
 /// </summary>
 /// <param name="Group">The group whose snapshot it is.</param>
@@ -36,6 +36,12 @@ internal sealed record SnapshotHeader(
     public const int GroupNameLength = 20;
 
     private static readonly FormatVersions _versions = new(1, 1);
+
+    /// <summary>
+    /// In a backup: a hash of its cluster's fingerprint and incarnation; 0 if they are unknown. Releases before 0.6.0
+    /// write 0, and ignore the field.
+    /// </summary>
+    public uint Origin { get; init; }
 
     /// <summary>The number of chunks.</summary>
     public long Chunks => (StreamBytes + ChunkBytes - 1) / ChunkBytes;
@@ -101,6 +107,7 @@ internal sealed record SnapshotHeader(
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(40), Group.Value);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(44), Base.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(52), ContentChecksum);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(56), Origin);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(60), Crc32C.Append(0, bytes.AsSpan(0, 60)));
         return bytes;
     }
@@ -127,7 +134,10 @@ internal sealed record SnapshotHeader(
             BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
             new(BinaryPrimitives.ReadInt64LittleEndian(bytes[44..])),
-            BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]));
+            BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]))
+        {
+            Origin = BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]),
+        };
         if (header.ChunkBytes is < 1 or > StorageOptions.MaxSnapshotChunkBytes || header.StreamBytes < ChecksumBytes)
             throw new CorruptStorageException(
                 name, 0, $"the header says {header.StreamBytes} bytes in chunks of {header.ChunkBytes}");

@@ -89,10 +89,12 @@ internal sealed class SnapshotWriter
     }
 
     /// <summary>Ends the stream and flushes it. After that, the file needs no further room.</summary>
-    public async Task<SnapshotHeader> SealAsync()
+    /// <param name="origin">See <see cref="SnapshotHeader.Origin"/>.</param>
+    public async Task<SnapshotHeader> SealAsync(uint origin = 0)
     {
         var header = new SnapshotHeader(
             _group, Id, Length, _chunkBytes, Base?.Id.Index ?? LogIndex.Zero, ContentChecksum);
+        header = header with { Origin = origin };
         if (_filled > 0)
             EndChunk();
         _file.Write(0, header.Encode());

@@ -16,12 +16,10 @@ internal static class BackupVisit
     public static async Task RunAsync(VisitedCluster cluster, Clerk clerk)
     {
         Directory.CreateDirectory(Folder);
-        await File.WriteAllTextAsync($"{Folder}/raftkv-20000101T000000Z.backup", "an old backup");
+        await SaveAsync(cluster, $"{Folder}/raftkv-19700101T000000Z.backup");
         foreach (var key in _keys)
             await clerk.PutAsync(key, key);
-        await Promise.EventuallyAsync("snapshot save", async _ =>
-            await CommandLine.TryAsync($"snapshot save {Folder} --keep 1 --timeout 3 {cluster.ClientFlags}")
-                is (not 0, var output) ? output : null);
+        await SaveAsync(cluster, $"{Folder} --keep 1");
         var files = Directory.GetFiles(Folder);
         Promise.Require(files.Length == 1, $"`snapshot save --keep 1` leaves {string.Join(", ", files)}");
         await CommandLine.RunAsync($"snapshot verify {files[0]}");
@@ -30,6 +28,11 @@ internal static class BackupVisit
         await CommandLine.RunAsync($"recover --accept-data-loss {Node}");
         await RequireKeysAsync(2 * RevisionBump);
     }
+
+    private static Task SaveAsync(VisitedCluster cluster, string target) => Promise.EventuallyAsync(
+        "snapshot save", async _ =>
+            await CommandLine.TryAsync($"snapshot save {target} --timeout 3 {cluster.ClientFlags}")
+                is (not 0, var output) ? output : null);
 
     private static async Task RequireKeysAsync(long leastRevision)
     {

@@ -31,6 +31,25 @@ public sealed class MemberLifeTests
         await rig.UntilAsync(() => first.IsCompleted, _timeout);
     });
 
+    [Theory]
+    [InlineData(true, "waits for all initial members")]
+    [InlineData(false, "creates a new, empty cluster without")]
+    public void Two_of_three_servers_of_a_class_name_the_absent_one(bool waitsForAll, string line) =>
+        Rig.Run(async rig =>
+        {
+            var lab = new LabCluster(rig, 3);
+            Task[] two = [Start(2), Start(3)];
+            await rig.SleepAsync(BlankServer.TimeToListen(lab.MemberOptionsOf(1, _timeout)) * 4);
+
+            Assert.Equal(waitsForAll, !two.Any(start => start.IsCompleted));
+            Assert.Contains(rig.Lines, logged => $"{logged}".Contains(line, StringComparison.Ordinal)
+                && $"{logged}".Contains(lab.AddressOf(1), StringComparison.Ordinal));
+            await Task.WhenAll([Start(1), .. two]);
+
+            Task Start(int id) => lab.StartMemberAsync(
+                id, MemberPlan.OfClass(new(id), lab.Founders.Members) with { WaitsForAll = waitsForAll }, _timeout);
+        });
+
     [Fact]
     public void A_late_founder_with_another_token_is_refused() => Run(started: 2, (_, lab, _) =>
         Fails.WithAsync<MissingStorageException>(

@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
+using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
@@ -69,11 +70,68 @@ public sealed class StoreBackupTests
         var names = Enumerable.Range(0, 3).Select(days => own.At(time.AddDays(days))).ToList();
         string[] foreign = [new BackupNames("b", 0).At(time), new BackupNames("a", 2).At(time), "a-x.backup"];
         foreach (var each in names.Concat(foreign))
-            (await disk.OpenAsync(each)).Dispose();
+            await WriteBackupAsync(disk, each, new ClusterLife(1, 1));
 
-        await own.DeleteOldAsync(disk, names[^1], keep);
+        Assert.Empty(await own.DeleteOldAsync(disk, names[^1], keep));
 
         Assert.DoesNotMatch("[/\n]", names[0]);
         Assert.Equal(foreign.Concat(names.TakeLast(keep)).Order(), (await disk.ListAsync()).Order());
     });
+
+    [Fact]
+    public void Backups_of_other_clusters_and_lives_stay_and_unknown_ones_are_named() => Rig.Run(async rig =>
+    {
+        var disk = rig.NewDisk();
+        var own = new BackupNames("a", 0);
+        var names = Enumerable.Range(0, 6).Select(days => own.At(DateTime.UnixEpoch.AddDays(days))).ToList();
+        ClusterLife[] lives = [new(2, 1), new(1, 2), new(1, 0), new(1, 1), new(1, 1)];
+        (await disk.OpenAsync(names[0])).Dispose();
+        foreach (var (name, life) in names.Skip(1).Zip(lives))
+            await WriteBackupAsync(disk, name, life);
+
+        var unknown = await own.DeleteOldAsync(disk, names[5], keep: 1);
+
+        Assert.Equal([names[0], names[3]], unknown);
+        Assert.Equal(names.Except([names[4]]), await disk.ListAsync());
+    });
+
+    [Fact]
+    public void Empty_backups_of_a_second_founding_do_not_push_out_the_last_good_one() => OperatorLab.Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        var names = new BackupNames(OperatorLab.Cluster, 0);
+        var days = 0;
+        var good = Save();
+        OperatorLab.Stop(nodes);
+        foreach (var node in nodes)
+        {
+            node.Directory = "empty";
+            OperatorLab.Init(node, OperatorLab.MembersOf(nodes));
+        }
+
+        OperatorLab.Serve(nodes);
+        Save();
+        var newest = Save();
+
+        lab.Ask(nodes, async _ => Assert.Equal([good, newest], await lab.Backups.ListAsync()));
+
+        string Save()
+        {
+            var name = names.At(DateTime.UnixEpoch.AddDays(++days));
+            lab.Ask(nodes, async clerk =>
+            {
+                await StoreBackup.SaveAsync(clerk, lab.Backups, name);
+                Assert.Empty(await names.DeleteOldAsync(lab.Backups, name, keep: 1));
+            });
+            return name;
+        }
+    });
+
+    private static async Task WriteBackupAsync(IDisk disk, string name, ClusterLife life)
+    {
+        var writer = await SnapshotWriter.CreateAsync(disk, "new", GroupId.First, new(new(1), new(1)), chunkBytes: 64);
+        await writer.EndContentAsync();
+        await writer.SealAsync(life.Origin);
+        (await writer.CompleteAsync(name)).Dispose();
+    }
 }

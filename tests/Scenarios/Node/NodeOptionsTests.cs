@@ -63,6 +63,8 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("Shards", "1000")]
     [InlineData("EtcdAddress", "here")]
     [InlineData("LogLevel", "Loud")]
+    [InlineData("LogLevel", "Debug, Information")]
+    [InlineData("LogLevel", "99")]
     [InlineData("LogFileMegabytes", "0")]
     [InlineData("LogFilesKept", "-1")]
     [InlineData("ElectionTimeoutMs", "1")]

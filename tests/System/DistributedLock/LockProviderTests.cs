@@ -126,9 +126,9 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task A_forgotten_handle_releases_its_lock()
+    public async Task A_forgotten_handle_tells_its_owner_and_releases_its_lock()
     {
-        await ForgetAsync();
+        var lost = await ForgetAsync();
         await Eventually.HoldsAsync("the lock is free", async () =>
         {
             GC.Collect();
@@ -137,7 +137,9 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
             return handle is not null;
         });
 
-        async Task ForgetAsync() => Assert.NotNull(await _locks.AcquireLockAsync("forgotten"));
+        await Eventually.HoldsAsync("the owner knows", () => lost.IsCancellationRequested);
+
+        async Task<CancellationToken> ForgetAsync() => (await _locks.AcquireLockAsync("forgotten")).HandleLostToken;
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using RaftKv.Client;
 using RaftKv.Extensions;
 using RaftKv.Scenarios.Node;
+using RaftKv.Scenarios.Rpc;
 using Xunit;
 
 namespace RaftKv.Scenarios.Extensions;
@@ -88,6 +89,26 @@ public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode
         await node.Clerk.PutAsync("late/a", "2");
         await Eventually.HoldsAsync("the new value", () => Task.FromResult(root["a"] == "2"));
         ((IDisposable)root).Dispose();
+    }
+
+    [Fact]
+    public void Optional_prefixes_share_one_wait()
+    {
+        var log = new FakeLogger();
+        var nobody = RaftKvClient.Options($"127.0.0.1:{LoopbackPorts.First(1)}") with
+        {
+            AttemptTimeout = TimeSpan.FromMilliseconds(50),
+        };
+        using var configuration = new ConfigurationManager();
+
+        configuration.SetRaftKvOptionalWait(TimeSpan.FromMilliseconds(500), log)
+            .AddRaftKv(nobody, "a/", optional: true).AddRaftKv(nobody, "b/", optional: true);
+
+        Assert.Collection(
+            log.Lines,
+            line => Assert.Contains("waits up to 500 ms for the settings 'a/'", line),
+            line => Assert.Contains("starts without the settings 'a/'", line),
+            line => Assert.Contains("starts without the settings 'b/'", line));
     }
 
     [Theory]

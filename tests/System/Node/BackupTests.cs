@@ -31,7 +31,8 @@ public sealed class BackupTests : IDisposable
         // Another cluster's backups must stay.
         var foreign = Path.Combine(backups, "raftkv-two-20200101T000000Z.backup");
         await File.WriteAllTextAsync(foreign, "");
-        await File.WriteAllTextAsync(Path.Combine(backups, "raftkv-20200101T000000Z.backup"), "");
+        var old = Path.Combine(backups, "raftkv-20200101T000000Z.backup");
+        await SucceedAsync("snapshot", "save", old, "--endpoints", _nodes.Endpoints, "--timeout", "180");
         await SucceedAsync(
             "snapshot", "save", backups, "--keep", "1", "--endpoints", _nodes.Endpoints, "--timeout", "180");
         var backup = Assert.Single(Directory.GetFiles(backups), file => file != foreign);

@@ -93,6 +93,16 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
     }
 
     [UnixFact]
+    public async Task A_lock_starts_its_program_as_a_shell_would()
+    {
+        // The runtime would find this program's own file, which is not on PATH.
+        Assert.Equal((2, ""), await RunAsync("lock", "shell", "--", "RaftKv.Node", "--version"));
+        const int EndedByBrokenPipe = 128 + 13;
+        using var job = Start("lock", "shell", "--", "sh", "-c", "kill -PIPE $$");
+        Assert.Equal(EndedByBrokenPipe, await job.ExitCodeAsync());
+    }
+
+    [UnixFact]
     public async Task A_lock_runs_one_program_at_a_time_and_returns_its_exit_code()
     {
         var token = _directory.File("token");

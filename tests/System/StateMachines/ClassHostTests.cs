@@ -71,6 +71,46 @@ public sealed class ClassHostTests : IDisposable
     }
 
     [Fact]
+    public async Task A_host_calls_only_its_own_cluster_and_reports_a_listed_member_of_another()
+    {
+        using var other = await StartAsync<Counter>(1, members: 1, "Start=Init");
+        await other.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(100));
+        using (var alone = await StartAsync<Counter>(
+            2, members: 0, "Start=Init", $"Members:2=127.0.0.1:{_firstPort + 1}"))
+            await alone.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(1));
+
+        using var host = await StartAsync<Counter>(2, members: 2);
+
+        Assert.Equal(2, await host.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(1)));
+        var health = host.Services.GetRequiredService<HealthCheckService>();
+        await Eventually.HoldsAsync("it names the other server", async () =>
+            (await health.CheckHealthAsync()).Entries[nameof(Counter)] is { Status: HealthStatus.Degraded } entry
+            && entry.Description!.Contains($"127.0.0.1:{_firstPort}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_lone_server_with_a_damaged_log_is_salvaged_by_its_own_program()
+    {
+        using (var host = await StartAsync<Counter>(1, members: 1, "Start=Init"))
+        {
+            for (var call = 0; call < 40; call++)
+                await host.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(1));
+        }
+
+        var file = Directory.GetFiles(_directory.File("1"), "wal-*").Single();
+        var log = await File.ReadAllBytesAsync(file);
+        log[log.AsSpan().LastIndexOfAnyExcept((byte)0) / 4 * 3] ^= 1;
+        await File.WriteAllBytesAsync(file, log);
+
+        var refusal = await Assert.ThrowsAsync<IOException>(() => StartAsync<Counter>(1, members: 1));
+        Assert.Contains("Start=RecoverWithDataLoss", refusal.Message, StringComparison.Ordinal);
+        (await StartAsync<Counter>(1, members: 1, "Start=RecoverWithDataLoss")).Dispose();
+        using var again = await StartAsync<Counter>(1, members: 1);
+        var counter = again.Services.GetRequiredService<ReplicatedClient<Counter>>();
+        Assert.InRange(await counter.CallAsync(c => c.Add(0)), 1, 39);
+    }
+
+    [Fact]
     public async Task A_cluster_is_founded_only_on_request_and_only_once()
     {
         var missing = await Assert.ThrowsAsync<IOException>(() => StartAsync<Counter>(1, members: 1));
@@ -177,6 +217,9 @@ public sealed class ClassHostTests : IDisposable
     [InlineData("ListenAddress=0.0.0.0:7001", "without TLS")]
     [InlineData("KeepHistoryMegabytes=1", "at least 32")]
     [InlineData("CertFile=x", "CaFile")]
+    [InlineData("Start=Init, Join", "Start must be one of")]
+    [InlineData("Start=17", "Start must be one of")]
+    [InlineData("Members:2=", "Member 2 has no address")]
     public void A_wrong_option_is_named(string option, string reason) => Assert.Contains(
         reason,
         Assert.ThrowsAny<Exception>(

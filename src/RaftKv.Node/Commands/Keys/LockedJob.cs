@@ -58,7 +58,7 @@ internal sealed class LockedJob
         PrivateFiles.EndForWholeProcess();
         try
         {
-            return Process.Start(start)!;
+            return ShellStart.Run(start);
         }
         catch (Exception failure) when (failure is Win32Exception or InvalidOperationException)
         {

@@ -84,6 +84,7 @@ internal static class CertsCommand
         if (clients.Length == 0)
             lines.Add("The clients' certificates have not changed. --client renews one.");
         lines.Add("Keep ca.key and client-ca.key on another machine: whoever has ca.key can take over the cluster.");
+        lines.AddRange(set.Warnings);
         return lines;
     }
 

@@ -4,6 +4,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
+using RaftKv.Storage;
 
 namespace RaftKv.Node.Commands;
 
@@ -18,6 +19,11 @@ internal static class RecoverCommand
     private const string LastResort = """
         Do that only if a majority is lost for good: a node that starts again with its old data loses nothing.
         Stop all old nodes first, and let none start by itself, or two clusters will serve the clients.
+        """;
+
+    private const string HowToSalvage = """
+        Nothing has changed. If you have a backup that is newer than this data, restore it instead. Otherwise run
+        the command again with --accept-data-loss.
         """;
 
     public static Command Create()
@@ -53,7 +59,20 @@ internal static class RecoverCommand
             foreach (var directory in parsed.GetValue(from) ?? [])
                 node.AddSurvivor(directory);
             var (advice, agrees) = ("", parsed.GetValue(consent));
-            await node.RecoverAsync(parsed.GetValue(bump), agrees, found =>
+            try
+            {
+                await node.RecoverAsync(parsed.GetValue(bump), agrees, Review);
+            }
+            catch (CorruptStorageException damage)
+            {
+                if (!await node.SalvageAsync(parsed.GetValue(bump), agrees, found => ReviewSalvage(found, damage)))
+                    throw;
+            }
+
+            await output.WriteLineAsync($"{Environment.NewLine}{advice}");
+            return ExitCode.Good;
+
+            void Review(StoreRecovery found)
             {
                 if (found.Copies.Count == 0)
                     throw new IOException($"Node {options.Id} has no data of a cluster: there is nothing to recover.");
@@ -64,9 +83,18 @@ internal static class RecoverCommand
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
                         + "--from, or give --accept-missing-shards.");
                 advice = agrees ? NextSteps(options, found) : string.Join(Environment.NewLine, Advice(options, found));
-            });
-            await output.WriteLineAsync($"{Environment.NewLine}{advice}");
-            return ExitCode.Good;
+            }
+
+            void ReviewSalvage(StoreSalvage found, CorruptStorageException damage)
+            {
+                foreach (var line in Describe(options, found, damage))
+                    output.WriteLine(line);
+                if (parsed.GetValue(bump) < StoreBackup.DefaultRevisionBump)
+                    throw new UsageException(
+                        "Clients may have seen the revisions of lost entries, so nothing has changed. Leave out "
+                        + "--bump-revision.");
+                advice = agrees ? NextSteps(options, found) : HowToSalvage;
+            }
         });
         return command;
     }
@@ -90,12 +118,30 @@ internal static class RecoverCommand
         entry number. Copy its directory, then run the command again with --accept-data-loss.
         """;
 
-    private static string NextSteps(NodeOptions options, StoreRecovery found) => $"""
+    private static string NextSteps(NodeOptions options, NodeId highest) => $"""
         Node {options.Id} is now the only member of a new cluster. Start it as usual, and add new nodes with
-        ids from {found.HighestId.Value + 1} on. Never start an old node with its old data again.
-        """ + (found.Shards > 0
+        ids from {highest.Value + 1} on. Never start an old node with its old data again.
+        """;
+
+    private static string NextSteps(NodeOptions options, StoreRecovery found) =>
+        NextSteps(options, found.HighestId) + (found.Shards > 0
             ? $"{Environment.NewLine}Each shard has one copy. Give it more with `client shards move`."
             : "");
+
+    private static string NextSteps(NodeOptions options, StoreSalvage found) => $"""
+        {NextSteps(options, found.HighestId)}
+        The damaged files are now {Path.Combine(options.DataDirectory, found.CopyPrefix)}*. The node ignores them.
+        """;
+
+    private static IEnumerable<string> Describe(NodeOptions options, StoreSalvage found, IOException damage) =>
+    [
+        $"{options.DataDirectory} holds damaged data of node {options.Id}, the only voter of '{options.ClusterId}':",
+        $"  damage      {damage.Message}",
+        $"  whole       up to entry {found.Kept.LastIndex} of term {found.Kept.LastTerm}",
+        $"The new cluster keeps that part. {found.Loss}",
+        "Clients may have been told that lost writes succeeded.",
+        .. Omissions(0, found.Kept.Unreadable),
+    ];
 
     private static IEnumerable<string> Describe(NodeOptions options, StoreRecovery found)
     {

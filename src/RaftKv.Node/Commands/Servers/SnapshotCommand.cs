@@ -53,10 +53,18 @@ internal static class SnapshotCommand
             if (!Directory.Exists(directory))
                 throw new UsageException($"The directory {directory} does not exist.");
             var names = new BackupNames(options.ClusterName(parsed), parsed.GetValue(options.Group));
-            var name = isDirectory ? names.At(DateTime.UtcNow) : Path.GetFileName(path);
+            // The remains may be the reason why the disk is full, so they go first.
+            if (parsed.GetValue(keep) is not null)
+                BackupClaim.DeleteRemains(directory, names, DateTime.UtcNow);
+            using var claim = isDirectory ? BackupClaim.Take(directory, names, DateTime.UtcNow) : null;
+            var name = claim?.Name ?? Path.GetFileName(path);
             await SaveAsync(options, parsed, directory, name, cancellationToken);
-            if (parsed.GetValue(keep) is { } most)
-                await names.DeleteOldAsync(new PlainFiles(directory, isReadOnly: false), name, most);
+            if (parsed.GetValue(keep) is not { } most)
+                return ExitCode.Good;
+            foreach (var unknown in await names.DeleteOldAsync(new PlainFiles(directory, isReadOnly: true), name, most))
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(
+                    $"{unknown} stays, because it does not say which cluster it is from. Delete it when you no longer "
+                    + "need it.");
             return ExitCode.Good;
         });
         return command;

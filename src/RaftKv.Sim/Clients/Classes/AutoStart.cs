@@ -15,9 +15,11 @@ internal sealed class AutoStart
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
     private readonly Machine[] _founders;
+    private readonly bool _waitsForAll;
 
-    public AutoStart(SimWorld world, SimCluster cluster)
+    public AutoStart(SimWorld world, SimCluster cluster, bool waitsForAll)
     {
+        _waitsForAll = waitsForAll;
         _world = world;
         _cluster = cluster;
         _founders = [.. cluster.Machines];
@@ -33,10 +35,15 @@ internal sealed class AutoStart
         // With fewer servers, the others have no leader who could answer.
         if (_founders.Length >= 3)
             RequireLossIsRefused(_founders[_world.Choose.Choose("lost directory", _founders.Length)]);
+        if (_waitsForAll)
+            new ClassGrowth(_world, _cluster, WithPlan).Run();
     }
 
-    private static StoreNodeOptions WithPlan(StoreNodeOptions options, Machine self, IEnumerable<Machine> members) =>
-        options with { Plan = MemberPlan.OfClass(self.Member.Id, members.Select(member => member.Member)) };
+    private StoreNodeOptions WithPlan(StoreNodeOptions options, Machine self, IEnumerable<Machine> members)
+    {
+        var plan = MemberPlan.OfClass(self.Member.Id, members.Select(member => member.Member));
+        return options with { Plan = plan with { WaitsForAll = _waitsForAll } };
+    }
 
     private static bool IsKnown(Machine node) => node.Server?.Replica.Raft is { } raft
         && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };

@@ -33,8 +33,8 @@ internal sealed class ClassWorkload : IWorkload
         var hasTime = configuration.Class is not null || Servers.Code.Newest.Number > 0;
         _clocks = new ClassClocks(run.World, cluster, configuration, hasTime);
         _clocks.SetFirstClock();
-        if (configuration.Class is { StartsAuto: true })
-            _autoStart = new AutoStart(run.World, cluster);
+        if (configuration.Class is { StartsAuto: true, WaitsForAllMembers: var waitsForAll })
+            _autoStart = new AutoStart(run.World, cluster, waitsForAll);
         BeginHistory();
     }
 

@@ -167,6 +167,8 @@ internal sealed class StoreClient : RepeatingFaults
         if (!IsAuditor)
             options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);
         var platform = Platform;
+        if (_configuration.ClusterFaults.SilentProxyEvery > TimeSpan.Zero)
+            platform = platform with { Network = _cluster.Proxies.Before(platform.Network) };
         if (IsBalanced)
         {
             platform = platform with { Network = new BalancedNetwork(platform.Network, Servers) };

@@ -13,8 +13,8 @@ namespace RaftKv.Maintenance;
 /// </summary>
 /// <remarks>
 /// It first listens for a living cluster, whose members the flags may not name. Then it founds a cluster when a
-/// majority of the founders answers and none of them has seen an election. After an election, only the leader knows
-/// for certain whether this member has run.
+/// majority of the founders answers, or all if the plan says so, and none of them has seen an election. After an
+/// election, only the leader knows for certain whether this member has run.
 /// </remarks>
 internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
 {
@@ -33,6 +33,8 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         + $"data of the survivors, and {plan.Advice.Recover} on one of them, or restore a backup.";
 
     private TimeSpan TimeToListen => BlankServer.TimeToListen(options);
+
+    private int NeededFounders => plan.WaitsForAll ? plan.Initial.Members.Count : (plan.Initial.Members.Count / 2) + 1;
 
     /// <summary>Waits until the answers allow a decision.</summary>
     /// <returns>The member's id, and the first configuration if it is a founder.</returns>
@@ -57,17 +59,29 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
                 return Enter(members);
             // A caller takes this node for a member, so the cluster exists, even if it does not answer now.
             var isUnknownToOthers = listener?.Callers.Except(_others).Any() == false;
-            if (listened >= TimeToListen && !hasSeenCluster && isUnknownToOthers && IsMajorityReady(answers))
+            if (listened >= TimeToListen && !hasSeenCluster && isUnknownToOthers && AreEnoughReady(answers))
+            {
+                WarnOfAbsent(answers);
                 return (options.Replica.Raft.Id, Founders());
+            }
+
             if (listened > 2 * TimeToListen)
                 Explain(answers, isFounding: plan.IsNew && !hasSeenCluster && isUnknownToOthers);
         }
     }
 
     /// <summary>A server that still reads its data may have seen an election.</summary>
-    private bool IsMajorityReady(ServerAnswer[] answers) =>
-        1 + answers.Count(IsReady) > plan.Initial.Members.Count / 2
+    private bool AreEnoughReady(ServerAnswer[] answers) =>
+        1 + answers.Count(IsReady) >= NeededFounders
         && !answers.Any(answer => answer.Status is { IsStarting: true });
+
+    /// <summary>An absent member may have the data of a cluster that the others have never belonged to.</summary>
+    private void WarnOfAbsent(ServerAnswer[] answers)
+    {
+        var absent = string.Join(", ", answers.Where(answer => !IsReady(answer)).Select(answer => answer.Address));
+        if (plan.IsOfClass && absent.Length > 0)
+            LogFoundingWithout(log, absent);
+    }
 
     private bool IsReady(ServerAnswer answer) => answer.Status is { } status
         && plan.Initial.Find(status.Id)?.Address == answer.Address
@@ -144,7 +158,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             _ => IsReady(answer) ? "is new" : $"has another {plan.Advice.Founders}",
         });
         var reason = isFounding
-            ? $"a majority of the initial members ({string.Join("; ", details)})"
+            ? $"{(plan.WaitsForAll ? "all" : "a majority of the")} initial members ({string.Join("; ", details)})"
             : $"the cluster's leader ({string.Join("; ", details)}). {WithoutLeader}";
         if (reason != _reason)
             LogWaiting(log, _reason = reason);
@@ -152,4 +166,11 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
 
     [LoggerMessage(8, LogLevel.Warning, "this member has no data, and waits for {Reason}", EventName = "Waiting")]
     private static partial void LogWaiting(ILogger logger, string reason);
+
+    [LoggerMessage(
+        12, LogLevel.Warning,
+        "this server creates a new, empty cluster without {Absent}. If an absent server has data, there are two "
+        + "clusters now. WaitForAllMembers=true rules that out",
+        EventName = "FoundingWithout")]
+    private static partial void LogFoundingWithout(ILogger logger, string absent);
 }

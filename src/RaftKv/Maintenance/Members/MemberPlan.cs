@@ -22,6 +22,9 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
     /// </summary>
     public bool IsOfClass { get; private init; }
 
+    /// <summary>Whether a founding needs an answer from every initial member, and not only from a majority.</summary>
+    public bool WaitsForAll { get; init; }
+
     public MemberAdvice Advice => IsOfClass ? MemberAdvice.ForClass : MemberAdvice.ForEtcd;
 
     /// <summary>The addresses of the members, as far as the node knows them.</summary>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Storage;
@@ -24,8 +25,11 @@ internal enum IncarnationVerdict
 /// their logs. The first leader therefore proposes the id in the first group's log. A node is bound to it once it is
 /// committed, and compares it with the <see cref="IncarnationStamp"/> of each message. Use it on the loop only.
 /// </summary>
-internal sealed class ClusterIncarnation
+internal sealed partial class ClusterIncarnation
 {
+    /// <summary>A first group that works settles the incarnation within so many election time-outs.</summary>
+    private const int TimeoutsToSettle = 30;
+
     /// <summary>
     /// The index at which a cluster begins. A founding writes one entry, and an import from etcd a snapshot of that
     /// index.
@@ -44,6 +48,8 @@ internal sealed class ClusterIncarnation
     private IncarnationFile _stored;
     private bool _isSaving;
     private long _waitingSince;
+    private long? _deafSince;
+    private bool _hasReportedDeafness;
 
     /// <summary>
     /// The incarnation of the leader whose snapshot is about to replace this node's proposal; 0: none.
@@ -160,13 +166,39 @@ internal sealed class ClusterIncarnation
         if (proposed == 0 || proposed == sender.Incarnation)
             return IncarnationVerdict.Pass;
         if (group != GroupId.First)
+        {
+            ReportLastingDeafness(group);
             return IncarnationVerdict.Drop;
+        }
+
         if (_proposals.MatchesFrom(index, message))
             return IncarnationVerdict.Refuse;
         if (sender.IsBound && message.Kind == MessageKind.InstallSnapshot)
             _idOfSnapshot = sender.Incarnation;
         return IncarnationVerdict.Pass;
     }
+
+    /// <summary>
+    /// Only the first group can replace a proposal that has lost. A founder that was removed from it before that cannot
+    /// tell its cluster from a second founding, so an operator must act.
+    /// </summary>
+    private void ReportLastingDeafness(GroupId group)
+    {
+        _deafSince ??= _platform.Time.GetTimestamp();
+        var waited = _platform.Time.GetElapsedTime(_deafSince.Value);
+        if (_hasReportedDeafness || waited < _raft.Options.ElectionTimeout * TimeoutsToSettle)
+            return;
+        _hasReportedDeafness = true;
+        LogDeaf(_platform.Logging.CreateLogger("RaftKv.Node"), group);
+    }
+
+    [LoggerMessage(
+        13, LogLevel.Error,
+        "this node ignores {Group}, because the first group has not told it to which life of the cluster it belongs. "
+        + "If the node was removed from the first group, replace it with an empty node under a new id. Otherwise let "
+        + "that group's leader reach it",
+        EventName = "LifeUnknown")]
+    private static partial void LogDeaf(ILogger logger, GroupId group);
 
     private void Learn(GroupId group, in Message message, IncarnationStamp sender)
     {

@@ -116,7 +116,7 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
     internal RpcIdentity AsClient =>
-        new(_options.ClusterId, NodeId.None) { Founding = Founding, Incarnation = () => Incarnation };
+        new(_options.ClusterId, NodeId.None) { PresentFounding = () => Founding, Incarnation = () => Incarnation };
 
     /// <summary>Receives the time of each flush of a snapshot.</summary>
     internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>

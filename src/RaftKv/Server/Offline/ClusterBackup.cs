@@ -24,8 +24,13 @@ public static class ClusterBackup
     /// <param name="name">The name of the file.</param>
     /// <returns>The snapshot's id and the length of its content.</returns>
     /// <exception cref="IOException">The disk fails, or the pieces were damaged on their way.</exception>
-    public static async Task<(SnapshotId Snapshot, long Bytes)> SaveAsync(
-        IAsyncEnumerable<InstallSnapshot> pieces, GroupId group, IDisk disk, string name)
+    public static Task<(SnapshotId Snapshot, long Bytes)> SaveAsync(
+        IAsyncEnumerable<InstallSnapshot> pieces, GroupId group, IDisk disk, string name) =>
+        SaveAsync(pieces, group, disk, name, static () => Task.FromResult(0u));
+
+    /// <summary>Saves a snapshot, and then asks for its <see cref="SnapshotHeader.Origin"/>.</summary>
+    internal static async Task<(SnapshotId Snapshot, long Bytes)> SaveAsync(
+        IAsyncEnumerable<InstallSnapshot> pieces, GroupId group, IDisk disk, string name, Func<Task<uint>> findOrigin)
     {
         var temporary = name + TemporaryFiles.Suffix;
         SnapshotWriter? writer = null;
@@ -46,6 +51,7 @@ public static class ClusterBackup
 
             if (writer is not { IsIntact: true })
                 throw new IOException("The snapshot was damaged on its way. Try again.");
+            await writer.SealAsync(await findOrigin());
             using var file = await writer.CompleteAsync(name);
             writer = null;
             return (file.Id, file.StreamBytes);

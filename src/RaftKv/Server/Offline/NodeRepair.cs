@@ -43,7 +43,7 @@ public static class NodeRepair
             .. stored.Members.Select(member => member.Address).Union(members).Where(address => address != self.Address),
         ];
         if (others.Length == 0)
-            throw new IOException("no other member is known");
+            throw new LoneMemberException();
         Moments.Reach(Moment.RepairAsks);
         var (snapshot, _) = await ClusterBackup.SaveAsync(
             read(others, stored.Founding), GroupId.First, disk, Received);

@@ -51,10 +51,18 @@ public sealed record StoredMembers(Term LastTerm, LogIndex LastIndex, Configurat
         var inSnapshot = state.Snapshot == SnapshotId.None
             ? Configuration.Empty
             : await ReplicaRestore.ReadConfigurationAsync(persister.NewestSnapshot!);
-        var history = new ConfigurationHistory(state.Snapshot.Index, inSnapshot);
-        var last = (state.Snapshot.Term, state.Snapshot.Index);
+        return Of(state.Snapshot, inSnapshot, state.Entries, whyUnreadable);
+    }
+
+    /// <summary>Finds the members after a snapshot and the entries of a log.</summary>
+    internal static StoredMembers Of(
+        SnapshotId snapshot, Configuration inSnapshot, IEnumerable<LogEntry> entries,
+        Func<ReadOnlyMemory<byte>, string?>? whyUnreadable)
+    {
+        var history = new ConfigurationHistory(snapshot.Index, inSnapshot);
+        var last = (snapshot.Term, snapshot.Index);
         var unreadable = new List<UnreadableEntry>();
-        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
+        foreach (var entry in entries.Where(entry => entry.Index > snapshot.Index))
         {
             history.Append(entry);
             last = (entry.Term, entry.Index);
@@ -64,7 +72,7 @@ public sealed record StoredMembers(Term LastTerm, LogIndex LastIndex, Configurat
 
         return new StoredMembers(last.Term, last.Index, history.Current)
         {
-            Committed = state.Snapshot.Index,
+            Committed = snapshot.Index,
             Unreadable = unreadable,
         };
     }

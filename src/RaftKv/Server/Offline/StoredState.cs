@@ -15,7 +15,13 @@ internal static class StoredState
         var (persister, state) = stored;
         if (state.Snapshot != SnapshotId.None)
             await persister.RestoreSnapshotAsync(state.Snapshot, new ReplicaRestore(machine.BeginRestore()));
-        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index))
+        Apply(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine);
+    }
+
+    /// <summary>Applies the commands among some entries, except those that the state machine cannot read.</summary>
+    public static void Apply<TResult>(IEnumerable<LogEntry> entries, IStateMachine<TResult> machine)
+    {
+        foreach (var entry in entries)
         {
             if (entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null)
                 machine.Apply(entry.Index, entry.Data);

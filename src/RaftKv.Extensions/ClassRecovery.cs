@@ -1,0 +1,65 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Extensions;
+
+/// <summary>Makes a new cluster from the data of one server, for <c>Start=RecoverWithDataLoss</c>.</summary>
+internal sealed partial class ClassRecovery(KvServerOptions server, NodePlatform platform, ILogger log)
+{
+    /// <exception cref="IOException">The disk fails, or the data cannot be recovered.</exception>
+    public async Task RunAsync()
+    {
+        ulong founding;
+        try
+        {
+            founding = await RecoverAsync();
+        }
+        catch (CorruptStorageException damage)
+        {
+            if (await StoreSalvage.OpenAsync(server, platform.Disk) is not { } salvage)
+                throw;
+            founding = await SalvageAsync(salvage, damage);
+        }
+
+        // At the next start, the host's client takes its cluster from this file until the server runs.
+        await new IncarnationFile(founding, Incarnation: 0, LogIndex.Zero).WriteAsync(platform.Disk);
+    }
+
+    private static void RequireReadable(IEnumerable<UnreadableEntry> unreadable)
+    {
+        if (unreadable.FirstOrDefault() is { } entry)
+            throw new IOException($"Nothing has changed, because entry {entry.Index} would be lost: {entry.Problem}");
+    }
+
+    [LoggerMessage(
+        8, LogLevel.Warning,
+        "{Node} is the only member of a new cluster. Run it without Start, and add members with ids above {Highest}")]
+    private static partial void LogRecovered(ILogger logger, NodeId node, int highest);
+
+    [LoggerMessage(
+        15, LogLevel.Warning,
+        "{Damage}. The server keeps the entries up to {Last}. {Loss} The damaged files are now {Prefix}*")]
+    private static partial void LogSalvaged(ILogger logger, string damage, LogIndex last, string loss, string prefix);
+
+    private async Task<ulong> RecoverAsync()
+    {
+        using var recovery = await StoreRecovery.OpenAsync(server, shards: 0, platform.Disk);
+        RequireReadable(recovery.Copies.SelectMany(copy => copy.Log.Unreadable));
+        var founding = await recovery.CompleteAsync(platform.Entropy);
+        LogRecovered(log, server.Replica.Raft.Id, recovery.HighestId.Value);
+        return founding;
+    }
+
+    private async Task<ulong> SalvageAsync(StoreSalvage salvage, CorruptStorageException damage)
+    {
+        RequireReadable(salvage.Kept.Unreadable);
+        var founding = await salvage.CompleteAsync(platform.Entropy);
+        LogSalvaged(log, damage.Message, salvage.Kept.LastIndex, salvage.Loss, salvage.CopyPrefix);
+        LogRecovered(log, server.Replica.Raft.Id, salvage.HighestId.Value);
+        return founding;
+    }
+}

@@ -1,0 +1,32 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>The identity of a cluster. Its name is none, because many clusters may have it.</summary>
+/// <param name="Founding">See <see cref="Configuration.Founding"/>; 0 if it is unknown.</param>
+/// <param name="Incarnation">The id of the incarnation; 0 if it is unknown, or if the cluster has none.</param>
+internal sealed record ClusterLife(ulong Founding, ulong Incarnation)
+{
+    /// <summary>The value for <see cref="Storage.SnapshotHeader.Origin"/>.</summary>
+    public uint Origin
+    {
+        get
+        {
+            // A recovered cluster may have no incarnation. It needs none, because its fingerprint is random.
+            if (Founding == 0 || (Incarnation == 0 && !new Configuration([], founding: Founding).IsRestored))
+                return 0;
+            Span<byte> both = stackalloc byte[2 * sizeof(ulong)];
+            BinaryPrimitives.WriteUInt64LittleEndian(both, Founding);
+            BinaryPrimitives.WriteUInt64LittleEndian(both[sizeof(ulong)..], Incarnation);
+            return Math.Max(1, XxHash32.HashToUInt32(both));
+        }
+    }
+
+    /// <summary>Whether a server certainly belongs to another cluster, or to another life of this one.</summary>
+    public bool IsForeign(ServerStatus server) =>
+        RpcIdentity.AreForeign(Founding, server.Configuration.Founding)
+        || RpcIdentity.AreForeign(Incarnation, server.Incarnation);
+}
