@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using RaftKv.Consensus;
-using RaftKv.Rpc;
 
 namespace RaftKv.Maintenance;
 
@@ -27,6 +26,7 @@ internal sealed record ClusterLife(ulong Founding, ulong Incarnation)
 
     /// <summary>Whether a server certainly belongs to another cluster, or to another life of this one.</summary>
     public bool IsForeign(ServerStatus server) =>
-        RpcIdentity.AreForeign(Founding, server.Configuration.Founding)
-        || RpcIdentity.AreForeign(Incarnation, server.Incarnation);
+        Differ(Founding, server.Configuration.Founding) || Differ(Incarnation, server.Incarnation);
+
+    private static bool Differ(ulong one, ulong other) => one != 0 && other != 0 && one != other;
 }

@@ -41,6 +41,38 @@ public sealed class ClusterIncarnationTests
             }
         });
 
+    [Fact]
+    public void A_node_whose_proposal_is_never_settled_says_once_what_to_do() => LabReplica.Run(async (rig, lab) =>
+    {
+        var id = lab.NewIncarnation(rig.NewDisk());
+        var (leader, term) = (new NodeId(2), new Term(1));
+        await lab.FollowAsync(leader, term);
+        await lab.LeadAsync();
+        foreach (var follower in (int[])[2, 3])
+        {
+            var reply = new Message(new NodeId(follower), LabReplica.Self, lab.Raft.Term, 1, default(AppendReply));
+            id.Judge(GroupId.First, reply, IncarnationStamp.Proposed(0));
+        }
+
+        await rig.SleepAsync(Rig.Ms(5));
+        var ofShard = new Message(leader, LabReplica.Self, term, 1, new RequestVote(new(3), term));
+
+        await HearAsync(times: 2);
+        Assert.DoesNotContain(rig.Lines, line => line.Event == "LifeUnknown");
+        await HearAsync(times: 60);
+        Assert.Contains("replace it", $"{Assert.Single(rig.Lines, line => line.Event == "LifeUnknown")}");
+
+        async Task HearAsync(int times)
+        {
+            for (var i = 0; i < times; i++)
+            {
+                var verdict = id.Judge(new GroupId(1), ofShard, IncarnationStamp.Bound(IncarnationStamp.IdFrom(4)));
+                Assert.Equal(IncarnationVerdict.Drop, verdict);
+                await rig.SleepAsync(lab.Raft.Options.ElectionTimeout);
+            }
+        }
+    });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -99,14 +99,15 @@ internal sealed class ClassServers : RepeatingFaults
     /// <summary>Another thread is a delay, in which the loop goes on. A few jobs are slow.</summary>
     private async Task RunAsideAsync(Action job)
     {
-        var machine = _cluster.Machines.First(each => each.Host.Platform?.Loop.IsCurrent == true);
-        var isSlow = _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped
+        // The servers of a further cluster have no delays.
+        var machine = _cluster.Machines.FirstOrDefault(each => each.Host.Platform?.Loop.IsCurrent == true);
+        var isSlow = machine is not null && _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped
             && _delays.Choose("slow job", 30) == 0;
         if (isSlow)
-            await Task.Delay(_configuration.ElectionTimeout, machine.Host.Platform!.Time);
+            await Task.Delay(_configuration.ElectionTimeout, machine!.Host.Platform!.Time);
         else
             await Task.Yield();
-        await machine.WorkerDelay;
+        await (machine?.WorkerDelay ?? Task.CompletedTask);
         job();
     }
 }
