@@ -2,7 +2,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Scenarios.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Hosting;
+namespace RaftKv.Scenarios.Storage;
 
 public sealed class UnixFileTests
 {
