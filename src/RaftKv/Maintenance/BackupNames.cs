@@ -35,7 +35,7 @@ internal sealed class BackupNames(string cluster, int group)
     {
         var origin = await ReadOriginAsync(directory, newest);
         var own = new List<string>();
-        var unknown = new List<string>();
+        List<string> unknown = origin == 0 ? [newest] : [];
         foreach (var name in (await directory.ListAsync()).Where(name => name != newest && IsOne(name)))
         {
             var other = await ReadOriginAsync(directory, name);

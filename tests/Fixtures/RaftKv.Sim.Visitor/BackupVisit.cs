@@ -19,9 +19,12 @@ internal static class BackupVisit
         await SaveAsync(cluster, $"{Folder}/raftkv-19700101T000000Z.backup");
         foreach (var key in _keys)
             await clerk.PutAsync(key, key);
-        await SaveAsync(cluster, $"{Folder} --keep 1");
+        var output = await SaveAsync(cluster, $"{Folder} --keep 1");
         var files = Directory.GetFiles(Folder);
-        Promise.Require(files.Length == 1, $"`snapshot save --keep 1` leaves {string.Join(", ", files)}");
+        // If a fault has hidden the cluster's life from a backup, the command must say that the file stays.
+        Promise.Require(
+            files.Length == 1 || output.Contains(" stays, ", StringComparison.Ordinal),
+            $"`snapshot save --keep 1` leaves {string.Join(", ", files)}");
         await CommandLine.RunAsync($"snapshot verify {files[0]}");
         await CommandLine.RunAsync($"snapshot restore {files[0]} {Node}");
         await RequireKeysAsync(RevisionBump);
@@ -29,10 +32,18 @@ internal static class BackupVisit
         await RequireKeysAsync(2 * RevisionBump);
     }
 
-    private static Task SaveAsync(VisitedCluster cluster, string target) => Promise.EventuallyAsync(
-        "snapshot save", async _ =>
-            await CommandLine.TryAsync($"snapshot save {target} --timeout 3 {cluster.ClientFlags}")
-                is (not 0, var output) ? output : null);
+    /// <returns>What the command has printed.</returns>
+    private static async Task<string> SaveAsync(VisitedCluster cluster, string target)
+    {
+        var command = $"snapshot save {target} --timeout 3 {cluster.ClientFlags}";
+        var output = "";
+        await Promise.EventuallyAsync("snapshot save", async _ =>
+        {
+            (var code, output) = await CommandLine.TryAsync(command);
+            return code == 0 ? null : output;
+        });
+        return output;
+    }
 
     private static async Task RequireKeysAsync(long leastRevision)
     {
