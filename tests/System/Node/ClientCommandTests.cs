@@ -95,11 +95,23 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
     [UnixFact]
     public async Task A_lock_starts_its_program_as_a_shell_would()
     {
-        // The runtime would find this program's own file, which is not on PATH.
-        Assert.Equal((2, ""), await RunAsync("lock", "shell", "--", "RaftKv.Node", "--version"));
         const int EndedByBrokenPipe = 128 + 13;
         using var job = Start("lock", "shell", "--", "sh", "-c", "kill -PIPE $$");
         Assert.Equal(EndedByBrokenPipe, await job.ExitCodeAsync());
+    }
+
+    [UnixFact]
+    public async Task A_lock_finds_its_program_in_PATH_before_the_current_directory()
+    {
+        using var directory = new TemporaryDirectory();
+        const string Prepare = "cd \"$0\" && echo 'exit 7' >job && chmod +x job && cp job true && exec \"$@\"";
+        string[] inDirectory = ["sh", "-c", Prepare, directory.Path, .. RaftKv.Node.Startup.NodeProcess.Program];
+        string[] locked = ["client", "--endpoints", node.Address, "--timeout", "120", "lock", "path", "--"];
+
+        using var inPath = new ProgramProcess(inDirectory, [.. locked, "true"]);
+        Assert.Equal(0, await inPath.ExitCodeAsync());
+        using var onlyHere = new ProgramProcess(inDirectory, [.. locked, "job"]);
+        Assert.Equal(7, await onlyHere.ExitCodeAsync());
     }
 
     [UnixFact]
