@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Runtime;
@@ -70,6 +71,18 @@ public sealed class ProgramTest
     public ProgramTest During(TimeSpan duration) => With(_options with { Duration = duration });
 
     /// <summary>
+    /// Sets the simulated time that the client and the properties have after the faults. Without this call, it is ten
+    /// minutes.
+    /// </summary>
+    public ProgramTest WithRecovery(TimeSpan time) => With(_options with { Recovery = time });
+
+    /// <summary>
+    /// Sets the real CPU time for which code may run without blocking. After it, the seed is undecided, which fails the
+    /// test. Without this call, it is one minute.
+    /// </summary>
+    public ProgramTest WithCpuLimit(TimeSpan time) => With(_options with { CpuLimit = time });
+
+    /// <summary>
     /// Adds a client, which runs on a host of its own. The seed fails if it throws an exception.
     /// </summary>
     /// <param name="client">
@@ -116,7 +129,7 @@ public sealed class ProgramTest
         With(PropertyKind.Sometimes, name, condition);
 
     /// <summary>
-    /// Demands that a condition becomes true after the client has ended, and within a minute after the last fault.
+    /// Demands that a condition becomes true after the client has ended, and within the time for recovery.
     /// </summary>
     /// <inheritdoc cref="Always(string, Func{Task{bool}})"/>
     public ProgramTest Eventually(string name, Func<Task<bool>> condition) =>
@@ -173,7 +186,7 @@ public sealed class ProgramTest
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
     /// <exception cref="ProgramTestException">
-    /// A seed has failed, or a condition of <see cref="Sometimes"/> was never true.
+    /// A seed has failed or is undecided, or a condition of <see cref="Sometimes"/> was never true.
     /// </exception>
     /// <exception cref="InvalidOperationException">A program is missing, or a setting is wrong.</exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
@@ -186,7 +199,10 @@ public sealed class ProgramTest
         var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
             .Select(property => property.Name).ToList();
         var reached = new HashSet<string>();
-        foreach (var result in seeds.Run(Jobs))
+        var results = seeds.Run(Jobs);
+        foreach (var line in SweepFigures.Restarts(SweepResult.Sum(results.SelectMany(result => result.Restarts))))
+            Progress(line);
+        foreach (var result in results)
         {
             var seed = result.Seed;
             reached.UnionWith(result.ReachedProperties);
@@ -198,8 +214,12 @@ public sealed class ProgramTest
             var test = XxHash32.HashToUInt32(JsonSerializer.SerializeToUtf8Bytes(_options));
             var file = Path.GetFullPath(Path.ChangeExtension(FailureReport.PageOf(seed), $".{test:x8}.json"));
             ScheduleFile.Of(_options.ScheduleOf(seed), result, []).Write(file);
-            throw new ProgramTestException(
-                seed, $"seed {seed} failed: {result.Violation}\n  raftkv-sim replay {ThisProgram.Quote(file)} --trace");
+            string?[] lines =
+            [
+                $"seed {seed} {result.Verdict.ToString().ToLowerInvariant()}: {result.Violation}", result.Stack,
+                $"  raftkv-sim replay {ThisProgram.Quote(file)} --trace",
+            ];
+            throw new ProgramTestException(seed, string.Join('\n', lines.OfType<string>()));
         }
 
         if (unreached is [var name, ..])

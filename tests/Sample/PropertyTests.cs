@@ -43,7 +43,7 @@ public sealed class PropertyTests
 
     [ProgramFact]
     public void Always_fails_if_the_condition_never_has_a_result() => Fails(
-        "seed 1 failed: answers: 60 s after everything was repaired, the condition throws TimeoutException",
+        "seed 1 failed: answers: 600 s after everything was repaired, the condition throws TimeoutException",
         Counter().Always("answers", static () => throw new TimeoutException()));
 
     [ProgramFact]
@@ -53,8 +53,8 @@ public sealed class PropertyTests
 
     [ProgramFact]
     public void Eventually_fails_if_the_condition_is_true_only_at_the_start() => Fails(
-        "seed 1 failed: small: 60 s after everything was repaired, the condition is false",
-        Counter().Eventually("small", static async () => _highest < 10));
+        "seed 1 failed: small: 30 s after everything was repaired, the condition is false",
+        Counter().WithRecovery(TimeSpan.FromSeconds(30)).Eventually("small", static async () => _highest < 10));
 
     [ProgramFact]
     public void Sometimes_fails_if_no_seed_reaches_the_condition() => Fails(

@@ -32,6 +32,7 @@ internal sealed class Sweep(
     private readonly List<SeedResult> _notPassed = [];
     private readonly OrderedDictionary<string, int> _situations = [];
     private readonly OrderedDictionary<string, long> _faults = [];
+    private readonly Dictionary<string, long> _restarts = [];
     private readonly SortedDictionary<string, int> _assertions = new(StringComparer.Ordinal);
     private ulong _begun;
     private ulong _ended;
@@ -80,11 +81,13 @@ internal sealed class Sweep(
         Situations = new(_situations),
         Faults = new(_faults),
         Assertions = _assertions.Count == 0 ? null : new(_assertions),
+        Restarts = SweepResult.Sum(_restarts),
         Range = range,
         Shard = _shard,
         Findings =
         [
-            .. NotPassed.Select(result => new SweepResult.Finding(result.Seed, result.Verdict, result.Violation)),
+            .. NotPassed.Select(result =>
+                new SweepResult.Finding(result.Seed, result.Verdict, result.Violation) { Stack = result.Stack }),
         ],
     };
 
@@ -195,6 +198,8 @@ internal sealed class Sweep(
             _situations[name] = _situations.GetValueOrDefault(name) + (isReached ? 1 : 0);
         foreach (var (name, count) in result.Faults)
             _faults[name] = _faults.GetValueOrDefault(name) + count;
+        foreach (var (type, count) in result.Restarts)
+            _restarts[type] = _restarts.GetValueOrDefault(type) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
         _cpuElsewhere += result.CpuElsewhere;

@@ -14,9 +14,14 @@ internal static class SweepFigures
     [
         .. Wrap("Simulated", Simulated(sweep)),
         .. Wrap("Faults", Faults(sweep)),
+        .. Restarts(sweep.Restarts),
         .. listsUnreached && sweep.Verdict == SeedVerdict.Passed ? RareSituations(sweep) : [],
         .. Wrap("Took", Cost(sweep)),
     ];
+
+    /// <summary>The exceptions that have failed no seed only because their programs may start again.</summary>
+    public static IEnumerable<string> Restarts(OrderedDictionary<string, long>? counts) =>
+        Wrap("Restarts", (counts ?? []).Select(each => $"{Number(each.Value)} after {each.Key}"));
 
     private static IEnumerable<string> Simulated(SweepResult sweep)
     {

@@ -12,10 +12,14 @@ internal static partial class SweepReport
         SweepResult result, bool json, TextWriter output, Func<ulong, string> replayCommand, Action? explain = null,
         bool listsUnreached = true)
     {
+        HashSet<string> stacks = [];
         foreach (var finding in result.Findings)
         {
             var verdict = ScenarioCommandLine.Paint(output, $"{finding.Verdict}".ToLowerInvariant(), finding.Verdict);
             output.WriteLine($"seed {finding.Seed} {verdict}: {finding.Violation}");
+            // One bug often fails many seeds.
+            if (finding.Stack is { } stack && stacks.Add(stack))
+                output.WriteLine(stack);
             output.WriteLine($"  {replayCommand(finding.Seed)}");
         }
 
@@ -60,8 +64,8 @@ internal static partial class SweepReport
         { Failed: > 0 } =>
             $"FAILED: {sweep.Failed} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Failed, "violate")} a property.",
         { Undecided: > 0 } =>
-            $"UNDECIDED: {Count(sweep.Undecided, "history")} of {sweep.Seeds} {Verb(sweep.Undecided, "exceed")} "
-            + "the checker's budget.",
+            $"UNDECIDED: {sweep.Undecided} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Undecided, "exceed")} "
+            + "the checker's budget or the CPU limit.",
         { IsInterrupted: true } =>
             $"UNDECIDED: interrupted; {Count(sweep.Unrun, "seed")} did not run, the other {sweep.Seeds} passed.",
         { Unrun: > 0 } =>

@@ -56,6 +56,10 @@ internal sealed record SweepResult
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public OrderedDictionary<string, int>? Assertions { get; init; }
 
+    /// <summary>How often programs were started again after an exception, by its type; null: never.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public OrderedDictionary<string, long>? Restarts { get; init; }
+
     [JsonIgnore]
     public IReadOnlyList<string> NeverTrue =>
         [.. (Assertions ?? []).Where(each => each.Value == 0).Select(each => each.Key)];
@@ -69,6 +73,15 @@ internal sealed record SweepResult
     public required IReadOnlyList<Finding> Findings { get; init; }
 
     public static string HashOf(UInt128 digest) => digest.ToString("x32", CultureInfo.InvariantCulture);
+
+    /// <summary>Adds up the counts of each name, and sorts the names.</summary>
+    /// <returns>Null if there are no counts.</returns>
+    public static OrderedDictionary<string, long>? Sum(IEnumerable<KeyValuePair<string, long>> counts)
+    {
+        var sums = counts.AggregateBy(count => count.Key, 0L, (sum, count) => sum + count.Value);
+        OrderedDictionary<string, long> sorted = new(sums.OrderBy(sum => sum.Key, StringComparer.Ordinal));
+        return sorted.Count == 0 ? null : sorted;
+    }
 
     /// <summary>Finds the results in the output of several sweeps. Other lines are ignored.</summary>
     /// <exception cref="JsonException">A line begins like a result, but is not one.</exception>
@@ -114,6 +127,7 @@ internal sealed record SweepResult
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
             Faults = new(shards.SelectMany(shard => shard.Faults).GroupBy(pair => pair.Key)
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
+            Restarts = Sum(shards.SelectMany(shard => shard.Restarts ?? [])),
             Range = first.Range,
             Shard = Shard.Whole,
             Findings = [.. shards.SelectMany(shard => shard.Findings).OrderBy(finding => finding.Seed)],
@@ -123,5 +137,10 @@ internal sealed record SweepResult
     public string ToJson() => JsonSerializer.Serialize(this, _json);
 
     /// <summary>A seed that did not pass.</summary>
-    internal sealed record Finding(ulong Seed, SeedVerdict Verdict, string? Violation);
+    internal sealed record Finding(ulong Seed, SeedVerdict Verdict, string? Violation)
+    {
+        /// <inheritdoc cref="SeedResult.Stack"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Stack { get; init; }
+    }
 }

@@ -15,6 +15,18 @@ internal sealed class ProcessSignals(ProgramProcess process)
     /// <summary>Whether the process has got SIGTERM.</summary>
     public bool IsTerminating { get; private set; }
 
+    /// <summary>
+    /// Returns whether an exception only says that work was cancelled. .NET's host ends with one if SIGTERM arrives
+    /// during its start. A time-out of <see cref="HttpClient"/> has the same type, and is no cancellation.
+    /// </summary>
+    public static bool IsCancellation(Exception? problem) => problem switch
+    {
+        null => false,
+        AggregateException several => several.InnerExceptions is [_, ..] all && all.All(IsCancellation),
+        OperationCanceledException => problem.InnerException is not TimeoutException,
+        _ => IsCancellation(problem.InnerException),
+    };
+
     public void Add(object registration, PosixSignal signal, Action<PosixSignalContext> handler)
     {
         if (signal is PosixSignal.SIGTERM or (PosixSignal)SigtermNumber)

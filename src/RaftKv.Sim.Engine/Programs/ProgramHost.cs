@@ -74,6 +74,12 @@ internal sealed class ProgramHost
     /// </summary>
     public long ExcusesStartsUntilTicks { get; set; } = -1;
 
+    /// <inheritdoc cref="ProgramOptions.HasFourthRules"/>
+    public bool HasFourthRules { get; init; }
+
+    /// <summary>The framework's fields for all processes of the seed; null: each process has its own.</summary>
+    public FrameworkStatics? SharedStatics { get; init; }
+
     /// <summary>The command line, as a program sees it.</summary>
     public string[] CommandLine => [Code.Main.Location, .. Arguments];
 
@@ -112,12 +118,12 @@ internal sealed class ProgramHost
     public void Exited(ProgramProcess process, int code)
     {
         World.Scheduler.Record(process.Loop, TraceKind.Exit, code, 0, $"exits with code {code}");
-        // .NET's host exits with code 0 after an exception of a BackgroundService.
+        // A job may log that its database is away, and exit with code 0.
         var isExcused = code == 0
             ? MissesDatabase(process) && process.Start.IsDatabaseAway
             : MissesDatabase(process) || _hasDiskFailed;
         var hasObeyed = process.Signals.IsTerminating && code is 0 or ProcessSignals.Terminated;
-        HasEnded = !Restarts && !isExcused && !hasObeyed;
+        HasEnded = !Restarts && !isExcused && !hasObeyed && !process.HasFailedService;
         Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);
@@ -130,21 +136,24 @@ internal sealed class ProgramHost
     {
         const int Aborted = 134;
         World.Scheduler.Record(process.Loop, TraceKind.Exit, Aborted, 0, $"{ServerErrors.CrashLine}{failure}");
-        var isOutage = Outages.Explain(failure);
-        if (!_hasDiskFailed && !Restarts && !(isOutage && MissesDatabase(process)))
-        {
-            World.Scheduler.Fail(process.Loop, new InvariantViolationException(
-                "no unhandled exception", $"{failure.GetType().Name}: {failure.Message}"));
-            if (process.Signals.IsTerminating)
-                Unsupported.Hint($"{Node} had got SIGTERM, as in a deployment. --faults all,-stops sends none.");
-            if (isOutage && Checks is null)
-                Unsupported.Hint(
-                    $"if {Node} may end after a network error, and is started again then, use WithRestarts, "
-                    + "\"restarts\" or --restarts.");
-        }
-
+        if (!process.HasFailedService)
+            Judge(process, failure);
         Node.Crash(isPowerLoss: false);
         StartAgain();
+    }
+
+    /// <summary>
+    /// Treats the exception of a background service as an unhandled one. If it has an excuse, the process stops in
+    /// order, and starts again.
+    /// </summary>
+    public void ServiceFailed(ProgramProcess process, Exception failure)
+    {
+        if (!HasFourthRules)
+            return;
+        process.HasFailedService = true;
+        World.Scheduler.Remark(
+            process.Loop, TraceKind.Exception, OneLine.Of($"a BackgroundService threw {Describe(failure)}"));
+        Judge(process, failure);
     }
 
     public void LastThreadEnded(ProgramProcess process)
@@ -161,6 +170,34 @@ internal sealed class ProgramHost
         World.Scheduler.Record(null, TraceKind.Fault, Node.Index, 0, $"{Node} has not stopped, and gets SIGKILL");
         Node.Crash(isPowerLoss: false);
         StartAgain();
+    }
+
+    private static string Describe(Exception failure) => $"{failure.GetType().Name}: {failure.Message}";
+
+    /// <summary>Fails the seed, unless the exception that ends a process has an excuse.</summary>
+    private void Judge(ProgramProcess process, Exception failure)
+    {
+        var isOutage = Outages.Explain(failure);
+        var hasObeyed = HasFourthRules && process.Signals.IsTerminating && ProcessSignals.IsCancellation(failure);
+        if (World.Failure is not null || _hasDiskFailed || hasObeyed || (isOutage && MissesDatabase(process)))
+            return;
+        if (Restarts)
+        {
+            Witness.Current.Errors.CountRestart(failure);
+            return;
+        }
+
+        Witness.Current.Errors.KeepUnhandled(failure);
+        World.Scheduler.Fail(
+            process.Loop, new InvariantViolationException("no unhandled exception", Describe(failure)));
+        if (process.HasFailedService)
+            Unsupported.Hint($"a BackgroundService has thrown this, so the host of {Node} stops.");
+        if (process.Signals.IsTerminating)
+            Unsupported.Hint($"{Node} had got SIGTERM, as in a deployment. --faults all,-stops sends none.");
+        if (isOutage && Checks is null)
+            Unsupported.Hint(
+                $"if {Node} may end after a network error, and is started again then, use WithRestarts, "
+                + "\"restarts\" or --restarts.");
     }
 
     private bool MissesDatabase(ProgramProcess process) =>

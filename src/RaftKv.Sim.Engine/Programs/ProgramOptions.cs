@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Programs;
 
@@ -52,10 +53,22 @@ internal sealed record ProgramOptions
     /// <inheritdoc cref="Rules.AreThird"/>
     public bool HasThirdRules { get; init; } = true;
 
+    /// <summary>
+    /// False for a schedule that release 0.5.0 or an earlier one has saved. There, all processes share the framework's
+    /// callbacks, a background service may throw, and a cancellation after SIGTERM is an unhandled exception.
+    /// </summary>
+    public bool HasFourthRules { get; init; } = true;
+
     public FaultKinds Faults { get; init; } = FaultNames.Usual;
 
     /// <summary>The time for which faults occur.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>The time that the client and its properties have after the faults. A setup has as long.</summary>
+    public TimeSpan Recovery { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The real CPU time for which code may run without blocking. After it, the seed is undecided.</summary>
+    public TimeSpan CpuLimit { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The hosts and services that faults may hit, separated by commas; null: all but the client.</summary>
     public string? Targets { get; init; }
@@ -118,11 +131,13 @@ internal sealed record ProgramOptions
     public string? Problem => Missing is { } missing ? $"There is no file {missing}."
         : Nodes is < 1 or > 100 ? $"The number of nodes must be from 1 to 100, but is {Nodes}."
         : Duration <= TimeSpan.Zero ? $"The duration must be positive, but is {Duration}."
+        : !IsTimeLimit(Recovery) ? $"The time for recovery must be positive and at most 30 days, but is {Recovery}."
+        : !IsTimeLimit(CpuLimit) ? $"The CPU limit must be positive and at most 30 days, but is {CpuLimit}."
         : Date is { Year: < 1971 or > 2200 } ? $"The date must be in the years 1971 to 2200, but is {Date:u}."
         : History is not null && Client is null ? "--history needs a --client that writes it."
         : MaxLatency is not null && History is null ? "--max-latency needs a --history with the operations."
         : Services.Select(service => service.Problem).FirstOrDefault(problem => problem is not null)
-            ?? Variables.ProblemOf(Environment) ?? ProblemOfHosts();
+            ?? Variables.ProblemOf(Environment) ?? ProblemOfHosts() ?? InstalledRuntimes.ProblemOf([.. Assemblies]);
 
     /// <summary>Returns the schedule of a seed.</summary>
     public Schedule ScheduleOf(ulong seed) => new ProgramScenario(this).ScheduleOf(seed);
@@ -143,6 +158,8 @@ internal sealed record ProgramOptions
 
         string? Convert(string? path) => path is null ? null : convert(path);
     }
+
+    private static bool IsTimeLimit(TimeSpan time) => time > TimeSpan.Zero && time <= TimeSpan.FromDays(30);
 
     private string? ProblemOfHosts()
     {

@@ -31,6 +31,7 @@ internal sealed class ProgramProcess
 
     private readonly List<Carrier> _blocked = [];
     private readonly object?[] _statics = HookTable.NewStatics();
+    private readonly FrameworkStatics _frameworkStatics;
     private readonly Stack<object?[]> _threadStatics = [];
     private readonly PendingLookups? _lookups = Rules.AreFirst ? null : new();
     private readonly SendOrPostCallback _runItem;
@@ -52,6 +53,7 @@ internal sealed class ProgramProcess
         Console = new ProcessConsole(this);
         Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
+        _frameworkStatics = host.SharedStatics ?? new FrameworkStatics();
         _runItem = RunItem;
         _runItemInside = static item =>
         {
@@ -114,6 +116,12 @@ internal sealed class ProgramProcess
 
     /// <summary>How many objects of each type have got a hash code.</summary>
     public Dictionary<nint, int> HashedObjects { get; } = [];
+
+    /// <summary>The objects of .NET's generic host that the program has built.</summary>
+    public List<object> GenericHosts { get; } = [];
+
+    /// <summary>True if the process is about to end, because one of its background services has thrown.</summary>
+    public bool HasFailedService { get; set; }
 
     /// <summary>The time from the start of the world to that of the process.</summary>
     public long StartTicks { get; }
@@ -178,7 +186,7 @@ internal sealed class ProgramProcess
         }
         catch (ThreadAbortException)
         {
-            Scheduler.Fail(Loop, Watchdog.Explain());
+            Scheduler.Fail(Loop, Watchdog.Accept());
         }
         catch (Exception failure)
         {
@@ -283,6 +291,7 @@ internal sealed class ProgramProcess
         Environment.ExitCode = _exitCode;
         Current = this;
         HookTable.SetStatics(_statics);
+        _frameworkStatics.Activate();
         Sqlite?.Activate();
         _lookups?.Activate();
     }

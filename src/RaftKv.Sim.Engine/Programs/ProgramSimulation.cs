@@ -11,8 +11,8 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class ProgramSimulation
 {
-    /// <summary>The time that the client has after everything was repaired.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
+    /// <summary>Most systems recover within this time. Checks are rarer after it, to keep failures cheap.</summary>
+    private static readonly TimeSpan _quickRecovery = TimeSpan.FromMinutes(1);
 
     private readonly ProgramOptions _options;
     private readonly ScenarioRun _run;
@@ -26,6 +26,7 @@ internal sealed class ProgramSimulation
     /// <summary>The hosts that start before the setups.</summary>
     private readonly List<SimNode> _databases = [];
     private readonly PropertyChecks? _checks;
+    private readonly FrameworkStatics? _sharedStatics;
     private bool _isClientDone;
     private int _operations;
     private int _unknownOperations;
@@ -34,6 +35,7 @@ internal sealed class ProgramSimulation
     {
         (_options, _run, _faults, _world) = (options, run, faults, run.World);
         _world.Scheduler.Carriers = ProgramProcess.Carriers;
+        _sharedStatics = options.HasFourthRules ? null : new FrameworkStatics();
         foreach (var service in options.Servers)
         {
             foreach (var (index, name) in service.Hosts.Index())
@@ -113,6 +115,8 @@ internal sealed class ProgramSimulation
             Services = _options.Services,
             Apis = _options.Apis,
             Environment = Variables.Of(_options, service, copy),
+            HasFourthRules = _options.HasFourthRules,
+            SharedStatics = _sharedStatics,
         };
         if (_options.IsTarget(service, name))
             _targets.Add(host.Node);
@@ -137,8 +141,8 @@ internal sealed class ProgramSimulation
             host.Node.Start();
         }
 
-        if (!_world.RunUntil(() => _setups.TrueForAll(setup => setup.Host.HasEnded), _patience))
-            Fail("the setup succeeds", $"it has not ended after {Seconds.Duration(_patience)}");
+        if (!_world.RunUntil(() => _setups.TrueForAll(setup => setup.Host.HasEnded), _options.Recovery))
+            Fail("the setup succeeds", $"it has not ended after {Seconds.Duration(_options.Recovery)}");
         foreach (var (host, arguments, restarts) in usual)
         {
             (host.Arguments, host.Restarts, host.HasEnded) = (arguments, restarts, false);
@@ -185,7 +189,7 @@ internal sealed class ProgramSimulation
         ExcuseStartsUntil(_world.Scheduler.NowTicks);
         if (_options.Client is null)
             _world.RunFor(_faults.Duration / 4);
-        else if (!_world.RunUntil(() => _isClientDone, _patience))
+        else if (!AwaitRecovery() && _world.Failure is null)
             FailForLackOfProgress();
         try
         {
@@ -234,14 +238,32 @@ internal sealed class ProgramSimulation
             host.ExcusesStartsUntilTicks = ticks;
     }
 
+    /// <returns>Whether the client has ended in time, with the results of all properties.</returns>
+    private bool AwaitRecovery()
+    {
+        var rest = _options.Recovery - _quickRecovery;
+        if (rest <= TimeSpan.Zero)
+            return _world.RunUntil(() => _isClientDone, _options.Recovery);
+        if (_world.RunUntil(() => _isClientDone, _quickRecovery))
+            return true;
+        _checks!.IsSlow = true;
+        return _world.RunUntil(() => _isClientDone, rest);
+    }
+
     private void FailForLackOfProgress()
     {
-        var when = $"{Seconds.Duration(_patience)} after everything was repaired";
+        var when = $"{Seconds.Duration(_options.Recovery)} after everything was repaired";
         if (_checks!.Unsettled.FirstOrDefault() is ({ } property, var why))
             Fail(property, $"{when}, {why}");
         else
             Fail("progress after the faults",
                 $"the client has not ended {when}; its last output: {_hosts[^1].LastOutput}");
+        var jumped = _world.Nodes.MaxBy(node => node.Time.LongestJump)!;
+        if (jumped.Time.LongestJump > _options.Recovery)
+            Unsupported.Hint(
+                $"the wall clock of {jumped} has jumped by {Seconds.Duration(jumped.Time.LongestJump)}, so work that "
+                + "it has scheduled may not be due yet. --faults all,-clocks makes no jumps.");
+        Unsupported.Hint("if the system needs longer to recover, use WithRecovery or --recovery.");
     }
 
     /// <summary>Checks a history that the client has written to its disk.</summary>

@@ -20,7 +20,7 @@ internal sealed class PropertyChecks(
     /// <summary>True when the faults have ended.</summary>
     public bool IsRepaired { get; set; }
 
-    /// <summary>True while only a long stall is left of the faults. Little happens then, so checks are rarer.</summary>
+    /// <summary>True during a long stall or a long recovery. Little happens then, so checks are rarer.</summary>
     public bool IsSlow { get; set; }
 
     /// <summary>True when the client's own code has ended.</summary>

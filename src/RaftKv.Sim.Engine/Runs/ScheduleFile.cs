@@ -97,7 +97,8 @@ internal sealed record ScheduleFile
                 FirstScheduleFormat.Convert(content, scenario.SettingsType);
             else if (format != ThisFormat)
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
-            (content["programs"] as JsonObject)?.TryAdd("hasThirdRules", false);
+            if (content["programs"] is JsonObject options)
+                FormerRules.AddTo(options);
             var read = content.Deserialize<ScheduleFile>(Json)!;
             // On Windows, release 0.4.0 wrote backslashes.
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each.Replace('\\', '/'), FolderOf(path)));

@@ -13,7 +13,7 @@ internal enum SeedVerdict
     /// <summary>A property was violated.</summary>
     Failed,
 
-    /// <summary>The checker's budget was not enough to judge the history.</summary>
+    /// <summary>The checker's budget was not enough to judge the history, or a program has reached its CPU limit.</summary>
     Undecided,
 }
 
@@ -34,6 +34,12 @@ internal sealed record SeedResult
 
     /// <summary>True if a request has thrown that exception before the failure. It need not be the cause.</summary>
     public bool IsExceptionEarlier { get; init; }
+
+    /// <summary>The stack of a program's unhandled exception, for the message of a failure; null: none.</summary>
+    public string? Stack { get; init; }
+
+    /// <summary>How often programs were started again after an exception without an excuse, by its type.</summary>
+    public OrderedDictionary<string, long> Restarts { get; init; } = [];
 
     /// <summary>The time of the violation; null if there was none, or if it was found after the run.</summary>
     public long? FailedAtTicks { get; init; }

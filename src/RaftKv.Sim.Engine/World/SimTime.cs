@@ -36,6 +36,9 @@ public sealed class SimTime : TimeProvider
     /// <summary>How far the wall clock is ahead of true time.</summary>
     internal TimeSpan WallError => new(_wallOffsetTicks + ElapsedTicks - _scheduler.NowTicks);
 
+    /// <summary>The length of the longest jump of the wall clock, forward or back.</summary>
+    internal TimeSpan LongestJump { get; private set; }
+
     /// <summary>The time since the start of the world by the node's own clock, in ticks.</summary>
     internal long ElapsedTicks
     {
@@ -98,6 +101,8 @@ public sealed class SimTime : TimeProvider
     public void JumpWall(TimeSpan by)
     {
         _wallOffsetTicks += by.Ticks;
+        if (by.Duration() > LongestJump)
+            LongestJump = by.Duration();
         _scheduler.Record(_loop, TraceKind.Clock, by.Ticks, 0, $"wall clock jumps by {Seconds.Duration(by)}");
     }
 

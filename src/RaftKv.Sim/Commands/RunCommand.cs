@@ -61,6 +61,13 @@ internal static class RunCommand
             CustomParser = result => FaultNames.Parse(result.Tokens.Single().Value, result.AddError),
         };
         var duration = NumberOption.Seconds("--duration", "The simulated time for which faults occur.", usual: 20);
+        var usual = new ProgramOptions();
+        var recovery = NumberOption.Seconds(
+            "--recovery", "The simulated time in which the client must end after the faults.",
+            usual.Recovery.TotalSeconds);
+        var cpuLimit = NumberOption.Seconds(
+            "--cpu-limit", "The real CPU time for which code may run without blocking. Then the seed is undecided.",
+            usual.CpuLimit.TotalSeconds);
         var targets = TextOption.Of(
             "--targets", "HOSTS", "The hosts that faults may hit, such as node1,client. Default: all but the client.");
         var history = TextOption.Of(
@@ -90,7 +97,7 @@ internal static class RunCommand
         var command = new Command("run", "Run any .NET program on several simulated hosts, under faults.")
         {
             program, nodes, seeds, client, arguments, clientArguments, setup, environment, restarts, date, faults,
-            targets, duration, history, maxLatency, twice, stopAfter, reports, jobs, trace, json,
+            targets, duration, recovery, cpuLimit, history, maxLatency, twice, stopAfter, reports, jobs, trace, json,
         };
         command.SetAction(parsed =>
         {
@@ -110,6 +117,8 @@ internal static class RunCommand
                 Faults = parsed.GetValue(faults),
                 Targets = parsed.GetValue(targets),
                 Duration = TimeSpan.FromSeconds(parsed.GetValue(duration)),
+                Recovery = TimeSpan.FromSeconds(parsed.GetValue(recovery)),
+                CpuLimit = TimeSpan.FromSeconds(parsed.GetValue(cpuLimit)),
                 History = parsed.GetValue(history),
                 MaxLatency = parsed.GetResult(maxLatency) is null ? null : parsed.GetValue(maxLatency),
             };

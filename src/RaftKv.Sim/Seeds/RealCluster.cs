@@ -22,6 +22,7 @@ internal static class RealCluster
         ClientArguments = $"client {History}",
         SeedVariable = "SEED",
         Faults = FaultNames.Usual | FaultKinds.Flushes,
+        Recovery = TimeSpan.FromMinutes(1),
         MustEndAfterFailedFlush = true,
         History = History,
         MaxLatency = 100_000_000, // 0.1 s, which is less than any time-out

@@ -87,6 +87,15 @@ internal static class Program
                 return await Lifetime.PrintExitCodeAsync();
             case "stops":
                 return await Lifetime.RunAsync(args[3]);
+            case "worker":
+                return await Workers.RunAsync(args[3]);
+            case "hashes":
+                return Workers.Hash();
+            case "callbacks":
+                return await Callbacks.RunAsync();
+            case "late":
+                await Task.Delay(TimeSpan.FromSeconds(int.Parse(args[3])));
+                return 0;
             case "starts-a-process":
                 System.Diagnostics.Process.Start("true").WaitForExit();
                 return 0;

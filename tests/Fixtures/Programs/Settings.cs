@@ -17,9 +17,6 @@ internal static class Settings
 {
     private const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.DeclaredOnly;
 
-    /// <summary>It adds a provider to TypeDescriptor, whose tables the simulator does not reset.</summary>
-    private const string KnownLeak = "ComNativeDescriptorHandler";
-
     /// <summary>These need a terminal or a system call that the simulator refuses.</summary>
     private static readonly string[] _skippedTypes = ["Console", "NetworkChange"];
 
@@ -31,7 +28,7 @@ internal static class Settings
             .SelectMany(name => Assembly.Load(name).GetExportedTypes())
             .Where(type => !type.ContainsGenericParameters && !_skippedTypes.Contains(type.Name)).ToArray();
         var properties = types.SelectMany(type => type.GetProperties(Static))
-            .Where(property => property.SetMethod is { IsPublic: true } && property.Name != KnownLeak).ToArray();
+            .Where(property => property.SetMethod is { IsPublic: true }).ToArray();
         var events = types.SelectMany(type => type.GetEvents(Static)).ToArray();
         foreach (var property in properties)
             Print($"{property.DeclaringType}.{property.Name}", () => property.GetValue(null));

@@ -40,6 +40,22 @@ public sealed class ProgramReleaseTests
             Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
+    /// <summary>Today, the first would have more time, and the second would pass.</summary>
+    [ProgramTheory]
+    [InlineData("late.json", "has not ended 60 s after")]
+    [InlineData("sigterm.json", "TaskCanceledException")]
+    public void A_schedule_of_release_0_5_0_keeps_its_rules(string name, string violation)
+    {
+        var file = ScheduleFile.Read(SavedScheduleTests.PathOf(name, "8a6ae6b"), ClusterScenario.Instance);
+        var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
+
+        var result = (file.Schedule with { Scenario = scenario }).Run();
+
+        Assert.Contains(violation, result.Violation, StringComparison.Ordinal);
+        if (Environment.Version == new Version(10, 0, 12))
+            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+    }
+
     [ProgramFact]
     public void A_test_binary_of_the_release_finds_the_same_seed() =>
         Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));

@@ -128,14 +128,6 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [ProgramFact]
-    public void Code_that_never_gives_way_fails_its_seed()
-    {
-        var result = OrdinaryPrograms.Run(OrdinaryPrograms.Options("spins", withClient: false), 1).Single();
-        Assert.Contains("neither ends nor blocks", result.Violation, StringComparison.Ordinal);
-        Assert.Contains("RaftKv.Programs.Program", result.Violation, StringComparison.Ordinal);
-    }
-
-    [ProgramFact]
     public void Time_passes_while_a_program_yields_in_a_loop() => Assert.Null(
         workers.Run(OrdinaryPrograms.Options("yields", FaultKinds.None), 1).Single().Violation);
 

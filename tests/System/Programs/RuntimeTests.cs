@@ -32,7 +32,16 @@ public sealed class RuntimeTests
             "System.Threading.TimerQueue, System.Private.CoreLib", // replaced for each process
         ];
         var found = Directory.GetFiles(RuntimeEnvironment.GetRuntimeDirectory(), "System.*.dll")
-            .SelectMany(TypesWithChance).Distinct().Except(harmless);
+            .SelectMany(file => TypesThatCall(file, HasChance)).Distinct().Except(harmless);
+        Assert.Equal("", string.Join("; ", found.Except(ProgramWorker.TypesWithChance)));
+    }
+
+    /// <summary>Otherwise such a source would keep the listeners of the first process that uses it.</summary>
+    [ProgramFact]
+    public void Static_sources_of_telemetry_in_ASP_NET_Core_exist_before_the_first_program()
+    {
+        var folder = Path.GetDirectoryName(typeof(Microsoft.AspNetCore.Http.HttpContext).Assembly.Location)!;
+        var found = Directory.GetFiles(folder, "*.dll").SelectMany(file => TypesThatCall(file, CreatesTelemetry));
         Assert.Equal("", string.Join("; ", found.Except(ProgramWorker.TypesWithChance)));
     }
 
@@ -62,12 +71,17 @@ public sealed class RuntimeTests
         }
     }
 
-    private static IEnumerable<string> TypesWithChance(string file)
+    private static bool HasChance(MethodReference called) => CreatesTelemetry(called)
+        || called.DeclaringType.Name is "Random" or "RandomNumberGenerator"
+        || called.Name is "NewGuid" or "GenerateSeed" or "get_Now" or "get_UtcNow" or "GetTimestamp" or "get_TickCount"
+            or "get_TickCount64";
+
+    private static bool CreatesTelemetry(MethodReference called) => (called.Name, called.DeclaringType.Name)
+        is (".ctor", "DiagnosticListener" or "ActivitySource" or "Meter" or "SharedMeter");
+
+    /// <summary>Returns the types whose static constructors make a certain kind of call.</summary>
+    private static IEnumerable<string> TypesThatCall(string file, Func<MethodReference, bool> matches)
     {
-        string[] sources =
-        [
-            "NewGuid", "GenerateSeed", "get_Now", "get_UtcNow", "GetTimestamp", "get_TickCount", "get_TickCount64",
-        ];
         ModuleDefinition module;
         try
         {
@@ -83,11 +97,7 @@ public sealed class RuntimeTests
             foreach (var constructor in module.GetTypes().SelectMany(type => type.Methods)
                 .Where(method => method is { HasBody: true, Name: ".cctor" }))
             {
-                if (constructor.Body.Instructions.Any(instruction => instruction.Operand is MethodReference called
-                    && (sources.Contains(called.Name)
-                        || called.DeclaringType.Name is "Random" or "RandomNumberGenerator"
-                        || (called.Name, called.DeclaringType.Name)
-                            is (".ctor", "DiagnosticListener" or "ActivitySource" or "Meter" or "SharedMeter"))))
+                if (constructor.Body.Instructions.Any(each => each.Operand is MethodReference called && matches(called)))
                     yield return $"{constructor.DeclaringType.FullName.Replace('/', '+')}, {module.Assembly.Name.Name}";
             }
         }

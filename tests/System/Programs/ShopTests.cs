@@ -36,6 +36,7 @@ public sealed class ShopTests(SharedWorkers workers, ITestOutputHelper output) :
             path => SampleRunTests.ProgramOf($"samples/Shop/{Path.GetFileNameWithoutExtension(path)}")) with
         {
             Environment = Variables.With(Variables.None, "Fixes", fixes),
+            Recovery = TimeSpan.FromMinutes(1),
             ClientMethod = new(Shop, "PlaceOrdersAsync"),
             Properties =
             [

@@ -23,8 +23,14 @@ internal static class SmallSystems
     public static MethodName Method(string type, string name) => new($"RaftKv.Systems.{type}", name);
 
     /// <summary>Returns a system whose client is one method.</summary>
-    public static ProgramOptions With(MethodName client, FaultKinds faults, params ServiceOptions[] services) =>
-        new() { Services = services, Client = Program, ClientMethod = client, Faults = faults };
+    public static ProgramOptions With(MethodName client, FaultKinds faults, params ServiceOptions[] services) => new()
+    {
+        Services = services,
+        Client = Program,
+        ClientMethod = client,
+        Faults = faults,
+        Recovery = TimeSpan.FromMinutes(1),
+    };
 
     public static IEnumerable<string> Lines(this SeedResult result, TraceKind kind) =>
         result.Trace.Where(line => line.Kind == kind).Select(line => line.Text);

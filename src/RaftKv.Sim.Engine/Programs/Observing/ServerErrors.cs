@@ -17,7 +17,9 @@ internal sealed class ServerErrors
         "Microsoft.AspNetCore.Diagnostics.HandledException",
     ];
 
+    private readonly OrderedDictionary<string, long> _restarts = [];
     private (string Summary, Exception Exception)? _last;
+    private string? _unhandled;
 
     /// <summary>Listens to each server that starts in this worker. Other events stay switched off.</summary>
     public static void Install() => DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(source =>
@@ -26,19 +28,39 @@ internal sealed class ServerErrors
             source.Subscribe(new Observer<KeyValuePair<string, object?>>(Notice), name => _events.Contains(name));
     }));
 
+    /// <summary>Keeps the exception that fails the seed.</summary>
+    public void KeepUnhandled(Exception failure) => _unhandled = $"{failure}";
+
+    /// <summary>Counts an exception that would have failed the seed if its program were not started again.</summary>
+    public void CountRestart(Exception failure)
+    {
+        var type = failure.GetType().Name;
+        _restarts[type] = _restarts.GetValueOrDefault(type) + 1;
+    }
+
     public SeedResult AddTo(SeedResult result)
     {
+        result = result with { Restarts = _restarts };
         if (result.Verdict != SeedVerdict.Failed || result.Exception is not null)
             return result;
-        if (result.Trace.LastOrDefault(line => line.Kind == TraceKind.Exit && line.TimeTicks == result.FailedAtTicks
-                && line.Text.StartsWith(CrashLine, StringComparison.Ordinal)).Text is { } crash)
-            result = result with { Exception = crash[CrashLine.Length..] };
+        if (_unhandled is not null)
+            result = result with { Exception = _unhandled, Stack = StackOf(_unhandled) };
         return _last is not var (summary, exception) ? result : result with
         {
             Violation = $"{result.Violation}\n  The last exception in a request: {summary}",
             Exception = result.Exception ?? $"{summary}\n{exception}",
             IsExceptionEarlier = result.Exception is null,
         };
+    }
+
+    /// <summary>The frames and inner exceptions, down to the place where the simulator calls the program.</summary>
+    private static string? StackOf(string exception)
+    {
+        var lines = exception.Split('\n')
+            .SkipWhile(line => !ProcessConsole.IsStackFrame(line) && !line.Contains("--->", StringComparison.Ordinal))
+            .TakeWhile(line => !line.Contains(" at RaftKv.Sim.Programs.Program", StringComparison.Ordinal))
+            .Where(line => !line.StartsWith("--- ", StringComparison.Ordinal));
+        return string.Join('\n', lines) is { Length: > 0 } stack ? stack : null;
     }
 
     private static void Notice(KeyValuePair<string, object?> written)
@@ -61,17 +83,4 @@ internal sealed class ServerErrors
 
     /// <summary>Reads a property. The simulator does not refer to ASP.NET Core.</summary>
     private static object? Read(object? owner, string name) => owner?.GetType().GetProperty(name)?.GetValue(owner);
-
-    private sealed class Observer<T>(Action<T> notice) : IObserver<T>
-    {
-        public void OnNext(T value) => notice(value);
-
-        public void OnCompleted()
-        {
-        }
-
-        public void OnError(Exception error)
-        {
-        }
-    }
 }

@@ -15,7 +15,9 @@ internal static class ProgramWorker
     /// <summary>Begins a line of the error output that the user should see at once.</summary>
     public const string Warning = "Warning: ";
 
-    private const int Stuck = 1;
+    /// <summary>The exit code after code that the watchdog cannot interrupt. The error output says more.</summary>
+    public const int Stuck = 75;
+
     private const int Interrupt = 2;
     private const int Terminate = 15;
     private const nint DefaultAction = 0;
@@ -37,6 +39,8 @@ internal static class ProgramWorker
     /// </summary>
     public static string[] TypesWithChance =>
     [
+        "Microsoft.AspNetCore.Components.ComponentsActivitySource, Microsoft.AspNetCore.Components",
+        "Microsoft.AspNetCore.Components.Server.Circuits.CircuitActivitySource, Microsoft.AspNetCore.Components.Server",
         "System.ComponentModel.ReflectTypeDescriptionProvider, System.ComponentModel.TypeConverter",
         "System.ComponentModel.TypeDescriptor, System.ComponentModel.TypeConverter",
         "System.Diagnostics.Activity, System.Diagnostics.DiagnosticSource",
@@ -62,15 +66,10 @@ internal static class ProgramWorker
         Rules.AreThird = settings.Options.HasThirdRules;
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");
-        _ = new Watchdog(ProgramProcess.Carriers, problem =>
-        {
-            // The seed has no result, but the process that asked for it gets the reason.
-            Warn(problem);
-            End(Stuck);
-        });
+        var watchdog = new Watchdog(ProgramProcess.Carriers, GiveUp) { Limit = settings.Options.CpuLimit };
         var own = ScenarioOf(settings);
         var framework = new FrameworkState();
-        var frameworkSettings = new FrameworkSettings();
+        var statics = FrameworkStatics.Install();
         var finalizers = new FinalizerPause();
         while (requests.ReadLine() is { } line)
         {
@@ -83,9 +82,10 @@ internal static class ProgramWorker
                 WaitForDebugger();
             var scenario = request.Options is { } other ? ScenarioOf(settings with { Options = other }) : own;
             framework.Restore();
-            frameworkSettings.Restore();
+            watchdog.Limit = scenario.Options.CpuLimit;
             RunValues.AreRecorded = request.RecordsValues;
-            var result = Run(scenario, request);
+            var result = watchdog.Complete(Run(scenario, request));
+            statics.Activate();
             ProgramProcess.Carriers.Retire();
             finalizers = finalizers.LetThemRun();
             results.WriteLine(JsonSerializer.Serialize(
@@ -122,6 +122,13 @@ internal static class ProgramWorker
         }
     }
 
+    /// <summary>The seed has no result, but the process that asked for it gets the reason.</summary>
+    private static void GiveUp(string reason)
+    {
+        Warn(reason);
+        End(Stuck);
+    }
+
     private static void Warn(string text)
     {
         using var error = new StreamWriter(Console.OpenStandardError());
@@ -148,6 +155,7 @@ internal static class ProgramWorker
         _ = TimeZoneInfo.Local;
         OpenSsl.Install();
         ServerErrors.Install();
+        BackgroundServices.Install();
         foreach (var type in TypesWithChance.Select(name => Type.GetType(name)).OfType<Type>())
             RuntimeHelpers.RunClassConstructor(type.TypeHandle);
         AssemblyLoadContext.Default.Resolving += (_, name) => ProgramProcess.Current?.Host.Code.Load(name);

@@ -18,8 +18,11 @@ internal sealed class TwiceRunner(string dotnet, ProgramOptions options) : ISeed
         var request = WorkerRequest.Of(options.ScheduleOf(seed)) with { RecordsTrace = true, RecordsValues = true };
         var (first, second) = (_used.Run(request), fresh.Run(request));
         var result = first with { Trace = [], CpuElsewhere = first.CpuElsewhere + second.CpuElsewhere };
-        if (first.TraceHash == second.TraceHash)
+        if (first.TraceHash == second.TraceHash || first.Verdict == SeedVerdict.Undecided)
             return result;
+        // The CPU limit ends a run at no fixed place.
+        if (second.Verdict == SeedVerdict.Undecided)
+            return second with { Trace = [], CpuElsewhere = result.CpuElsewhere };
         return result with
         {
             Verdict = SeedVerdict.Failed,

@@ -1,39 +1,41 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Runtime;
+using System.Runtime.Loader;
 using RaftKv.Diagnostics;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// Fails a seed whose code neither ends nor blocks, for example because it waits in a loop for a variable to change. It
-/// interrupts the thread, and the exception shows where the code was.
+/// Ends a seed whose code neither ends nor blocks, for example because it waits in a loop for a variable to change. It
+/// interrupts the thread, and the exception shows where the code was. A faster machine might have finished that code,
+/// so the seed is undecided.
 /// </summary>
 internal sealed class Watchdog
 {
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.Instance | BindingFlags.NonPublic;
-
-    /// <summary>The CPU time that one callback may take.</summary>
-    private static readonly TimeSpan _limit = TimeSpan.FromSeconds(4);
+    private const int MostFrames = 12;
 
     /// <summary>
-    /// The time after which code that uses no CPU counts as stuck, for example in a native lock. On a busy machine,
-    /// good code may have to wait for a processor, too.
+    /// Code that uses no CPU counts as stuck after this many times the limit, for example in a native lock. On a busy
+    /// machine, good code may have to wait for a processor, too.
     /// </summary>
-    private static readonly TimeSpan _wallLimit = TimeSpan.FromMinutes(10);
+    private const int WallFactor = 10;
 
+    private static readonly TimeSpan _leastWallLimit = TimeSpan.FromMinutes(10);
     private static readonly MethodInfo _abort = typeof(ControlledExecution).GetMethod("AbortThread", Hidden)!;
     private static readonly MethodInfo _reset = typeof(ControlledExecution).GetMethod("ResetAbortThread", Hidden)!;
     private static readonly MethodInfo _handle = typeof(Thread).GetMethod("GetNativeHandle", Hidden)!;
 
-    /// <summary>Where the interrupted code was.</summary>
-    private static string? _stack;
-
     private readonly Carriers _carriers;
     private readonly Action<string> _giveUp;
 
+    /// <summary>Where the interrupted code was; null: nothing was interrupted.</summary>
+    private string? _stack;
+
     /// <param name="carriers">The threads to watch.</param>
-    /// <param name="giveUp">Called when code does not react to the interrupt.</param>
+    /// <param name="giveUp">Called with the reason when code does not react to the interrupt.</param>
     public Watchdog(Carriers carriers, Action<string> giveUp)
     {
         (_carriers, _giveUp) = (carriers, giveUp);
@@ -41,20 +43,55 @@ internal sealed class Watchdog
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
             if (thrown.Exception is ThreadAbortException)
-                _stack ??= ProcessCalls.Callers();
+                _stack ??= Callers();
         };
         new Thread(Watch) { IsBackground = true, Name = "watchdog" }.Start();
     }
 
-    /// <summary>Turns the interrupt into the failure of the seed.</summary>
-    public static InvariantViolationException Explain()
+    /// <inheritdoc cref="ProgramOptions.CpuLimit"/>
+    public required TimeSpan Limit { get; set; }
+
+    private string Reason =>
+        $"code on {ProgramProcess.Current?.Loop.Name} has computed for {Seconds.Duration(Limit)}, and neither ends nor "
+        + "blocks. If it needs longer, use WithCpuLimit or --cpu-limit.";
+
+    /// <summary>Takes the interrupt from the current thread.</summary>
+    /// <returns>The failure that stops the world.</returns>
+    public static InvariantViolationException Accept()
     {
         _reset.Invoke(null, null);
-        var stack = _stack;
-        _stack = null;
-        return new InvariantViolationException(
-            "programs give way", $"code runs and runs, and neither ends nor blocks:\n{stack}");
+        return new InvariantViolationException("programs give way", "the CPU limit has interrupted this code");
     }
+
+    /// <summary>Takes the verdict from an interrupted seed, whatever its program made of the interrupt.</summary>
+    public SeedResult Complete(SeedResult result) => Interlocked.Exchange(ref _stack, null) is not { } stack
+        ? result
+        : result with
+        {
+            Verdict = SeedVerdict.Undecided,
+            Violation = $"{Reason}\n{stack}",
+            Property = null,
+            Exception = null,
+            Stack = null,
+        };
+
+    /// <summary>The program's own methods, and then the method of the framework that they have called.</summary>
+    private static string Callers()
+    {
+        using var outside = HookTable.Leave();
+        var frames = new StackTrace(fNeedFileInfo: true).GetFrames();
+        var first = Array.FindIndex(frames, IsOfProgram);
+        if (first < 0)
+            return ProcessCalls.Callers();
+        var own = $"{new StackTrace(frames.Where(IsOfProgram).Take(MostFrames))}".TrimEnd();
+        var called = frames[first - 1].GetMethod();
+        return called?.DeclaringType is { IsVisible: true } type && type != typeof(AppContext)
+            ? $"{own}\n  It is inside {type}.{called.Name}."
+            : own;
+    }
+
+    private static bool IsOfProgram(StackFrame frame) => frame.GetMethod()?.DeclaringType is { } type
+        && AssemblyLoadContext.GetLoadContext(type.Assembly) is ProgramAssemblies;
 
     private void Watch()
     {
@@ -71,10 +108,11 @@ internal sealed class Watchdog
                 continue;
             }
 
-            if (cpu - cpuSince < _limit && now - since < _wallLimit.TotalMilliseconds)
+            var wallLimit = Math.Max(_leastWallLimit.TotalMilliseconds, Limit.TotalMilliseconds * WallFactor);
+            if (cpu - cpuSince < Limit && now - since < wallLimit)
                 continue;
             if (isInterrupted)
-                _giveUp("a simulated program hangs, and cannot be interrupted");
+                _giveUp($"{Reason}\n{_stack ?? "  It is in native code, so its stack is unknown."}");
             isInterrupted = true;
             (since, cpuSince) = (now, cpu);
             if (_carriers.Running is { } thread)

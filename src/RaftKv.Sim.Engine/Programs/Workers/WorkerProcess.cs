@@ -139,12 +139,29 @@ internal sealed class WorkerProcess : ISeedRunner
             return SeedResult.Broken(request.Seed, problem);
         var line = JsonSerializer.Serialize(request, WorkerRequest.Json);
         if (Ask(_process, line) is { } answer)
-            return JsonSerializer.Deserialize<SeedResult>(answer, WorkerRequest.Json)!;
+            return Read(answer);
         var (code, end) = DescribeEnd();
+        if (code == ProgramWorker.Stuck)
+            return new SeedResult
+            {
+                Seed = request.Seed,
+                Verdict = SeedVerdict.Undecided,
+                Violation = $"{_errors}".Trim(),
+                TraceHash = default,
+            };
         // A worker ignores these signals only once it has started. They are for this process, not a fault of the seed.
         return code is Interrupted or Terminated && mayRepeat && request.BreakAt is null
             ? Run(request, mayRepeat: false)
             : SeedResult.Broken(request.Seed, end);
+    }
+
+    private SeedResult Read(string answer)
+    {
+        var result = JsonSerializer.Deserialize<SeedResult>(answer, WorkerRequest.Json)!;
+        // The watchdog may have interrupted the framework in the middle of a change.
+        if (result.Verdict == SeedVerdict.Undecided)
+            Stop();
+        return result;
     }
 
     /// <returns>The answer; null if the worker has ended.</returns>

@@ -16,6 +16,7 @@ internal static class OrdinaryPrograms
             Client = withClient ? _path : null,
             Arguments = $"{name} {{i}} {{n}}",
             Faults = faults,
+            Recovery = TimeSpan.FromMinutes(1),
         };
 
     /// <summary>Runs seeds one after another in one new process.</summary>

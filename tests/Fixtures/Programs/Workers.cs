@@ -1,0 +1,48 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace RaftKv.Programs;
+
+/// <summary>Programs on .NET's generic host, whose services end in different ways.</summary>
+internal static class Workers
+{
+    public static async Task<int> RunAsync(string way)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        if (way == "ignored")
+            builder.Services.Configure<HostOptions>(
+                options => options.BackgroundServiceExceptionBehavior = BackgroundServiceExceptionBehavior.Ignore);
+        if (way == "starts-slowly")
+            builder.Services.AddHostedService<SlowStart>();
+        builder.Services.AddHostedService(_ => new Worker(way));
+        await builder.Build().RunAsync();
+        return 0;
+    }
+
+    /// <summary>Computes for ever, mostly inside the framework.</summary>
+    public static int Hash()
+    {
+        var bytes = new byte[1 << 20];
+        while (true)
+            SHA256.HashData(bytes, bytes);
+    }
+
+    private sealed class Worker(string way) : BackgroundService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            await Task.Delay(way is "waits" or "starts-slowly" ? Timeout.Infinite : 3000, stoppingToken);
+            if (way == "times-out")
+                throw new TaskCanceledException("no answer", new TimeoutException());
+            throw new InvalidOperationException("a bug in the worker");
+        }
+    }
+
+    private sealed class SlowStart : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => Task.Delay(60_000, cancellationToken);
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

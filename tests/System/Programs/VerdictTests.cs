@@ -1,0 +1,146 @@
+using RaftKv.Sim;
+using RaftKv.Sim.Commands;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.Runtime;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>A seed fails for what would wake an engineer on call, and for nothing else.</summary>
+public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
+{
+    [ProgramTheory]
+    [InlineData("throws", "InvalidOperationException: a bug in the worker")]
+    [InlineData("times-out", "TaskCanceledException: no answer")]
+    public void The_exception_of_a_background_service_fails_the_seed_with_its_stack(string way, string exception)
+    {
+        var result = workers.Run(Worker(way), 1).Single();
+
+        Assert.StartsWith($"no unhandled exception: {exception}", result.Violation, StringComparison.Ordinal);
+        Assert.Contains("at RaftKv.Programs.Workers.Worker.ExecuteAsync", result.Stack, StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
+    public void A_host_that_ignores_such_exceptions_goes_on()
+    {
+        var result = workers.Trace(Worker("ignored"), seeds: 1).Single();
+
+        Assert.Null(result.Violation);
+        Assert.Empty(result.Lines(TraceKind.Exit));
+    }
+
+    [ProgramTheory]
+    [InlineData("waits", "exits with code 0")]
+    [InlineData("starts-slowly", "TaskCanceledException")]
+    public void The_cancellation_that_SIGTERM_causes_is_no_failure(string way, string end)
+    {
+        var result = workers.Trace(Worker(way) with { Faults = FaultKinds.Stops }, seeds: 20)
+            .First(each => each.Lines(TraceKind.Exit).Any());
+
+        Assert.Null(result.Violation);
+        Assert.Contains(end, result.Lines(TraceKind.Exit).First(), StringComparison.Ordinal);
+        Assert.NotEmpty(result.Lines(TraceKind.Start).Skip(1));
+    }
+
+    [Fact]
+    public void A_time_out_or_an_error_beside_the_cancellation_is_no_cancellation()
+    {
+        var cancelled = new OperationCanceledException();
+
+        Assert.True(ProcessSignals.IsCancellation(new AggregateException(cancelled, new IOException("", cancelled))));
+        Assert.False(ProcessSignals.IsCancellation(new AggregateException(cancelled, new IOException())));
+        Assert.False(ProcessSignals.IsCancellation(new TaskCanceledException("", new TimeoutException())));
+    }
+
+    [ProgramFact]
+    public void The_summary_counts_the_exceptions_that_restarts_hide()
+    {
+        // The worker throws after 3 s, and starts again 1 s later. Each seed lasts 25 s.
+        var (code, output) = Run("--args", "worker 1 1 throws", "--seeds", "1..2", "--restarts");
+
+        Assert.Equal(ExitCode.Good, code);
+        Assert.Contains("Restarts    12 after InvalidOperationException\n", output, StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
+    public void A_sweep_prints_the_stack_of_an_exception_once()
+    {
+        var (code, output) = Run("--args", "uses 1 1 name", "--seeds", "1..2");
+
+        Assert.Equal(ExitCode.Violation, code);
+        Assert.Single(
+            output.Split('\n'), line => line.Contains("at RaftKv.Programs.Escapes.Use", StringComparison.Ordinal));
+        Assert.DoesNotContain("at RaftKv.Sim.", output, StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
+    public void A_client_has_ten_minutes_after_the_faults_unless_the_test_says_otherwise()
+    {
+        var late = Late(seconds: 500) with { Recovery = new ProgramOptions().Recovery };
+
+        Assert.Null(workers.Run(late, 1).Single().Violation);
+        var violation = workers.Run(late with { Recovery = TimeSpan.FromSeconds(90) }, 1).Single().Violation;
+        Assert.Contains("has not ended 90 s after everything was repaired", violation, StringComparison.Ordinal);
+        Assert.Contains("--recovery", violation, StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
+    public void A_failure_names_a_clock_jump_only_if_it_is_longer_than_the_wait()
+    {
+        var results = workers.Trace(Late(seconds: 500) with { Faults = FaultKinds.Clocks }, seeds: 60).ToLookup(
+            result => result.Violation!.Contains("has jumped by", StringComparison.Ordinal), HasLongJump);
+
+        Assert.Equal([true], results[true].Distinct());
+        Assert.Equal([false], results[false].Distinct());
+
+        static bool HasLongJump(SeedResult result) => result.Trace.Any(
+            line => line is { Kind: TraceKind.Clock, Second: 0 } && Math.Abs(line.First) > TimeSpan.TicksPerMinute);
+    }
+
+    [ProgramTheory]
+    [InlineData("spins", "RaftKv.Programs.Program")]
+    [InlineData("hashes", "RaftKv.Programs.Workers.Hash")]
+    public void Code_that_reaches_the_CPU_limit_is_undecided_and_shows_its_own_frames_first(string name, string frame)
+    {
+        var (code, output) = Run("--args", $"{name} 1 1", "--seeds", "1..1", "--cpu-limit", "1");
+
+        Assert.Equal(ExitCode.Undecided, code);
+        Assert.Matches($"^seed 1 undecided: code on node1 .* 1 s, .*--cpu-limit.\n   at {frame}", output);
+    }
+
+    [ProgramTheory]
+    [InlineData(InstalledRuntimes.Core, "99.0.0", "Service.dll needs .NET 99, but this simulator supports only")]
+    [InlineData("Microsoft.WindowsDesktop.App", "8.0.0", "Service.dll needs Microsoft.WindowsDesktop.App")]
+    public void A_framework_that_cannot_run_is_refused_before_any_seed(string name, string version, string refusal)
+    {
+        using var folder = new TemporaryDirectory();
+        File.WriteAllText(folder.File("Service.dll"), "");
+        File.WriteAllText(
+            folder.File("Service.runtimeconfig.json"),
+            $$"""{ "runtimeOptions": { "framework": { "name": "{{name}}", "version": "{{version}}" } } }""");
+        using var error = new StringWriter();
+
+        var code = SimCommandLine.Run(["run", folder.File("Service.dll")], TextWriter.Null, error);
+
+        Assert.Equal(ExitCode.WrongUsage, code);
+        Assert.StartsWith(refusal, Assert.Single($"{error}".Trim().Split('\n')), StringComparison.Ordinal);
+    }
+
+    private static ProgramOptions Worker(string way) =>
+        OrdinaryPrograms.Options("worker", FaultKinds.None, withClient: false) with
+        {
+            Nodes = 1,
+            Arguments = $"worker 1 1 {way}",
+        };
+
+    private static ProgramOptions Late(int seconds) =>
+        OrdinaryPrograms.Options("late", FaultKinds.None) with { Arguments = $"late 1 1 {seconds}" };
+
+    private static (int Code, string Output) Run(params string[] options)
+    {
+        using var output = new StringWriter();
+        string[] arguments = ["run", Worker("").Program!, "--nodes", "1", "--jobs", "1", "--faults", "none"];
+        return (SimCommandLine.Run([.. arguments, .. options], output, TextWriter.Null), $"{output}");
+    }
+}
