@@ -194,7 +194,7 @@ public sealed class ProgramTest
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
         if (_options.Problem is { } problem)
             throw new InvalidOperationException(problem);
-        var dotnet = PrivateRuntime.Prepare(Progress);
+        var dotnet = PrivateRuntime.Prepare(Progress, _options.Assemblies);
         var seeds = new ParallelSeeds(() => new WorkerProcess(dotnet, _options), firstSeed, lastSeed, Progress);
         var unreached = _options.Properties.Where(property => property.Kind == PropertyKind.Sometimes)
             .Select(property => property.Name).ToList();

@@ -65,7 +65,7 @@ internal sealed class HookClass
     /// <summary>Gives a hook a name before the method runs.</summary>
     public void Report(MethodDefinition method, string slot, string name) => Prepend(method, slot, Kind.Forbid, name);
 
-    /// <summary>Tells a hook the object of the method before the method runs.</summary>
+    /// <summary>Tells a hook the object and the arguments of a method before the method runs.</summary>
     public void Announce(MethodDefinition method, string slot) => Prepend(method, slot, Kind.Announce, null);
 
     private void Prepend(MethodDefinition method, string slot, Kind kind, string? name)

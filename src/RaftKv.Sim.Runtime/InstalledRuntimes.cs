@@ -10,7 +10,7 @@ internal static class InstalledRuntimes
     /// <summary>The framework with the core library.</summary>
     public const string Core = "Microsoft.NETCore.App";
 
-    private const int Newest = 10;
+    private static int Newest => RuntimeVersion.All[^1].Major;
 
     private static string Own => RuntimeEnvironment.GetRuntimeDirectory().TrimEnd('/');
 
@@ -26,19 +26,22 @@ internal static class InstalledRuntimes
     public static Version VersionOf(string? text) =>
         Version.TryParse(text?.Split('-')[0], out var version) ? version : new Version();
 
+    /// <summary>Returns the version after which a folder of a framework is named.</summary>
+    public static Version VersionOfFolder(string folder) => VersionOf(Path.GetFileName(folder));
+
     /// <summary>Returns the major version of .NET on which some programs run together.</summary>
     public static int MajorFor(IEnumerable<string> programs) =>
         programs.SelectMany(NeedsOf).Select(need => need.Version.Major).Append(Environment.Version.Major).Max();
 
     /// <summary>Returns the folder of the latest patch of a framework; null: it is not installed.</summary>
-    public static string? Find(string framework, int major)
-    {
-        if (framework == Core && major == Environment.Version.Major)
-            return Own;
-        var folder = Path.Combine(Root, "shared", framework);
-        return (Directory.Exists(folder) ? Directory.GetDirectories(folder) : [])
-            .Where(each => VersionOfFolder(each).Major == major).MaxBy(VersionOfFolder);
-    }
+    public static string? Find(string framework, int major) => framework == Core && major == Environment.Version.Major
+        ? Own
+        : LatestIn(Path.Combine(Root, "shared", framework), major);
+
+    /// <summary>Chooses among the versions in a folder as the host of .NET does; null: none fits.</summary>
+    public static string? LatestIn(string folder, int major) =>
+        (Directory.Exists(folder) ? Directory.GetDirectories(folder) : [])
+        .Where(each => VersionOfFolder(each).Major == major).MaxBy(VersionOfFolder);
 
     /// <summary>Says why some programs cannot run together; null: they can.</summary>
     public static string? ProblemOf(IReadOnlyList<string> programs)
@@ -57,8 +60,6 @@ internal static class InstalledRuntimes
 
         return null;
     }
-
-    private static Version VersionOfFolder(string folder) => VersionOf(Path.GetFileName(folder));
 
     /// <summary>A file that is no program has no needs. Its worker refuses it.</summary>
     private static IEnumerable<(string Program, string Framework, Version Version)> NeedsOf(string program)

@@ -37,9 +37,6 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new(Threading + "TimerQueue", "SetTimer", "UInt32", "TimerSet"),
         new(Threading + "Thread", "GetCurrentProcessorId", "", "ProcessorId"),
         new(Threading + "Thread", "Join", "Int32", "ThreadJoin"),
-        new(Threading + "Monitor", "Enter_Slowpath", "Object", "MonitorEnter"),
-        new(Threading + "Monitor", "TryEnter_Slowpath", "Object", "MonitorTryEnter"),
-        new(Threading + "Monitor", "TryEnter_Slowpath", "Object Int32", "MonitorTryEnterFor"),
         new(Threading + "Monitor", "Wait", "Object Int32", "MonitorWait"),
         new(Threading + "Monitor", "Pulse", "Object", "MonitorPulse"),
         new(Threading + "Monitor", "PulseAll", "Object", "MonitorPulseAll"),
@@ -60,8 +57,6 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new("System.Environment", "GetEnvironmentVariableCore", "String", "GetVariable"),
         new("System.Environment", "SetEnvironmentVariableCore", "String String", "SetVariable"),
         new("System.Environment", "GetEnvironmentVariables", "", "GetVariables"),
-        new(Threading + "Mutex", "CreateMutexCore", "Boolean String Boolean Int32& String&", "CreateNamedMutex"),
-        new(Threading + "Mutex", "OpenExistingWorker", "String NamedWaitHandleOptionsInternal Mutex&", "OpenMutex"),
         new("System.GC", "GetTotalMemory", "Boolean", "TotalMemory"),
         new("System.GC", "GetTotalAllocatedBytes", "Boolean", "AllocatedBytes"),
         new("System.GC", "CollectionCount", "Int32", "Collections"),
@@ -82,4 +77,7 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new("System.Reflection.Emit.RuntimeILGenerator", "Emit", "OpCode FieldInfo", "EmitField"),
         new("System.Runtime.CompilerServices.RuntimeHelpers", "RunClassConstructor", "RuntimeTypeHandle", "Initialize"),
     ];
+
+    /// <summary>True if the hook only runs before the method, instead of replacing it.</summary>
+    public bool IsAnnounced { get; init; }
 }

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftKv.Sim.Runtime;
 
 /// <summary>
@@ -14,7 +12,7 @@ internal static class PrivateRuntime
     /// <summary>The name of the class whose fields the simulator fills.</summary>
     public const string HookClassName = HookClass.Name;
 
-    private const string Framework = "Microsoft.NETCore.App";
+    private const string Framework = InstalledRuntimes.Core;
 
     /// <summary>Refuses other systems. Call it before any long preparation.</summary>
     /// <exception cref="PlatformNotSupportedException">This is not Linux.</exception>
@@ -27,13 +25,16 @@ internal static class PrivateRuntime
 
     /// <summary>Makes the copy, unless there is one.</summary>
     /// <param name="progress">Receives a line if the copy has to be made.</param>
+    /// <param name="programs">The programs that choose the version of .NET; null: that of this process.</param>
     /// <returns>The program that starts .NET programs on the copy, like <c>dotnet</c>.</returns>
     /// <exception cref="PlatformNotSupportedException">This is not Linux.</exception>
     /// <exception cref="RuntimeChangedException">The installed runtime has changed too much.</exception>
-    public static string Prepare(Action<string>? progress = null)
+    public static string Prepare(Action<string>? progress = null, IEnumerable<string>? programs = null)
     {
         RequireLinux();
-        var installed = RuntimeEnvironment.GetRuntimeDirectory().TrimEnd('/');
+        var major = InstalledRuntimes.MajorFor(programs ?? []);
+        var installed = InstalledRuntimes.Find(Framework, major)
+            ?? throw new PlatformNotSupportedException($"{InstalledRuntimes.Root} does not have .NET {major}.");
         var version = Path.GetFileName(installed);
         var name = $"{version}-{Cache.KeyOf(Cache.PatcherVersion, installed)[..8]}";
         return Path.Combine(Cache.Folder(name, Fill), "dotnet");
@@ -42,24 +43,20 @@ internal static class PrivateRuntime
         {
             progress?.Invoke(
                 $"Preparing a private copy of .NET {version} in {Path.Combine(Cache.Root, name)} (only once).");
-            Build(Path.GetFullPath(Path.Combine(installed, "../../..")), version, draft);
+            Build(InstalledRuntimes.Root, version, draft);
         }
     }
 
     /// <summary>Returns the folders of all frameworks, that of the core library first.</summary>
     /// <param name="dotnet">The result of <see cref="Prepare"/>.</param>
-    public static IReadOnlyList<string> FrameworksOf(string dotnet) =>
-    [
-        .. Directory.GetDirectories(Path.Combine(Path.GetDirectoryName(dotnet)!, "shared"))
-            .OrderBy(folder => Path.GetFileName(folder) != Framework)
-            .Select(folder => Directory.GetDirectories(folder).MaxBy(Rank)).OfType<string>(),
-    ];
-
-    /// <summary>Prefers the latest patch of this version of .NET, as the host does.</summary>
-    private static (bool, Version?) Rank(string folder) =>
-        Version.TryParse(Path.GetFileName(folder).Split('-')[0], out var version)
-            ? (version.Major == Environment.Version.Major, version)
-            : (false, null);
+    public static IReadOnlyList<string> FrameworksOf(string dotnet)
+    {
+        var shared = Path.Combine(Path.GetDirectoryName(dotnet)!, "shared");
+        var core = Directory.GetDirectories(Path.Combine(shared, Framework)).Single();
+        var major = InstalledRuntimes.VersionOfFolder(core).Major;
+        var others = Directory.GetDirectories(shared).Where(folder => Path.GetFileName(folder) != Framework);
+        return [core, .. others.Select(folder => InstalledRuntimes.LatestIn(folder, major)).OfType<string>()];
+    }
 
     private static void Build(string root, string version, string copy)
     {

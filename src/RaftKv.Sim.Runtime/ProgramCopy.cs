@@ -31,7 +31,8 @@ internal static class ProgramCopy
                 replacements.Add(file);
         }
 
-        var copies = own.Values.Select(file => (File: file, Name: NameOfCopy(file, own))).ToArray();
+        var major = InstalledRuntimes.VersionOfFolder(frameworks[0]).Major;
+        var copies = own.Values.Select(file => (File: file, Name: NameOfCopy(file, own, major))).ToArray();
         return (Cache.Folder($"programs/{Cache.KeyOf(copies.Select(copy => copy.Name))}", Fill), replacements);
 
         void Fill(string folder)
@@ -71,12 +72,11 @@ internal static class ProgramCopy
             .Select(AssemblyFile.Read).OfType<AssemblyFile>();
     }
 
-    private static string NameOfCopy(AssemblyFile file, Dictionary<string, AssemblyFile> own)
+    private static string NameOfCopy(AssemblyFile file, Dictionary<string, AssemblyFile> own, int major)
     {
         var used = file.References.Select(own.GetValueOrDefault).OfType<AssemblyFile>()
             .Select(other => other.ForwardsTypes ? other.Content : other.Name);
-        var key = Cache.KeyOf(
-            [Cache.RewriterVersion, $"{Environment.Version.Major}", .. SystemCalls.OfLibC, file.Content, .. used]);
+        var key = Cache.KeyOf([Cache.RewriterVersion, $"{major}", .. SystemCalls.OfLibC, file.Content, .. used]);
         return $"assemblies/{file.Name}-{key}";
     }
 }

@@ -27,6 +27,8 @@ internal sealed class RuntimePatcher
         _hooks = hasHooks ? new HookClass(_core.GetType(HookClass.Name)) : new HookClass(_core);
     }
 
+    private RuntimeVersion Known => RuntimeVersion.Of(_core.Assembly.Name.Version.Major);
+
     /// <summary>Writes the changed assemblies of a runtime.</summary>
     /// <param name="source">The folder of the runtime's assemblies.</param>
     /// <param name="target">The folder for the changed ones.</param>
@@ -68,9 +70,12 @@ internal sealed class RuntimePatcher
         }
 
         HookCalls(_core);
-        foreach (var name in SystemCalls.OfLibC)
+        // The simulator fills the same hooks in each version.
+        foreach (var name in SystemCalls.Simulated)
             _hooks.Declare($"Sys_{name}");
-        _problems.AddRange(SystemCalls.All.Except(SystemCalls.OfLibC).Except(_seen).Order(StringComparer.Ordinal)
+        foreach (var hook in RuntimeVersion.All.SelectMany(version => version.Hooks))
+            _hooks.Declare(hook.Slot);
+        _problems.AddRange(SystemCalls.In(Known).Except(_seen).Order(StringComparer.Ordinal)
             .Select(name => $"the native function {name} no longer exists"));
         if (_problems.Count > 0)
             throw new RuntimeChangedException(_version, _problems);
@@ -93,14 +98,18 @@ internal sealed class RuntimePatcher
     {
         foreach (var hook in hooks)
         {
-            if (Find(hook.Type, hook.Method, hook.Parameters, module) is { } method)
+            if (Find(hook.Type, hook.Method, hook.Parameters, module) is not { } method)
+                continue;
+            if (hook.IsAnnounced)
+                _hooks.Announce(method, hook.Slot);
+            else
                 _hooks.Replace(method, hook.Slot);
         }
     }
 
     private void HookMethods()
     {
-        HookMethods(MethodHook.All, _core);
+        HookMethods([.. MethodHook.All, .. Known.Hooks], _core);
         _hooks.Declare(SqliteCalls.Slot);
         if (Find("System.Threading.Thread", "StartCore", "") is { } start)
             _hooks.Announce(start, "ThreadStarting");

@@ -18,7 +18,7 @@ internal enum CallTreatment
 /// <summary>
 /// The native functions that the framework calls. All functions of <c>libSystem.Native</c>, the framework's door to the
 /// operating system, are listed, without their prefix <c>SystemNative_</c>. Of other libraries, only those are listed
-/// whose result would differ between runs.
+/// whose result would differ between runs. <see cref="RuntimeVersion"/> has those that not every version calls.
 /// </summary>
 internal static class SystemCalls
 {
@@ -26,8 +26,8 @@ internal static class SystemCalls
 
     private static readonly string[] _simulated = Names("""
         Open Close FStat Stat LStat Access PRead PReadV PWrite PWriteV Read Write LSeek FTruncate FAllocate PosixFAdvise
-        FSync FLock LockFileRegion GetFileSystemType Unlink Rename MkDir RmDir OpenDir ReadDir CloseDir ReadLink ChMod
-        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp Dup RealPath Link
+        FSync FLock LockFileRegion Unlink Rename MkDir RmDir OpenDir ReadDir CloseDir ReadLink ChMod
+        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp RealPath Link
         INotifyInit INotifyAddWatch INotifyRemoveWatch GetSpaceInfoForMountPoint GetNetworkInterfaces
         Socket Bind Listen Accept Connect Connectx Send SendMessage Receive ReceiveMessage Poll Shutdown Disconnect
         GetSockName GetPeerName GetSocketErrorOption GetSocketType GetSockOpt SetSockOpt GetRawSockOpt SetRawSockOpt
@@ -38,9 +38,8 @@ internal static class SystemCalls
         GetCpuUtilization
         GetNonCryptographicallySecureRandomBytes GetCryptographicallySecureRandomBytes
         EnablePosixSignalHandling DisablePosixSignalHandling SetPosixSignalHandler
-        CryptoNative_GetRandomBytes CryptoNative_BioNewFile CryptoNative_BioRead CryptoNative_SslWrite
-        WaitHandle_WaitOneCore WaitHandle_WaitMultipleIgnoringSyncContext SetEvent ReleaseSemaphore ReleaseMutex
-        ThreadNative_Sleep ThreadNative_YieldThread ObjectNative_GetHashCodeSlow
+        CryptoNative_GetRandomBytes CryptoNative_BioNewFile CryptoNative_SslWrite
+        ThreadNative_YieldThread ObjectNative_GetHashCodeSlow
         """);
 
     /// <summary>Functions of the C library that programs call directly.</summary>
@@ -54,7 +53,7 @@ internal static class SystemCalls
         Malloc Calloc Realloc Free AlignedAlloc AlignedFree AlignedRealloc GetErrNo SetErrNo StrErrorR
         ConvertErrorPalToPlatform ConvertErrorPlatformToPal SNPrintF_1I SNPrintF_1S Log LogError
         LowLevelMonitor_Acquire LowLevelMonitor_Create LowLevelMonitor_Destroy LowLevelMonitor_Release
-        LowLevelMonitor_Signal_Release LowLevelMonitor_Wait TryGetUInt32OSThreadId
+        LowLevelMonitor_Signal_Release LowLevelMonitor_Wait
         GetAddressFamily SetAddressFamily GetIPv4Address SetIPv4Address GetIPv6Address SetIPv6Address GetPort SetPort
         GetSocketAddressSizes GetDomainSocketSizes GetMaximumAddressSize GetControlMessageBufferSize MapTcpState
         PlatformSupportsDualModeIPv4PacketInfo TryGetIPPacketInformation InterfaceNameToIndex
@@ -79,25 +78,23 @@ internal static class SystemCalls
         Select SendFile WaitForSocketEvents GetAtOutOfBandMark ReceiveSocketError
         GetIPv4MulticastOption SetIPv4MulticastOption GetIPv6MulticastOption SetIPv6MulticastOption
         EnumerateInterfaceAddresses CreateNetworkChangeListenerSocket ReadEvents
-        CryptoNative_SslCtxCreate CryptoNative_RsaGenerateKey CryptoNative_EcKeyGenerateKey CryptoNative_DsaGenerateKey
+        CryptoNative_SslCtxCreate CryptoNative_RsaGenerateKey CryptoNative_DsaGenerateKey
         CryptoNative_EvpKemGeneratePkey CryptoNative_MLDsaGenerateKey CryptoNative_SlhDsaGenerateKey
-        WaitHandle_SignalAndWait
         """);
 
     private static readonly FrozenDictionary<string, CallTreatment> _treatments =
-        _simulated.Concat(_ofLibC).Select(name => KeyValuePair.Create(name, CallTreatment.Simulated))
-            .Concat(_harmless.Select(name => KeyValuePair.Create(name, CallTreatment.Harmless)))
-            .Concat(_forbidden.Select(name => KeyValuePair.Create(name, CallTreatment.Forbidden)))
-            .ToFrozenDictionary();
+        RuntimeVersion.All.SelectMany(TreatmentsIn).Distinct().ToFrozenDictionary();
 
-    /// <summary>The functions that the simulator answers.</summary>
-    public static IReadOnlyList<string> Simulated => [.. _simulated, .. _ofLibC];
+    /// <summary>The functions that the simulator answers, in any version of .NET.</summary>
+    public static IEnumerable<string> Simulated => RuntimeVersion.All.SelectMany(TreatmentsIn)
+        .Where(call => call.Value == CallTreatment.Simulated).Select(call => call.Key).Distinct();
 
     /// <summary>Those of them that are functions of the C library.</summary>
     public static IReadOnlyList<string> OfLibC => _ofLibC;
 
-    /// <summary>The names of all listed calls.</summary>
-    public static IEnumerable<string> All => _treatments.Keys;
+    /// <summary>Returns the names of the listed calls that the framework of a version makes.</summary>
+    public static IEnumerable<string> In(RuntimeVersion version) =>
+        TreatmentsIn(version).Select(call => call.Key).Except(_ofLibC);
 
     /// <summary>Returns the treatment of a native function.</summary>
     /// <param name="library">The native library.</param>
@@ -113,6 +110,16 @@ internal static class SystemCalls
     /// <summary>Returns the name of a native function in this table.</summary>
     public static string NameOf(string function) =>
         function.StartsWith(Prefix, StringComparison.Ordinal) ? function[Prefix.Length..] : function;
+
+    private static IEnumerable<KeyValuePair<string, CallTreatment>> TreatmentsIn(RuntimeVersion version) =>
+    [
+        .. Treat([.. _simulated, .. _ofLibC, .. Names(version.Simulated)], CallTreatment.Simulated),
+        .. Treat([.. _harmless, .. Names(version.Harmless)], CallTreatment.Harmless),
+        .. Treat([.. _forbidden, .. Names(version.Forbidden)], CallTreatment.Forbidden),
+    ];
+
+    private static IEnumerable<KeyValuePair<string, CallTreatment>> Treat(string[] names, CallTreatment treatment) =>
+        names.Select(name => KeyValuePair.Create(name, treatment));
 
     private static string[] Names(string text) =>
         text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);

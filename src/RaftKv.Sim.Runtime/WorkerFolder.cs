@@ -27,13 +27,13 @@ internal sealed class WorkerFolder
     /// <returns>The folder of its <see cref="ProgramCopy"/>.</returns>
     public string Add(string program, JsonNode options)
     {
-        var included = options["includedFrameworks"]?.AsArray();
-        var wanted = options["frameworks"]?.AsArray() ?? included ?? [options["framework"]!.DeepClone()];
+        var included = options["includedFrameworks"];
+        var wanted = InstalledRuntimes.FrameworksOf(options).ToList();
         foreach (var framework in wanted)
-            _frameworks[(string)framework!["name"]!] = RolledForward(framework);
+            _frameworks[(string)framework["name"]!] = RolledForward(framework);
         foreach (var (name, value) in options["configProperties"]?.AsObject() ?? [])
             _properties[name] = value?.DeepClone();
-        var names = wanted.Select(framework => (string)framework!["name"]!).ToList();
+        var names = wanted.Select(framework => (string)framework["name"]!).ToList();
         if (FoldersOf([Web]) is [_, var web] && TakesPackagesFrom(web, program))
         {
             names.Add(Web);
@@ -124,13 +124,13 @@ internal sealed class WorkerFolder
         $"{file.Name}.dll",
         new JsonObject { ["assemblyVersion"] = $"{file.Version}", ["fileVersion"] = $"{file.FileVersion}" });
 
-    /// <summary>Only one version of .NET has hooks, so programs for earlier ones run on it, too.</summary>
+    /// <summary>A worker has one version of .NET, so programs for earlier ones run on it, too.</summary>
     private JsonNode RolledForward(JsonNode framework)
     {
         var name = (string)framework["name"]!;
         var installed = _installed.FirstOrDefault(folder => Path.GetFileName(Path.GetDirectoryName(folder)) == name);
-        var isEarlier = Version.TryParse((string?)framework["version"], out var version)
-            && version.Major < Environment.Version.Major;
+        var isEarlier = InstalledRuntimes.VersionOf((string?)framework["version"]).Major
+            < InstalledRuntimes.VersionOfFolder(_installed[0]).Major;
         return isEarlier && installed is not null
             ? new JsonObject { ["name"] = name, ["version"] = Path.GetFileName(installed) }
             : framework.DeepClone();
@@ -160,7 +160,7 @@ internal sealed class WorkerFolder
     }
 
     private void AddWeb(string version) =>
-        _frameworks.TryAdd(Web, new JsonObject { ["name"] = Web, ["version"] = version });
+        _frameworks.TryAdd(Web, RolledForward(new JsonObject { ["name"] = Web, ["version"] = version }));
 
     private void Share(AssemblyFile file)
     {

@@ -183,7 +183,7 @@ internal sealed class ProgramHost
             return;
         if (Restarts)
         {
-            Witness.Current.Errors.CountRestart(failure);
+            Witness.Current.Errors.CountRestart(failure.GetType().Name);
             return;
         }
 
@@ -200,8 +200,13 @@ internal sealed class ProgramHost
                 + "\"restarts\" or --restarts.");
     }
 
-    private bool MissesDatabase(ProgramProcess process) =>
-        process.StartTicks <= ExcusesStartsUntilTicks && process.Start.MissesDatabase;
+    /// <summary>A generic host knows whether it still starts. For other programs, the watch estimates that.</summary>
+    private bool MissesDatabase(ProgramProcess process)
+    {
+        var isHostStarting = HasFourthRules && process.GenericHosts.Exists(GenericHost.IsStarting);
+        return process.StartTicks <= ExcusesStartsUntilTicks
+            && (isHostStarting ? process.Start.HasMissedDatabase : process.Start.MissesDatabase);
+    }
 
     /// <summary>Repairs the disk, and starts the program again, as an administrator would.</summary>
     private void StartAgain() => World.After(_restartDelay, () =>

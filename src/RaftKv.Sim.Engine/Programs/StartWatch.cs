@@ -28,12 +28,15 @@ internal sealed class StartWatch(Scheduler scheduler)
     /// <summary>True if the last attempt to reach a database has come to nothing.</summary>
     public bool IsDatabaseAway => _hasLostAnswer || IsAnswerLate;
 
+    /// <summary>True if a database has been away at any time, also after the start.</summary>
+    public bool HasMissedDatabase => _hasMissedDatabase || IsAnswerLate;
+
     public bool MissesDatabase
     {
         get
         {
             var ownTicks = _ownTicks + (_waitsSinceTicks is null ? scheduler.NowTicks - _lastAnswerTicks : 0);
-            return !_hasServed && ownTicks <= LongestStartTicks && (_hasMissedDatabase || IsAnswerLate);
+            return !_hasServed && ownTicks <= LongestStartTicks && HasMissedDatabase;
         }
     }
 

@@ -13,7 +13,7 @@ internal enum SeedVerdict
     /// <summary>A property was violated.</summary>
     Failed,
 
-    /// <summary>The checker's budget was not enough to judge the history, or a program has reached its CPU limit.</summary>
+    /// <summary>The history exceeds the checker's budget, or a program has reached its CPU limit.</summary>
     Undecided,
 }
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -15,6 +16,8 @@ internal static class Workers
                 options => options.BackgroundServiceExceptionBehavior = BackgroundServiceExceptionBehavior.Ignore);
         if (way == "starts-slowly")
             builder.Services.AddHostedService<SlowStart>();
+        if (way == "joins")
+            builder.Services.AddHostedService<LateJoin>();
         builder.Services.AddHostedService(_ => new Worker(way));
         await builder.Build().RunAsync();
         return 0;
@@ -37,6 +40,19 @@ internal static class Workers
                 throw new TaskCanceledException("no answer", new TimeoutException());
             throw new InvalidOperationException("a bug in the worker");
         }
+    }
+
+    /// <summary>Needs its broker late in the start, and does not reach it.</summary>
+    private sealed class LateJoin : IHostedService
+    {
+        public async Task StartAsync(CancellationToken cancellationToken)
+        {
+            await Task.Delay(6000, cancellationToken);
+            using var client = new TcpClient();
+            await client.ConnectAsync("bus", 1, cancellationToken);
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class SlowStart : IHostedService

@@ -18,7 +18,8 @@ public sealed class RuntimeTests
         var methods = ProgramWorker.HookClasses
             .SelectMany(type => type.GetMethods()).Select(method => method.Name).ToHashSet();
         Assert.DoesNotContain(SystemCalls.Simulated, name => !methods.Contains(name));
-        Assert.DoesNotContain(MethodHook.All.Concat(MethodHook.OfCryptography), hook => !methods.Contains(hook.Slot));
+        var hooks = RuntimeVersion.All.SelectMany(version => version.Hooks).Concat(MethodHook.All);
+        Assert.DoesNotContain(hooks.Concat(MethodHook.OfCryptography), hook => !methods.Contains(hook.Slot));
     }
 
     /// <summary>They run before the first program. Those that are missing here do not matter for a server.</summary>
@@ -97,7 +98,7 @@ public sealed class RuntimeTests
             foreach (var constructor in module.GetTypes().SelectMany(type => type.Methods)
                 .Where(method => method is { HasBody: true, Name: ".cctor" }))
             {
-                if (constructor.Body.Instructions.Any(each => each.Operand is MethodReference called && matches(called)))
+                if (constructor.Body.Instructions.Select(each => each.Operand).OfType<MethodReference>().Any(matches))
                     yield return $"{constructor.DeclaringType.FullName.Replace('/', '+')}, {module.Assembly.Name.Name}";
             }
         }

@@ -43,6 +43,15 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.NotEmpty(result.Lines(TraceKind.Start).Skip(1));
     }
 
+    [ProgramFact]
+    public void A_host_may_miss_its_broker_however_long_its_start_takes()
+    {
+        var result = workers.Trace(Worker("joins") with { Services = [SmallSystems.Bus] }, seeds: 1).Single();
+
+        Assert.Null(result.Violation);
+        Assert.Contains("SocketException", result.Lines(TraceKind.Exit).First(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_time_out_or_an_error_beside_the_cancellation_is_no_cancellation()
     {
@@ -72,6 +81,20 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Single(
             output.Split('\n'), line => line.Contains("at RaftKv.Programs.Escapes.Use", StringComparison.Ordinal));
         Assert.DoesNotContain("at RaftKv.Sim.", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_long_stack_keeps_its_ends_and_its_inner_exception()
+    {
+        var frames = Enumerable.Range(1, 200)
+            .Select(step => $"   at Shop.Step{step}()\n   at System.Threading.Tasks.Task.RunContinuations()");
+        var exception = $"Outer: a\n ---> Inner: b\n{string.Join('\n', frames)}\n   --- End ---\n   at Shop.Main()";
+
+        var lines = StackText.Of(exception)!.Split('\n');
+
+        Assert.Equal([" ---> Inner: b", "   at Shop.Step1()", "   at Shop.Step2()"], lines[..3]);
+        Assert.Equal(["   at Shop.Step200()", "   --- End ---", "   at Shop.Main()"], lines[^3..]);
+        Assert.InRange(lines.Length, 10, 30);
     }
 
     [ProgramFact]

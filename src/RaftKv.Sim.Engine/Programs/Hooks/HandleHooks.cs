@@ -1,64 +1,58 @@
+using System.Reflection;
+
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
 /// Hooks of <see cref="WaitHandle"/>: events, semaphores and mutexes. The real handles keep their state. Only waiting
 /// for them is simulated.
 /// </summary>
-internal static unsafe class HandleHooks
+internal static class HandleHooks
 {
     private const int TimedOut = 258;
 
-    private static readonly delegate*<nint, int, int, int> _waitOne =
-        (delegate*<nint, int, int, int>)Native(typeof(WaitHandle), "WaitHandle_WaitOneCore");
-
-    private static readonly delegate*<nint*, int, int, int, int> _waitMultiple =
-        (delegate*<nint*, int, int, int, int>)Native(
-            typeof(WaitHandle), "WaitHandle_WaitMultipleIgnoringSyncContext");
-
-    private static readonly delegate*<nint, int> _setEvent = (delegate*<nint, int>)Native(Kernel, "SetEvent");
-    private static readonly delegate*<nint, int> _releaseMutex = (delegate*<nint, int>)Native(Kernel, "ReleaseMutex");
-
-    private static readonly delegate*<nint, int, int*, int> _releaseSemaphore =
-        (delegate*<nint, int, int*, int>)Native(Kernel, "ReleaseSemaphore");
-
     private static readonly List<(nint Handle, Waiter Waiter)> _waiting = [];
 
-    private static Type Kernel => HookTable.CoreType("Interop+Kernel32");
+    /// <summary>The runtime's own wait.</summary>
+    internal delegate int RealWait(ReadOnlySpan<nint> handles, bool waitsForAll, int milliseconds);
 
-    public static int WaitHandle_WaitOneCore(nint handle, int milliseconds, int useTrivialWaits) =>
-        WaitFor(&handle, 1, 0, milliseconds);
+    /// <summary>That of .NET 11.</summary>
+    private static RealWait ManagedWait => field ??= HookTable.CoreType("System.Threading.WaitSubsystem")
+        .GetMethod(
+            "Wait", BindingFlags.Static | BindingFlags.Public, [typeof(ReadOnlySpan<nint>), typeof(bool), typeof(int)])!
+        .CreateDelegate<RealWait>();
 
-    public static int WaitHandle_WaitMultipleIgnoringSyncContext(
-        nint* handles, int count, int waitAll, int milliseconds) => WaitFor(handles, count, waitAll, milliseconds);
+    public static int WaitForOne(nint handle, int milliseconds, bool isInterruptible) =>
+        WaitForSeveral([handle], waitsForAll: false, milliseconds);
 
-    public static int SetEvent(nint handle)
+    public static int WaitForSeveral(ReadOnlySpan<nint> handles, bool waitsForAll, int milliseconds)
     {
-        using var outside = HookTable.Leave();
-        var result = _setEvent(handle);
-        Signalled(handle);
-        return result;
+        using (HookTable.Leave())
+            return WaitFor(handles, waitsForAll, milliseconds, ManagedWait);
     }
 
-    public static int ReleaseMutex(nint handle)
+    public static int SignalAndWait(nint signalled, nint awaited, int milliseconds)
     {
-        using var outside = HookTable.Leave();
-        var result = _releaseMutex(handle);
-        Signalled(handle);
-        return result;
+        using (HookTable.Leave())
+            throw Unsupported.FailAt("WaitHandle_SignalAndWait");
     }
 
-    public static int ReleaseSemaphore(nint handle, int count, int* previous)
+    /// <summary>Called before a handle gets its signal. The threads that wait for it look at it afterwards.</summary>
+    public static void Signalling(nint handle)
     {
         using var outside = HookTable.Leave();
-        var result = _releaseSemaphore(handle, count, previous);
-        Signalled(handle);
-        return result;
+        foreach (var (waited, waiter) in _waiting)
+        {
+            if (waited == handle)
+                waiter.Wake();
+        }
     }
+
+    public static void SignallingTimes(nint handle, int count) => Signalling(handle);
 
     /// <summary>Forgets everybody who waited in a world that has ended.</summary>
     internal static void Reset() => _waiting.Clear();
 
-    private static int WaitFor(nint* handles, int count, int waitAll, int milliseconds)
+    internal static int WaitFor(ReadOnlySpan<nint> handles, bool waitsForAll, int milliseconds, RealWait wait)
     {
         using var outside = HookTable.Leave();
         var process = ProgramProcess.Current;
@@ -67,12 +61,12 @@ internal static unsafe class HandleHooks
             : process.Scheduler.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
         while (true)
         {
-            var result = count == 1 ? _waitOne(*handles, 0, 1) : _waitMultiple(handles, count, waitAll, 0);
+            var result = wait(handles, waitsForAll, 0);
             if (result != TimedOut || process.Scheduler.NowTicks >= deadline)
                 return result;
             var waiter = new Waiter(process);
-            for (var i = 0; i < count; i++)
-                _waiting.Add((handles[i], waiter));
+            foreach (var handle in handles)
+                _waiting.Add((handle, waiter));
             try
             {
                 waiter.Wait(milliseconds < 0 ? -1 : deadline - process.Scheduler.NowTicks);
@@ -83,15 +77,4 @@ internal static unsafe class HandleHooks
             }
         }
     }
-
-    private static void Signalled(nint handle)
-    {
-        foreach (var (waited, waiter) in _waiting)
-        {
-            if (waited == handle)
-                waiter.Wake();
-        }
-    }
-
-    private static nint Native(Type type, string function) => HookTable.Address(type, $"{function}_original");
 }

@@ -70,6 +70,8 @@ internal static class ThreadHooks
                 milliseconds == 0 ? TimeSpan.TicksPerMicrosecond : milliseconds * TimeSpan.TicksPerMillisecond);
     }
 
+    public static void ThreadSleep(int milliseconds, bool isInterruptible) => ThreadNative_Sleep(milliseconds);
+
     /// <summary>
     /// Lets all other threads that are ready run first. It takes a moment: a program may do this until time has passed.
     /// </summary>

@@ -91,6 +91,17 @@ internal static unsafe class TlsHooks
         return count;
     }
 
+    /// <summary>.NET 11 encrypts in one step.</summary>
+    public static int CryptoNative_SslEncrypt(
+        nint connection, byte* bytes, int length, byte* records, int room, int* written, int* pending, int* error)
+    {
+        var count = SslEncrypt(connection, bytes, length, records, room, written, pending, error);
+        using var outside = HookTable.Leave();
+        Witness.Texts?.Encrypting(new ReadOnlySpan<byte>(bytes, length));
+        Witness.Texts?.Encrypted(new ReadOnlySpan<byte>(records, *written));
+        return count;
+    }
+
     private static object Field(object owner, string name) => owner.GetType().GetField(name, Any)!.GetValue(owner)!;
 
     private static string NameOf(object store) => Path.GetFileName((string)Field(store, "_storePath"));
@@ -134,4 +145,8 @@ internal static unsafe class TlsHooks
 
     [DllImport(Shim, EntryPoint = "CryptoNative_SslWrite")]
     private static extern int SslWrite(nint connection, byte* bytes, int length, int* error);
+
+    [DllImport(Shim, EntryPoint = "CryptoNative_SslEncrypt")]
+    private static extern int SslEncrypt(
+        nint connection, byte* bytes, int length, byte* records, int room, int* written, int* pending, int* error);
 }

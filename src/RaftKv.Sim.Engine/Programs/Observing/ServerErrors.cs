@@ -31,12 +31,8 @@ internal sealed class ServerErrors
     /// <summary>Keeps the exception that fails the seed.</summary>
     public void KeepUnhandled(Exception failure) => _unhandled = $"{failure}";
 
-    /// <summary>Counts an exception that would have failed the seed if its program were not started again.</summary>
-    public void CountRestart(Exception failure)
-    {
-        var type = failure.GetType().Name;
-        _restarts[type] = _restarts.GetValueOrDefault(type) + 1;
-    }
+    /// <summary>Counts an end that would have failed the seed if its program were not started again.</summary>
+    public void CountRestart(string cause) => _restarts[cause] = _restarts.GetValueOrDefault(cause) + 1;
 
     public SeedResult AddTo(SeedResult result)
     {
@@ -44,23 +40,13 @@ internal sealed class ServerErrors
         if (result.Verdict != SeedVerdict.Failed || result.Exception is not null)
             return result;
         if (_unhandled is not null)
-            result = result with { Exception = _unhandled, Stack = StackOf(_unhandled) };
+            result = result with { Exception = _unhandled, Stack = StackText.Of(_unhandled) };
         return _last is not var (summary, exception) ? result : result with
         {
             Violation = $"{result.Violation}\n  The last exception in a request: {summary}",
             Exception = result.Exception ?? $"{summary}\n{exception}",
             IsExceptionEarlier = result.Exception is null,
         };
-    }
-
-    /// <summary>The frames and inner exceptions, down to the place where the simulator calls the program.</summary>
-    private static string? StackOf(string exception)
-    {
-        var lines = exception.Split('\n')
-            .SkipWhile(line => !ProcessConsole.IsStackFrame(line) && !line.Contains("--->", StringComparison.Ordinal))
-            .TakeWhile(line => !line.Contains(" at RaftKv.Sim.Programs.Program", StringComparison.Ordinal))
-            .Where(line => !line.StartsWith("--- ", StringComparison.Ordinal));
-        return string.Join('\n', lines) is { Length: > 0 } stack ? stack : null;
     }
 
     private static void Notice(KeyValuePair<string, object?> written)

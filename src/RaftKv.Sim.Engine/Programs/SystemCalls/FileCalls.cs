@@ -80,6 +80,12 @@ internal static unsafe class FileCalls
         return written;
     }
 
+    public static int ReadFromNonblocking(nint descriptor, byte* buffer, int length) =>
+        Read(descriptor, buffer, length);
+
+    public static int WriteToNonblocking(nint descriptor, byte* buffer, int length) =>
+        Write(descriptor, buffer, length);
+
     public static int PRead(nint descriptor, byte* buffer, int length, long offset)
     {
         using var outside = HookTable.Leave();
@@ -174,6 +180,8 @@ internal static unsafe class FileCalls
     public static int LockFileRegion(nint descriptor, long offset, long length, short type) => 0;
 
     public static uint GetFileSystemType(nint descriptor) => 0xEF53; // ext4
+
+    public static int FileSystemSupportsLocking(nint descriptor, int operation, int writes) => 1;
 
     public static int Unlink(byte* path)
     {

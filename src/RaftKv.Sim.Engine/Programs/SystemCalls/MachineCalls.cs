@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
+using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Programs;
 
@@ -23,20 +24,24 @@ internal static unsafe class MachineCalls
         const byte Up = 1;
         using var outside = HookTable.Leave();
         var own = Endpoint.AddressOf(ProgramProcess.Current.Host.Node.Index);
-        *cards = (Card*)NativeMemory.AllocZeroed((nuint)(2 * (sizeof(Card) + sizeof(CardAddress))));
-        *addresses = (CardAddress*)(*cards + 2);
+        var cardBytes = RuntimeVersion.Of(Environment.Version.Major).CardBytes;
+        var block = (byte*)NativeMemory.AllocZeroed((nuint)(2 * (cardBytes + sizeof(CardAddress))));
+        *cards = CardAt(0);
+        *addresses = (CardAddress*)CardAt(2);
         *cardCount = *addressCount = 2;
         Describe(0, "lo", Loopback, Endpoint.Loopback, 8);
         Describe(1, "eth0", Ethernet, own, 24);
         // Like a container, the card has a private address that ends with its IP address.
-        var hardware = new Span<byte>((*cards)[1].Address, 6);
+        var hardware = new Span<byte>(CardAt(1)->Address, 6);
         (hardware[0], hardware[1]) = (0x02, 0x42);
         BinaryPrimitives.WriteUInt32BigEndian(hardware[2..], own);
         return 0;
 
+        Card* CardAt(int place) => (Card*)(block + (place * cardBytes));
+
         void Describe(int place, string name, ushort kind, uint ip, byte prefix)
         {
-            var card = *cards + place;
+            var card = CardAt(place);
             var address = *addresses + place;
             *card = new Card { Index = place + 1, Speed = Gigabit, Mtu = 1500, Kind = kind, State = Up, Length = 6 };
             Encoding.ASCII.GetBytes(name, new Span<byte>(card->Name, 15));
@@ -81,7 +86,7 @@ internal static unsafe class MachineCalls
             data.GetType().GetField(field, BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(data, value);
     }
 
-    /// <summary>A network card, as <c>libSystem.Native</c> describes it.</summary>
+    /// <summary>The first fields of a network card in <c>libSystem.Native</c>. The others stay 0.</summary>
     internal struct Card
     {
         public fixed byte Name[16];
@@ -92,7 +97,6 @@ internal static unsafe class MachineCalls
         public byte State;
         public byte Length;
         public fixed byte Address[8];
-        public int SupportsMulticast;
     }
 
     internal struct CardAddress

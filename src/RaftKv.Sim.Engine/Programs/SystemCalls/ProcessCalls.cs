@@ -29,12 +29,15 @@ internal static unsafe class ProcessCalls
         if (process.Host.Restarts)
         {
             process.Console.Write($"Environment.FailFast: {reason}\n");
+            if (!process.HasEnded)
+                Witness.Current.Errors.CountRestart("Environment.FailFast");
             process.Exit(Aborted);
         }
         else
         {
             process.Fail(new UnsupportedProgramException(
-                $"Environment.FailFast: {reason}\nIf the program may end itself, add --restarts or WithRestarts()."));
+                $"Environment.FailFast: {StackText.WithoutFrames($"{reason}")}\n"
+                + "If the program may end itself, add --restarts or WithRestarts()."));
         }
 
         throw new ProcessEndedException();

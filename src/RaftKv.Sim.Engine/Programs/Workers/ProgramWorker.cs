@@ -31,6 +31,7 @@ internal static class ProgramWorker
         typeof(ProcessCalls), typeof(LibraryCalls), typeof(VariableCalls), typeof(LoaderHooks),
         typeof(StaticFieldHooks), typeof(TlsHooks), typeof(SqliteHooks), typeof(AssertionHooks),
         typeof(MachineCalls), typeof(WatcherCalls), typeof(MutexHooks), typeof(IdentityHooks), typeof(SignalHooks),
+        typeof(NativeHandleHooks),
     ];
 
     /// <summary>
@@ -41,6 +42,7 @@ internal static class ProgramWorker
     [
         "Microsoft.AspNetCore.Components.ComponentsActivitySource, Microsoft.AspNetCore.Components",
         "Microsoft.AspNetCore.Components.Server.Circuits.CircuitActivitySource, Microsoft.AspNetCore.Components.Server",
+        "Microsoft.Extensions.Caching.Memory.MemoryCache+SharedMeter, Microsoft.Extensions.Caching.Memory",
         "System.ComponentModel.ReflectTypeDescriptionProvider, System.ComponentModel.TypeConverter",
         "System.ComponentModel.TypeDescriptor, System.ComponentModel.TypeConverter",
         "System.Diagnostics.Activity, System.Diagnostics.DiagnosticSource",
@@ -155,7 +157,7 @@ internal static class ProgramWorker
         _ = TimeZoneInfo.Local;
         OpenSsl.Install();
         ServerErrors.Install();
-        BackgroundServices.Install();
+        GenericHost.Install();
         foreach (var type in TypesWithChance.Select(name => Type.GetType(name)).OfType<Type>())
             RuntimeHelpers.RunClassConstructor(type.TypeHandle);
         AssemblyLoadContext.Default.Resolving += (_, name) => ProgramProcess.Current?.Host.Code.Load(name);

@@ -72,7 +72,7 @@ internal sealed class WorkerProcess : ISeedRunner
         // Refuses a file that is not a program here, where the caller can still report it.
         foreach (var program in options.Assemblies)
             _ = RuntimeOptions(program);
-        var dotnet = PrivateRuntime.Prepare(progress);
+        var dotnet = PrivateRuntime.Prepare(progress, options.Assemblies);
         return () => runsTwice ? new TwiceRunner(dotnet, options) : new WorkerProcess(dotnet, options);
     }
 
@@ -82,7 +82,7 @@ internal sealed class WorkerProcess : ISeedRunner
         if (_last?._settings.Options == options)
             return _last;
         _last?.Dispose();
-        return _last = new WorkerProcess(PrivateRuntime.Prepare(), options);
+        return _last = new WorkerProcess(PrivateRuntime.Prepare(programs: options.Assemblies), options);
     }
 
     public SeedResult Run(ulong seed) => Run(WorkerRequest.Of(_settings.Options.ScheduleOf(seed)));

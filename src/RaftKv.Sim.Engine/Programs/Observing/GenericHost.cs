@@ -5,11 +5,11 @@ using System.Reflection;
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// Notices the exception of a <c>BackgroundService</c> for which .NET's generic host stops. Before .NET 11, that host
-/// only logs it, and the process exits with code 0.
+/// Watches .NET's generic host in a program: its start, and the exception of a <c>BackgroundService</c> for which it
+/// stops. Before .NET 11, the host only logs that exception, and the process exits with code 0.
 /// </summary>
 /// <remarks>A program may bring any version of the host, so this reads its fields by their names.</remarks>
-internal static class BackgroundServices
+internal static class GenericHost
 {
     private const string HostBuilt = "HostBuilt";
 
@@ -23,6 +23,10 @@ internal static class BackgroundServices
         // The host awaits each service, and so throws its exception again just before it decides to stop.
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) => Notice(thrown.Exception);
     }
+
+    /// <summary>Returns whether a host has begun to start its services, and has not reported its start.</summary>
+    public static bool IsStarting(object host) =>
+        Read(host, "_hostedServices") is not null && !HasSignalled(host, "_startedSource");
 
     private static void Remember(KeyValuePair<string, object?> written)
     {
@@ -50,12 +54,11 @@ internal static class BackgroundServices
 
     /// <summary>A cancellation counts only while the host runs. An HTTP request ends so after its time-out.</summary>
     private static bool HasEndedWith(Task task, Exception thrown, object host) => task.IsCanceled
-        ? thrown is OperationCanceledException && !IsStopping(host)
+        ? thrown is OperationCanceledException && !HasSignalled(host, "_stoppingSource")
         : task.IsFaulted && task.Exception.InnerException == thrown;
 
-    private static bool IsStopping(object host) =>
-        Read(Read(host, "_applicationLifetime"), "_stoppingSource")
-            is CancellationTokenSource { IsCancellationRequested: true };
+    private static bool HasSignalled(object host, string source) =>
+        Read(Read(host, "_applicationLifetime"), source) is CancellationTokenSource { IsCancellationRequested: true };
 
     private static object? Read(object? owner, string name)
     {
