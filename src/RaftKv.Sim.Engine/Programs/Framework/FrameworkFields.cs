@@ -44,6 +44,7 @@ internal static class FrameworkFields
         ("System.Diagnostics.TraceSource, System.Diagnostics.TraceSource", "Initializing s_tracesources"),
         ("System.Drawing.SystemColors, System.Drawing.Primitives", ""),
         ("System.Globalization.CultureInfo", "s_DefaultThreadCurrentCulture s_DefaultThreadCurrentUICulture"),
+        ("System.IO.FileSystemWatcher+INotify, System.IO.FileSystem.Watcher", ""),
         ("System.Net.AuthenticationManager, System.Net.Requests", ""),
         ("System.Net.Http.HttpClient, System.Net.Http", ""),
         ("System.Net.HttpWebRequest, System.Net.Requests", ""),

@@ -14,6 +14,7 @@ internal sealed class FileWatcher(ProgramProcess process)
     public const uint OfFolder = 0x4000_0000;
 
     private const uint Ended = 0x8000;
+    private const uint AddsKinds = 0x2000_0000;
 
     private readonly OrderedDictionary<string, (int Number, uint Kinds)> _folders = [];
     private readonly Queue<byte[]> _events = [];
@@ -25,7 +26,7 @@ internal sealed class FileWatcher(ProgramProcess process)
     public int Watch(string folder, uint kinds)
     {
         var number = _folders.TryGetValue(folder, out var known) ? known.Number : ++_watches;
-        _folders[folder] = (number, kinds);
+        _folders[folder] = (number, (kinds & AddsKinds) != 0 ? kinds | known.Kinds : kinds);
         return number;
     }
 
