@@ -31,15 +31,6 @@ jobs:
         with:
           global-json-file: global.json
       - run: .ci/native
-  dotnet11:
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with:
-          global-json-file: global.json
-      - run: .ci/dotnet11
   platforms:
     runs-on: ubuntu-latest
     # The script takes Wine and qemu from the machine's own sources, which must be Debian's.

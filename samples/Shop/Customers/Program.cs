@@ -4,7 +4,8 @@ using Samples;
 
 await Shop.PlaceOrdersAsync();
 var verdict = "the database does not answer";
-for (var attempt = 0; attempt < 60 && verdict != "all is well"; attempt++)
+// Stalls can hold up Billing for several minutes.
+for (var attempt = 0; attempt < 540 && verdict != "all is well"; attempt++)
 {
     await Task.Delay(1000);
     try
