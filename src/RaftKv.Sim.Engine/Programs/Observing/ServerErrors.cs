@@ -17,7 +17,9 @@ internal sealed class ServerErrors
         "Microsoft.AspNetCore.Diagnostics.HandledException",
     ];
 
+    private readonly OrderedDictionary<string, long> _restarts = [];
     private (string Summary, Exception Exception)? _last;
+    private string? _unhandled;
 
     /// <summary>Listens to each server that starts in this worker. Other events stay switched off.</summary>
     public static void Install() => DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(source =>
@@ -26,13 +28,19 @@ internal sealed class ServerErrors
             source.Subscribe(new Observer<KeyValuePair<string, object?>>(Notice), name => _events.Contains(name));
     }));
 
+    /// <summary>Keeps the exception that fails the seed.</summary>
+    public void KeepUnhandled(Exception failure) => _unhandled = $"{failure}";
+
+    /// <summary>Counts an end that would have failed the seed if its program were not started again.</summary>
+    public void CountRestart(string cause) => _restarts[cause] = _restarts.GetValueOrDefault(cause) + 1;
+
     public SeedResult AddTo(SeedResult result)
     {
+        result = result with { Restarts = _restarts };
         if (result.Verdict != SeedVerdict.Failed || result.Exception is not null)
             return result;
-        if (result.Trace.LastOrDefault(line => line.Kind == TraceKind.Exit && line.TimeTicks == result.FailedAtTicks
-                && line.Text.StartsWith(CrashLine, StringComparison.Ordinal)).Text is { } crash)
-            result = result with { Exception = crash[CrashLine.Length..] };
+        if (_unhandled is not null)
+            result = result with { Exception = _unhandled, Stack = StackText.Of(_unhandled) };
         return _last is not var (summary, exception) ? result : result with
         {
             Violation = $"{result.Violation}\n  The last exception in a request: {summary}",
@@ -61,17 +69,4 @@ internal sealed class ServerErrors
 
     /// <summary>Reads a property. The simulator does not refer to ASP.NET Core.</summary>
     private static object? Read(object? owner, string name) => owner?.GetType().GetProperty(name)?.GetValue(owner);
-
-    private sealed class Observer<T>(Action<T> notice) : IObserver<T>
-    {
-        public void OnNext(T value) => notice(value);
-
-        public void OnCompleted()
-        {
-        }
-
-        public void OnError(Exception error)
-        {
-        }
-    }
 }
