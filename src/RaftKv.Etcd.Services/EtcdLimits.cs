@@ -30,7 +30,7 @@ internal sealed record EtcdLimits
     /// <summary>The most memory for unsent answers of up to a page; 0: the share of the node's account.</summary>
     public long MaxAnswerMemoryBytes { get; init; }
 
-    /// <summary>An answer up to this size never waits for room. The memory of its call covers it.</summary>
+    /// <summary>An answer or event up to this size never waits for room. The memory of its call covers it.</summary>
     public int SmallAnswerBytes { get; init; } = 4096;
 
     /// <summary>Whether a caller without a token is the user that its certificate names.</summary>
@@ -39,11 +39,8 @@ internal sealed record EtcdLimits
     /// <summary>The most requests of a stream of watches that wait for their answers.</summary>
     public int WaitingWatchRequests { get; init; } = 200;
 
-    /// <summary>The most renewals of one stream that are in progress.</summary>
-    public int RenewalsAtATime { get; init; } = 256;
-
-    /// <summary>The longest time for which a renewal waits for others, with which it shares an entry.</summary>
-    public TimeSpan RenewalWindow { get; init; } = TimeSpan.FromMilliseconds(100);
+    /// <summary>The renewals in progress that all streams share, if the memory allows so many.</summary>
+    public int RenewalsAtATime { get; init; } = 8192;
 
     /// <summary>The size of a page in a snapshot: a power of 2, and at least 512.</summary>
     public int SnapshotPageBytes { get; init; } = 4096;

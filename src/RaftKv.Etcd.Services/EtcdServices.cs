@@ -59,7 +59,7 @@ internal sealed class EtcdServices : IDisposable
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
-            .. new WatchService(_store, access, _events, Watches).Methods,
+            .. new WatchService(_store, access, Watches).Methods,
             .. leases.Methods,
             .. new LockService(_store, queue).Methods,
             .. new ElectionService(_store, queue, access).Methods,

@@ -58,8 +58,9 @@ public sealed record EtcdOptions
     public long MaxRangeMemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5;
 
     /// <summary>The default of <see cref="MaxConnections"/>.</summary>
-    internal static int ConnectionsInMemory => (int)Math.Clamp(
-        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / Calls.ConnectionLimit.BytesPerConnection, 1024, 1_000_000);
+    /// <remarks>A connection with a watch and a stream of renewals takes about 64 KiB.</remarks>
+    internal static int ConnectionsInMemory =>
+        (int)Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / (64 * 1024), 1024, 1_000_000);
 
     /// <summary>All end points, each with or without <see cref="Tls"/>. Default: <see cref="EndPoint"/>.</summary>
     internal IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> Listeners
@@ -85,9 +86,6 @@ public sealed record EtcdOptions
 
     /// <summary>Called on the loop when the cluster has removed this member.</summary>
     internal Action? Removed { get; init; }
-
-    /// <summary>Creates files for slow clients' long answers, on any thread; <see langword="null"/>: none.</summary>
-    internal Func<KeyValue.IScratchFile>? CreateScratchFile { get; init; }
 
     /// <summary>The form of the members' URLs.</summary>
     internal Services.PeerUrls? Peers { get; init; }

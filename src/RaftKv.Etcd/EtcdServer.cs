@@ -71,12 +71,11 @@ public sealed class EtcdServer : IDisposable
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
         };
         var blocks = new BlockPool();
-        var spools = options.CreateScratchFile is { } createFile
-            ? new SpoolSpace(createFile, services.Memory.LimitBytes / 2, node.Rpc.StallTimeout)
-            : null;
+        var streams = new StreamBudget(services.Memory);
+        var uploads = new Uploads(services.Memory, node.Rpc.StallTimeout);
         var host = CreateHost(options, limit, serve => context =>
-            new PortConnection(context, services.Memory, services.Refusals, node.Rpc.StallTimeout) { Spools = spools }
-                .RunAsync(serve, blocks));
+            new PortConnection(context, services.Memory, services.Refusals, uploads, node.Rpc.StallTimeout)
+                .RunAsync(serve, blocks, streams));
         var etcd = new EtcdServer(host, services, platform.Loop)
         {
             Routes = application.Routes,
@@ -149,6 +148,9 @@ public sealed class EtcdServer : IDisposable
             // A client keeps one connection, and each watch is a stream of it, which may be idle for ever.
             limits.Http2.MaxStreamsPerConnection = 100_000;
             limits.Http2.InitialStreamWindowSize = AdmittingTransport.ReadAheadBytes;
+            // Kestrel opens a window when half of it is read. An upload that waits for memory must not prevent that.
+            limits.Http2.InitialConnectionWindowSize =
+                Math.Max(limits.Http2.InitialConnectionWindowSize, 5 * AdmittingTransport.ReadAheadBytes / 2);
             limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
             limits.MaxRequestBodySize = null;
             limits.MinRequestBodyDataRate = null;

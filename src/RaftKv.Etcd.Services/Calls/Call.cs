@@ -36,6 +36,9 @@ internal abstract class Call : IClientFlow
     /// <inheritdoc cref="ExitQueue.HasAmpleMemory"/>
     public bool HasAmpleMemory => Exit.HasAmpleMemory(Connection);
 
+    /// <inheritdoc cref="ExitQueue.AllowanceOf"/>
+    public long Allowance => Exit.AllowanceOf(Reservation);
+
     /// <summary>Changes whenever the client has taken a part of a response.</summary>
     public virtual int Progress => 0;
 
@@ -209,12 +212,6 @@ internal abstract class Call : IClientFlow
         reservation.BeginSending();
         _reservation = null;
         return default;
-    }
-
-    /// <summary>Asks the connection to take the responses without waiting for the client, if it has a disk.</summary>
-    /// <param name="mostBytes">The most bytes that it should take so.</param>
-    public virtual void BeginSpooling(long mostBytes)
-    {
     }
 
     /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>

@@ -83,17 +83,18 @@ internal sealed class ExitQueue : IDisposable
     /// <returns>False if the call was cancelled first, which is also how a refusal ends it.</returns>
     public ValueTask<bool> AdmitAsync(Reservation reservation, AnswerSize size)
     {
-        if (reservation.Share.Waiters.Count == 0 && TryAdmit(reservation, size))
+        if (IsNext(reservation) && TryAdmit(reservation, size))
             return new ValueTask<bool>(true);
         return WaitAsync(new ExitWaiter(reservation, size));
     }
 
     /// <summary>
-    /// The bytes of changes that an admitted stream may read now. It is 0 if other streams have taken the room since.
-    /// The more streams wait, the less each takes.
+    /// The bytes of changes that a stream may read now without waiting for its turn; 0 if there is no room. The more
+    /// streams wait, the less each takes.
     /// </summary>
-    public long AllowanceOf(Reservation? stream) =>
-        stream is not null && IsWithinLimits(stream) ? 1 + (MostWeight / (_waiters + 1)) : 0;
+    public long AllowanceOf(Reservation stream) => IsNext(stream) && IsWithinLimits(stream) && NodeHasMemory(stream, 1)
+        ? 1 + (MostWeight / (_waiters + 1))
+        : 0;
 
     /// <summary>Decides whether an answer of one page may be larger than its estimate.</summary>
     public EtcdException? RefusalOfGrowth(Reservation reservation, long growth) =>
@@ -155,6 +156,9 @@ internal sealed class ExitQueue : IDisposable
 
     private static int OtherHolders(Reservation reservation) =>
         reservation.Share.Holders - (reservation.IsHeld ? 1 : 0);
+
+    /// <summary>Whether a call would overtake no waiter. Room that has just become free is for the waiters.</summary>
+    private bool IsNext(Reservation reservation) => !_admitsSoon && reservation.Share.Waiters.Count == 0;
 
     private async ValueTask<bool> WaitAsync(ExitWaiter waiter)
     {
@@ -223,7 +227,7 @@ internal sealed class ExitQueue : IDisposable
         var hasMemory = size.Least == 0 || (isWithinLimits && (isAlone || Memory.NodeHasMemory(size.Least)));
         if (reservation.Share.Holders > 0 || !hasMemory)
             return false;
-        reservation.Admit(size.Least, size.IsUnknown);
+        reservation.Admit(Use == MemoryUse.Events ? size.Most : size.Least, size.IsUnknown);
         return true;
     }
 

@@ -63,9 +63,6 @@ internal sealed class Reservation : IDisposable
     /// <summary>When the client last took a part of the response; <see langword="null"/> between flushes.</summary>
     public long? TookAt { get; private set; }
 
-    /// <summary>When the first flush began; <see langword="null"/> before it.</summary>
-    public long? FirstSentAt { get; private set; }
-
     /// <summary>Takes the room that the queue has granted.</summary>
     public void Admit(long bytes, bool isUnknown)
     {
@@ -112,7 +109,6 @@ internal sealed class Reservation : IDisposable
     {
         _progress = Call.Progress;
         TookAt = _queue.Now;
-        FirstSentAt ??= TookAt;
     }
 
     /// <summary>Notes whether the client has taken anything since the last look.</summary>

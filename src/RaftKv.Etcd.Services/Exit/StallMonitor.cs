@@ -15,9 +15,6 @@ internal sealed class StallMonitor : IDisposable
     /// <summary>A waiter outlasts the stalled calls before it, and the calls that got their room.</summary>
     private const int TimeoutsOfWaiter = 3;
 
-    /// <summary>An answer in JSON may be so many times as long as its memory.</summary>
-    private const int EncodedBytesPerByte = 2;
-
     private readonly ExitQueue _queue;
     private readonly TimeProvider _time;
     private readonly TimeSpan _stallTimeout;
@@ -70,8 +67,6 @@ internal sealed class StallMonitor : IDisposable
         if (_queue.Waiting.Count == 0 && !_hasRefused)
             return;
         EndStalledCalls();
-        if (_hasRefused)
-            SpoolSlowAnswers();
         _hasRefused = false;
         if (_queue.Use == MemoryUse.Answers)
             RefuseOverdueWaiters();
@@ -92,16 +87,6 @@ internal sealed class StallMonitor : IDisposable
                 && _time.GetElapsedTime(Math.Max(tookAt, holder.Share.TookAt), now) >= timeout);
         foreach (var call in stalled.Select(holder => holder.Call).ToList())
             End(call);
-    }
-
-    /// <summary>Moves long answers out of the memory. A slow client may need minutes for one.</summary>
-    private void SpoolSlowAnswers()
-    {
-        foreach (var holder in _queue.Holders)
-        {
-            if (holder is { LongBytes: > 0, FirstSentAt: { } sentAt } && _time.GetElapsedTime(sentAt) >= _shortTimeout)
-                holder.Call.BeginSpooling(EncodedBytesPerByte * holder.LongBytes);
-        }
     }
 
     /// <summary>The code "unavailable" does not deny that a write was applied.</summary>

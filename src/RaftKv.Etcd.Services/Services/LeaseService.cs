@@ -15,6 +15,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private const long MaxTtl = 9_000_000_000;
 
     private readonly Renewals _renewals = new(store);
+    private readonly RenewalBudget _budget = new(store.Node.Memory, store.Limits.RenewalsAtATime);
 
     public IEnumerable<Method> Methods =>
     [
@@ -70,16 +71,22 @@ internal sealed class LeaseService(Store store, CallAccess access)
     }
 
     /// <summary>Begins renewals without waiting for earlier ones, so they share flushes. Answers in order.</summary>
-    private Task KeepAliveAsync(Call call)
+    private async Task KeepAliveAsync(Call call)
     {
-        // Null stands for the end of the requests.
-        var renewals = new Handoff<Task<LeaseKeepAliveResponse>?>(store.Limits.RenewalsAtATime);
-        return call.RunDuplexAsync(ReceiveAsync, SendAsync);
+        // Null stands for the end of the requests. The budget bounds this queue.
+        var renewals = new Handoff<Task<LeaseKeepAliveResponse>?>(int.MaxValue);
+        using var share = _budget.Open();
+        await call.RunDuplexAsync(ReceiveAsync, SendAsync);
 
         async Task ReceiveAsync()
         {
             while (await call.ReadAsync(LeaseKeepAliveRequest.Parser) is { } request)
+            {
+                share.Add();
                 await renewals.AddAsync(RenewAsync(request.ID, call), call.Cancellation);
+                await share.WaitForRoomAsync(call.Cancellation);
+            }
+
             await renewals.AddAsync(null, call.Cancellation);
         }
 
@@ -96,10 +103,12 @@ internal sealed class LeaseService(Store store, CallAccess access)
                 if (renewals.Take() is not { } renewal)
                     return;
                 call.Write(await renewal);
-                while (renewals.Count > 0 && renewals.Peek() is { IsCompletedSuccessfully: true })
+                var answered = 1;
+                for (; renewals.Count > 0 && renewals.Peek() is { IsCompletedSuccessfully: true }; answered++)
                     call.Write(await renewals.Take()!);
                 if (!await call.TryFlushAsync())
                     return;
+                share.Remove(answered);
             }
         }
     }

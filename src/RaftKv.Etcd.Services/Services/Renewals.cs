@@ -5,9 +5,8 @@ using RaftKv.Wire;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>
-/// Lets the renewals of this member's clients share entries of the log, because each entry costs every member a flush.
-/// After a quiet period, a renewal goes at once. Further ones wait until <see cref="EtcdLimits.RenewalWindow"/> has
-/// passed since the last ones went. Each gets its own result after the commit.
+/// Lets the renewals that reach this member together share an entry of the log. None waits for a timer or for an
+/// earlier entry, because a client may renew its leases one after the other. Each gets its own result after the commit.
 /// </summary>
 internal sealed class Renewals(Store store)
 {
@@ -20,9 +19,6 @@ internal sealed class Renewals(Store store)
             static ranges => ranges.Count);
 
     private List<Waiter> _waiting = [];
-    private long? _sentAt;
-
-    private TimeProvider Time => store.Platform.Time;
 
     /// <summary>The log's record binds every later leader, which the versions of today's connections do not.</summary>
     private bool CanMembersShare =>
@@ -48,30 +44,21 @@ internal sealed class Renewals(Store store)
     private void Add(Waiter waiter)
     {
         _waiting.Add(waiter);
-        var timeLeft = _sentAt is { } sentAt ? store.Limits.RenewalWindow - Time.GetElapsedTime(sentAt) : default;
-        if (timeLeft <= TimeSpan.Zero || _waiting.Count == MostInEntry)
+        if (_waiting.Count == MostInEntry)
             SendWaiting();
         else if (_waiting.Count == 1)
-            SendLater(_waiting, timeLeft);
-    }
-
-    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-    private async void SendLater(List<Waiter> waiting, TimeSpan delay)
-    {
-        await Task.Delay(delay, Time);
-        if (waiting == _waiting)
-            SendWaiting();
+            store.Platform.Loop.Post(static renewals => ((Renewals)renewals!).SendWaiting(), this);
     }
 
     private void SendWaiting()
     {
         var wanted = _waiting.Where(waiter => !waiter.Task.IsCanceled);
         _waiting = [];
-        _sentAt = Time.GetTimestamp();
         foreach (var alike in wanted.GroupBy(waiter => waiter.Request.Forbidden ?? [], _samePermissions))
             Send([.. alike]);
     }
 
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void Send(List<Waiter> waiters)
     {
         // Separate renewals that go in the same turn still share a flush.

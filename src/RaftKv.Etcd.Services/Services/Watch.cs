@@ -49,6 +49,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>Whether the watch has had no response since progress was last due.</summary>
     public bool IsSilent { get; set; } = true;
 
+    /// <summary>Whether the stream has asked for room for the next changes, so that they may be long.</summary>
+    public bool HasReserved { get; set; }
+
     public bool HasEnded { get; set; }
 
     /// <summary>Whether the watch has read all its changes up to the store's present revision.</summary>

@@ -8,7 +8,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store, CallAccess access, ExitQueue events, WatchCounts counts)
+internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
@@ -46,8 +46,10 @@ internal sealed class WatchService(Store store, CallAccess access, ExitQueue eve
 
     private async Task SendAsync(Call call, WatchSet watches)
     {
-        while (await watches.WaitAsync(call.Cancellation) && await call.TryReserveAsync(AnswerSize.OfEvents))
+        while (await watches.WaitAsync(call.Cancellation))
         {
+            if (watches.WantedBytes > 0 && !await call.TryReserveAsync(AnswerSize.OfEvent(watches.WantedBytes)))
+                return;
             var hasResponses = await store.ReadStateAsync(
                 () => WriteNext(call, watches), call, store.Turns.Watches);
             if (hasResponses && !await call.TryFlushAsync())
@@ -56,9 +58,9 @@ internal sealed class WatchService(Store store, CallAccess access, ExitQueue eve
     }
 
     /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
-    private bool WriteNext(Call call, WatchSet watches)
+    private static bool WriteNext(Call call, WatchSet watches)
     {
-        var responses = call.IsEnding ? [] : watches.Take(events.AllowanceOf(call.Reserved));
+        var responses = call.IsEnding ? [] : watches.Take(call.Allowance);
         call.Write(responses, responses.Count > 0 ? watches.TakenBytes : 0);
         return responses.Count > 0;
     }

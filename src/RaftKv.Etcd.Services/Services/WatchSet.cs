@@ -51,6 +51,9 @@ internal sealed class WatchSet(
     /// <summary>The approximate memory of the responses that <see cref="Take"/> has returned last.</summary>
     public long TakenBytes { get; private set; }
 
+    /// <summary>The memory of a long event. Reserve it before the next <see cref="Take"/>, unless it is 0.</summary>
+    public long WantedBytes { get; private set; }
+
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Ends the wait for earlier requests.</param>
@@ -100,15 +103,17 @@ internal sealed class WatchSet(
 
     private long Revision => store.Revision;
 
+    private bool AreResponsesShort => TakenBytes + (ResponseBytes * _responses.Count) <= store.Limits.SmallAnswerBytes;
+
     /// <summary>Says that there may be something to send.</summary>
     private void Signal() => _requests.Added.Set();
 
     /// <summary>Makes the responses of one slice, if any. The state must be that of an applied entry.</summary>
-    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: it reads none.</param>
+    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: only short or reserved ones.</param>
     public List<WatchResponse> Take(long mostBytes)
     {
-        TakenBytes = 0;
-        while (_requests.Count > 0 && !Turns.IsSliceOver)
+        TakenBytes = WantedBytes = 0;
+        while (_requests.Count > 0 && !Turns.IsSliceOver && (mostBytes > 0 || AreResponsesShort))
         {
             var asked = _requests.Take();
             if (asked.CreateRequest is { } create)
@@ -122,12 +127,15 @@ internal sealed class WatchSet(
         }
 
         var bytesLeft = mostBytes;
-        while (bytesLeft > 0 && _behind.TryDequeue(out var watch))
+        while ((mostBytes > 0 ? bytesLeft > 0 : AreResponsesShort) && _behind.TryPeek(out var watch))
         {
             Turns.Add(MessageWork);
             CancelIfDenied(watch);
             if (!watch.HasEnded)
                 bytesLeft -= Read(watch, mostBytes);
+            if (WantedBytes > 0)
+                break;
+            _behind.Dequeue();
             if (Turns.IsSliceOver)
                 break;
         }
@@ -228,7 +236,18 @@ internal sealed class WatchSet(
         }
 
         var changes = new List<KvEvent>();
+        var mustBeShort = mostBytes == 0 && !watch.HasReserved && !reader.IsWithinRevision;
         var bytes = reader.Read(changes, mostBytes);
+        var memory = bytes + (KvEvent.ObjectsBytes * changes.Count);
+        if (mustBeShort && memory > store.Limits.SmallAnswerBytes)
+        {
+            reader.RewindTo(changes[0].Revision);
+            watch.HasReserved = true;
+            WantedBytes = memory;
+            return 0;
+        }
+
+        watch.HasReserved &= changes.Count == 0;
         var header = store.Header(reader.Next - 1);
         var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
         var hasMemory = !reader.IsWithinRevision || _unsent.TryResize(unsent);

@@ -13,8 +13,8 @@ namespace RaftKv.Etcd.Calls;
 /// </summary>
 internal sealed class ConnectionLimit(EtcdOptions options, MemoryAccount memory, ILogger log)
 {
-    /// <summary>The memory of an idle connection with a watch.</summary>
-    public const int BytesPerConnection = 64 * 1024;
+    /// <summary>The memory of an idle connection with TLS, without its streams.</summary>
+    public const int BytesPerConnection = 36 * 1024;
 
     private static readonly string[] _spareServices =
     [

@@ -129,7 +129,7 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         return escaped.ToString();
     }
 
-    protected override IMessage? TryParse(
+    public override IMessage? TryParse(
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
     {
         length = TryReadLength(buffer, out var body) && buffer.Length >= PrefixBytes + body ? PrefixBytes + body : 0;
@@ -138,10 +138,16 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
             : null;
     }
 
-    private IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> body)
+    public override long ExpectedLength(ReadOnlySequence<byte> buffer) =>
+        TryReadLength(buffer, out var body) ? PrefixBytes + body : buffer.Length;
+
+    private IMessage? Parse(MessageParser parser, in ReadOnlySequence<byte> body)
     {
-        if (body.Length > CountedBytes)
-            ReserveDecoding(MessageParts.Count(body, parser.ParseFrom(ByteString.Empty).Descriptor));
+        var messages = body.Length > CountedBytes
+            ? MessageParts.Count(body, parser.ParseFrom(ByteString.Empty).Descriptor)
+            : 0;
+        if (!TryReserveDecoding(PrefixBytes + body.Length, messages))
+            return null;
         try
         {
             return parser.ParseFrom(body);

@@ -69,11 +69,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         if (_response is not null)
             await http.WriteAsync(_response, http.Cancellation);
         _response = null;
-        await http.EndSpoolingAsync();
         return failure;
     }
-
-    public override void BeginSpooling(long mostBytes) => http.BeginSpooling(mostBytes);
 
     protected override void Add(IMessage response)
     {

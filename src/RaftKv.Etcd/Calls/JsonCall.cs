@@ -48,6 +48,9 @@ internal sealed class JsonCall : HttpCall
 
     public override bool RequiresLeader => _headers["Grpc-Metadata-hasleader"] == "true";
 
+    /// <summary>Base64 makes keys and values a third longer.</summary>
+    private long MaxTextBytes => (MaxRequestBytes / 3 * 4) + (64 * 1024);
+
     public override async ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken)
     {
         var pieces = JsonText.PiecesOf(response);
@@ -67,7 +70,7 @@ internal sealed class JsonCall : HttpCall
     public override async ValueTask EndAsync(EtcdException? failure)
     {
         // A client must not take half an object for a whole response.
-        if (_isInsideObject || IsSpooling)
+        if (_isInsideObject)
         {
             _lifetime?.Abort();
             return;
@@ -85,19 +88,29 @@ internal sealed class JsonCall : HttpCall
             await Writer.WriteAsync("0\r\n\r\n"u8.ToArray(), CancellationToken.None);
     }
 
-    protected override IMessage? TryParse(
+    public override IMessage? TryParse(
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
     {
         length = ObjectLength(buffer, isComplete);
-        // Base64 makes keys and values a third longer.
-        if ((length > 0 ? length : buffer.Length) > (MaxRequestBytes / 3 * 4) + (64 * 1024))
+        if ((length > 0 ? length : buffer.Length) > MaxTextBytes)
             throw EtcdException.TooLarge();
         if (length == 0)
             // An empty body is an empty request, but it does not continue a stream.
             return isComplete && !_isStream ? parser.ParseFrom(ByteString.Empty) : null;
-        ReserveDecoding(CountObjects(buffer.Slice(0, length)), TextBytesPerByte * length);
+        if (!TryReserveDecoding(length, CountObjects(buffer.Slice(0, length)), TextBytesPerByte * length))
+            return null;
         var request = Parse(parser, buffer.Slice(0, length));
         return request.CalculateSize() <= MaxRequestBytes ? request : throw EtcdException.TooLarge();
+    }
+
+    /// <summary>JSON has no prefix with the length. A stream has nothing to expect between its objects.</summary>
+    public override long ExpectedLength(ReadOnlySequence<byte> buffer)
+    {
+        var text = new SequenceReader<byte>(buffer);
+        text.AdvancePastAny(" \t\r\n"u8);
+        if (buffer.Length > RequestReader.ShortBytes)
+            return Math.Min(_headers.ContentLength ?? MaxTextBytes, MaxTextBytes);
+        return text.End ? 0 : buffer.Length;
     }
 
     /// <summary>The length of the first JSON object; 0 if it is not complete.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
@@ -6,67 +7,66 @@ namespace RaftKv.Etcd.Connections;
 
 /// <summary>
 /// The input of an HTTP/2 connection. Kestrel makes a stream of several kilobytes from a request of 40 bytes, before
-/// its call can be counted or refused. So Kestrel gets the input in slices, and none while the refusals pile up.
+/// its call can be counted or refused. So the input pauses before a request while its connection may get no stream.
+/// It pauses before no other frame.
 /// </summary>
-internal sealed class PacedInput(PipeReader inner, PortConnection connection) : PipeReader
+internal sealed class PacedInput(PipeReader inner, PortConnection connection, ConnectionStreams streams) : PipeReader
 {
-    /// <summary>About a hundred short requests.</summary>
-    private const int SliceBytes = 4 * 1024;
+    private const int PrefaceBytes = 24;
+    private const int FrameHeaderBytes = 9;
+    private const byte HeadersFrame = 1;
 
-    /// <summary>Slices grow up to this while they begin no call, so that a long request takes few.</summary>
-    private const int MostSliceBytes = 64 * 1024;
-
-    /// <summary>Streams drain for seconds, so the wait for them need not be exact.</summary>
-    private static readonly TimeSpan _drainingInterval = TimeSpan.FromMilliseconds(250);
+    /// <summary>Kestrel copies so much at a time, so looking further ahead gains nothing.</summary>
+    private const int SliceBytes = Block.Bytes;
 
     private ReadOnlySequence<byte> _slice;
-    private long _unconsumedBytes;
-    private int _sliceBytes = SliceBytes;
-    private int _calls;
-    private bool _hasMore;
+
+    // The unconsumed bytes that Kestrel may get. They end with a frame, which may not have arrived in full.
+    private long _passedBytes = PrefaceBytes;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        // Kestrel has queued the calls of the last slice in the thread pool. They must be counted before more come.
-        if (_hasMore)
-            await Task.Yield();
-        while (connection.IsBackedUp)
-        {
-            connection.CloseIfStalled();
-            await Task.Delay(PortConnection.PollInterval, cancellationToken);
-        }
-
-        while (connection.HasTooManyDraining)
-            await Task.Delay(_drainingInterval, cancellationToken);
-        var read = default(ReadResult);
-        var hasFailed = true;
+        var hasEnded = true;
         try
         {
-            read = Slice(await inner.ReadAsync(cancellationToken));
-            hasFailed = false;
-            return read;
+            while (true)
+            {
+                var read = await inner.ReadAsync(cancellationToken);
+                while (!TryPassFrames(read.Buffer) && _passedBytes == 0)
+                    await connection.WaitForStreamAsync(cancellationToken);
+                if (_passedBytes == 0 && read is { IsCompleted: false, IsCanceled: false })
+                {
+                    inner.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+                    continue;
+                }
+
+                if (_passedBytes > read.Buffer.Length)
+                    connection.NoteInputOnItsWay();
+                _slice = read.Buffer.Slice(0, Math.Min(_passedBytes, read.Buffer.Length));
+                hasEnded = read.IsCompleted && (_slice.IsEmpty || _slice.Length == read.Buffer.Length);
+                return new ReadResult(_slice, read.IsCanceled, hasEnded);
+            }
         }
         finally
         {
-            if (hasFailed || read.IsCompleted)
+            if (hasEnded)
                 await connection.EndWaitingCallsAsync();
         }
     }
 
+    /// <summary>Never succeeds, because a read may have to wait for a stream.</summary>
     public override bool TryRead(out ReadResult result)
     {
-        if (!inner.TryRead(out result))
-            return false;
-        result = Slice(result);
-        return true;
+        result = default;
+        return false;
     }
 
     public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        _unconsumedBytes = _slice.Slice(consumed).Length;
+        _passedBytes -= _slice.Slice(0, consumed).Length;
         _slice = default;
         inner.AdvanceTo(consumed, examined);
     }
@@ -77,17 +77,20 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection) : 
 
     public override ValueTask CompleteAsync(Exception? exception = null) => inner.CompleteAsync(exception);
 
-    private ReadResult Slice(in ReadResult read)
+    /// <returns>False if it has stopped before a request that must wait.</returns>
+    private bool TryPassFrames(in ReadOnlySequence<byte> buffer)
     {
-        if (_calls != connection.Calls)
-            _sliceBytes = SliceBytes;
-        _calls = connection.Calls;
-        connection.Draining.OnRead();
-        var mostBytes = _unconsumedBytes + _sliceBytes;
-        _hasMore = read.Buffer.Length > mostBytes;
-        _slice = _hasMore ? read.Buffer.Slice(0, mostBytes) : read.Buffer;
-        if (_hasMore)
-            _sliceBytes = Math.Min(2 * _sliceBytes, MostSliceBytes);
-        return new ReadResult(_slice, read.IsCanceled, read.IsCompleted && !_hasMore);
+        Span<byte> header = stackalloc byte[FrameHeaderBytes];
+        while (_passedBytes < SliceBytes && buffer.Length >= _passedBytes + FrameHeaderBytes)
+        {
+            buffer.Slice(_passedBytes, FrameHeaderBytes).CopyTo(header);
+            var payloadBytes = BinaryPrimitives.ReadUInt32BigEndian(header) >> 8;
+            var id = BinaryPrimitives.ReadInt32BigEndian(header[5..]) & int.MaxValue;
+            if (header[3] == HeadersFrame && (connection.HasTooManyRefusals || !streams.TryOpen(id)))
+                return false;
+            _passedBytes += FrameHeaderBytes + payloadBytes;
+        }
+
+        return true;
     }
 }

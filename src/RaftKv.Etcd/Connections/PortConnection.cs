@@ -17,10 +17,11 @@ namespace RaftKv.Etcd.Connections;
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 internal sealed class PortConnection(
-    ConnectionContext context, MemoryAccount memory, RefusalCounts refusals, TimeSpan stallTimeout) : ClientConnection
+    ConnectionContext context, MemoryAccount memory, RefusalCounts refusals, Uploads uploads, TimeSpan stallTimeout)
+    : ClientConnection
 {
-    /// <summary><see cref="ConnectionLimit.BytesPerConnection"/> covers so many short calls.</summary>
-    private const int GuaranteedCalls = 4;
+    /// <summary>So many short calls of a connection never wait for a stream, and are never refused.</summary>
+    public const int GuaranteedCalls = 4;
 
     /// <summary>
     /// While memory is short, a connection's calls may take this part of what is left. It is small, because in a full
@@ -31,8 +32,11 @@ internal sealed class PortConnection(
     /// <summary>The most ended calls outside the connection's share that wait for a blocked socket.</summary>
     private const int MostUnadmitted = 16;
 
-    /// <summary>So many <see cref="Draining"/> streams never hold up the input.</summary>
+    /// <summary>So many draining streams never hold up the input.</summary>
     private const int GuaranteedDraining = 16;
+
+    /// <summary>Refusals leave slowly, so the wait for them need not be exact.</summary>
+    private static readonly TimeSpan _refusalsInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _inputEnded = new();
@@ -44,7 +48,7 @@ internal sealed class PortConnection(
     private int _admitted;
     private int _admittedWaiting;
     private int _waiting;
-    private int _calls;
+    private long _inputOnItsWayAt;
     private int _isClosing;
 
     /// <summary>The interval of the few waits that only a connection in trouble has.</summary>
@@ -52,34 +56,35 @@ internal sealed class PortConnection(
 
     public RefusalCounts Refusals => refusals;
 
-    /// <summary>Takes long answers for slow clients; <see langword="null"/> if they stay in memory.</summary>
-    public SpoolSpace? Spools { get; init; }
+    public Uploads Uploads => uploads;
+
+    /// <summary>The streams in Kestrel; <see langword="null"/> for HTTP/1.1.</summary>
+    public ConnectionStreams? Streams { get; private set; }
 
     /// <summary>Bounds the pages, such as <c>/metrics</c>, that are built and not yet sent.</summary>
     public SemaphoreSlim PagePermits { get; } = new(GuaranteedCalls);
 
-    /// <summary>The number of calls that have begun. It may wrap around.</summary>
-    public int Calls => Volatile.Read(ref _calls);
+    /// <summary>When the member last held back input, or got a part of a frame. Then no upload has stalled.</summary>
+    public long InputOnItsWayAt => Volatile.Read(ref _inputOnItsWayAt);
 
     /// <summary>Whether Kestrel can keep many streams of this connection after their calls.</summary>
     public bool IsHttp2 => _output is not null;
 
-    /// <summary>Whether the input must wait, because the client does not even read its refusals.</summary>
-    public bool IsBackedUp => Volatile.Read(ref _unsentUnadmitted) >= MostUnadmitted && _output?.BlockedFor is not null;
+    /// <summary>Whether further requests must wait until Kestrel has dropped refused ones.</summary>
+    public bool HasTooManyRefusals => IsBackedUp || HasTooManyDraining;
 
-    /// <summary>The streams that Kestrel keeps after their calls, because their requests have not ended.</summary>
-    public DrainingStreams Draining { get; } = new(memory);
+    /// <summary>Whether the client does not even read its refusals.</summary>
+    private bool IsBackedUp =>
+        Volatile.Read(ref _unsentUnadmitted) >= MostUnadmitted && _output?.BlockedFor is not null;
 
-    /// <summary>Whether the input must wait for draining streams, because there is no room for more.</summary>
-    public bool HasTooManyDraining =>
-        Draining.Count > GuaranteedDraining
-        && Draining.IsWorthWaiting
-        && memory.FreeBytesFor(MemoryUse.Requests, isSmall: false) < DrainingStreams.StreamBytes
+    private bool HasTooManyDraining =>
+        Streams is { Draining: > GuaranteedDraining and var draining }
+        && memory.FreeBytesFor(MemoryUse.Requests, isSmall: false) < StreamBudget.StreamBytes
         && memory.FreeBytesFor(MemoryUse.Requests, isSmall: true) / PartOfRest
-            < (long)Draining.Count * DrainingStreams.StreamBytes;
+            < (long)draining * StreamBudget.StreamBytes;
 
     /// <summary>Lets Kestrel serve the connection.</summary>
-    public async Task RunAsync(ConnectionDelegate serve, BlockPool blocks)
+    public async Task RunAsync(ConnectionDelegate serve, BlockPool blocks, StreamBudget budget)
     {
         context.Features.Set(this);
         var transport = context.Transport;
@@ -90,7 +95,8 @@ internal sealed class PortConnection(
             // Kestrel must learn of the end from the input, after EndWaitingCallsAsync.
             context.ConnectionClosed = ended.Token;
             _output = new MonitoredOutput(transport.Output);
-            context.Transport = new Transport(new PacedInput(transport.Input, this), _output);
+            Streams = new ConnectionStreams(budget, memory);
+            context.Transport = new Transport(new PacedInput(transport.Input, this, Streams), _output);
             context.Features.Set<IMemoryPoolFeature>(blocks);
         }
 
@@ -103,12 +109,21 @@ internal sealed class PortConnection(
             context.Transport = transport;
             context.ConnectionClosed = closed;
             ReleaseUnsent();
-            Draining.Dispose();
+            Streams?.Dispose();
             await ended.CancelAsync();
         }
     }
 
-    public void CountCall() => Interlocked.Increment(ref _calls);
+    public void NoteInputOnItsWay() => Volatile.Write(ref _inputOnItsWayAt, Stopwatch.GetTimestamp());
+
+    /// <summary>Waits until the next request is worth another try.</summary>
+    public async Task WaitForStreamAsync(CancellationToken cancellationToken)
+    {
+        NoteInputOnItsWay();
+        if (IsBackedUp)
+            CloseIfStalled();
+        await (HasTooManyRefusals ? Task.Delay(_refusalsInterval, cancellationToken) : Streams!.WaitAsync());
+    }
 
     /// <summary>Decides whether a call fits into the connection's share of the calls in progress.</summary>
     /// <remarks>A connection with many calls leaves room for another one's longest request.</remarks>
@@ -135,9 +150,15 @@ internal sealed class PortConnection(
             || memory.FreeBytesFor(MemoryUse.Watches, isSmall: false) >= HttpCall.WaitingCallBytes
             || memory.FreeBytesFor(MemoryUse.Watches, isSmall: true) / PartOfRest >= bytes;
         if (call.IsAdmittedToWait)
+        {
             Interlocked.Increment(ref _admittedWaiting);
+            Streams?.BeginWaiting();
+        }
         else
+        {
             refusals.Add(RefusalCause.ConnectionCalls);
+        }
+
         return call.IsAdmittedToWait;
     }
 
@@ -212,6 +233,7 @@ internal sealed class PortConnection(
         if (call.IsAdmittedToWait)
             Interlocked.Decrement(ref _admittedWaiting);
         call.Release();
+        Streams?.EndCall(call.IsAdmittedToWait);
     }
 
     private void ReleaseUnsent()

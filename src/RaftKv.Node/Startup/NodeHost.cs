@@ -229,7 +229,6 @@ internal sealed class NodeHost : IDisposable
             Tls = _machine.ServerTls,
             Metrics = _metrics.Write,
             Peers = peers,
-            CreateScratchFile = _machine.CreateScratchFile,
         };
         return _settings is null ? etcd : etcd with
         {

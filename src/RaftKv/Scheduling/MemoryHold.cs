@@ -26,6 +26,14 @@ internal sealed class MemoryHold(MemoryAccount account, MemoryUse use) : IDispos
         return Bytes == bytes;
     }
 
+    /// <summary>Passes all memory to a new owner.</summary>
+    public MemoryHold Move()
+    {
+        var moved = new MemoryHold(account, use) { Bytes = Bytes };
+        Bytes = 0;
+        return moved;
+    }
+
     /// <summary>Gives all memory back.</summary>
     public void Dispose() => Resize(0);
 }

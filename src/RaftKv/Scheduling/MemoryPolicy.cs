@@ -45,6 +45,18 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The most memory for the etcd API's answers of up to a page, until their clients take them.</summary>
     public long UnsentAnswerBytes => Percent(40);
 
+    /// <summary>The memory for the web server's streams of short calls, beyond which further calls wait.</summary>
+    public long StreamBytes => Percent(12);
+
+    /// <summary>The most memory for long requests of the etcd API that are still arriving.</summary>
+    public long UploadBytes => Percent(20);
+
+    /// <summary>The most memory for the first bytes of those that wait for room.</summary>
+    public long WaitingUploadBytes => Percent(5);
+
+    /// <summary>The memory for renewals in progress, beyond which each stream gets only its equal part.</summary>
+    public long RenewalBytes => Percent(3);
+
     /// <summary>Returns the most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Percent(use switch
     {

@@ -68,11 +68,11 @@ internal static class EtcdProperties
             + "and the first half of the limit, so that other connections find room.",
         ExitLimits.Stalls => "A member ends a call for its memory only if the client has long taken nothing.",
         ExitWaits.Property =>
-            "A call goes on as soon as its connection has room, and a short answer never waits. A watch that reads "
-            + "nothing gives way to those of other connections.",
+            "A call goes on as soon as its connection has room, and a short answer or event never waits. A watch that "
+            + "reads nothing gives way to those of other connections.",
         RenewalCheck.Property =>
-            "After a quiet period, a member sends a renewal at once. Further ones wait until the window has passed, "
-            + "and then go in one entry.",
+            "A member sends a renewal as soon as it has read it. A client that renews its leases one after the other "
+            + "would otherwise lose them.",
         QueuedKeys.Property => "A member deletes the key of a waiter that fails, so that the next one gets the lock.",
         AuditCheck.Property =>
             "The member that gets a change of users, alarms or members, or a request for a snapshot, logs its user "

@@ -13,11 +13,14 @@ internal sealed class ClassQueries(
     Replica<KvResult> replica, KvStateMachine machine, ReadGate gate, Referral referral, LiveSettings settings,
     TimeProvider time, TimeSpan pause) : IDisposable
 {
-    /// <summary>The most results that wait for a retry. Beyond it, an attempt waits for its result.</summary>
+    /// <summary>The most results that wait for a retry. Beyond it, a query runs only during an attempt.</summary>
     private const int MaxKept = 32;
 
     /// <summary>The most queries that wait for the worker.</summary>
     private const int MaxQueued = 4096;
+
+    /// <summary>A query has its arguments twice: in its run or its topic, and in its latest attempt.</summary>
+    private const int CopiesOfArguments = 2;
 
     /// <summary>The most queries before commands get their turn again.</summary>
     private const int MaxBatch = 16;
@@ -30,21 +33,31 @@ internal sealed class ClassQueries(
 
     private static readonly KvReply _stillRuns = new(KvStatus.Busy, "the query still runs");
 
-    private readonly Dictionary<ClientId, Run> _kept = [];
+    // The runs that a retry can find, with a result or without.
+    private readonly Dictionary<ClientId, Run> _known = [];
 
     // The runs without a result, and those of them that are ready for the worker.
     private readonly LinkedList<Run> _open = [];
     private readonly FairQueue<Run> _ready = new();
+    private int _kept;
     private bool _hasBatch;
 
     public ClassWaiters Waiters => field ??= new(replica, machine, gate, referral, time, pause, RunSharedAsync);
 
     private ClassState State => machine.State.Class;
 
+    /// <summary>How long a client may take to ask again.</summary>
+    private TimeSpan RetryTime => replica.Raft.Options.MemberCallTimeout;
+
     public async Task<KvReply> AnswerAsync(KvCommand command, RpcReply? client)
     {
-        if (_kept.TryGetValue(command.ClientId, out var begun))
+        if (_known.TryGetValue(command.ClientId, out var begun))
             return await WaitAsync(begun, client);
+        var waits = command.Request.Time > TimeSpan.Zero;
+        using var arguments = gate.TryReserve(
+            waits ? MemoryUse.Watches : MemoryUse.Requests, CopiesOfArguments * command.Request.Value.Length);
+        if (arguments is null)
+            return gate.RefuseOverload();
         if (gate.RefusalOf(await gate.PassBarrierAsync(command.Consistency)) is { } refusal)
             return refusal;
         if (command.Key == HostedVersion.Question.Key)
@@ -53,9 +66,10 @@ internal sealed class ClassQueries(
             return new KvReply(KvStatus.Rejected, problem);
         if (_open.Count >= MaxQueued || client is { IsUnwanted: true })
             return gate.RefuseOverload();
-        return command.Request.Time > TimeSpan.Zero
-            ? await Waiters.WaitAsync(command.Request, client)
-            : await WaitAsync(Begin(command, client), client);
+        if (waits)
+            return await Waiters.WaitAsync(command.Request, client);
+        var run = _known.GetValueOrDefault(command.ClientId) ?? Begin(command, client, arguments.Move());
+        return await WaitAsync(run, client);
     }
 
     public void Dispose()
@@ -63,14 +77,21 @@ internal sealed class ClassQueries(
         Waiters.Dispose();
         foreach (var run in _open.ToArray())
             End(run, referral.To(NodeId.None));
+        foreach (var run in _known.Values.ToArray())
+            Forget(run);
     }
 
-    private Task<KvReply> RunSharedAsync(KvRequest query) =>
-        WaitAsync(Begin(new KvCommand(query, default, new RequestId(1), new RequestId(1)), client: null), client: null);
-
-    private Run Begin(KvCommand command, IClientFlow? client)
+    private Task<KvReply> RunSharedAsync(KvRequest query)
     {
-        var run = new Run(command) { Client = client };
+        var command = new KvCommand(query, default, new RequestId(1), new RequestId(1));
+        return WaitAsync(Begin(command, client: null, arguments: null), client: null);
+    }
+
+    private Run Begin(KvCommand command, IClientFlow? client, MemoryHold? arguments)
+    {
+        var run = new Run(command, arguments) { Client = client };
+        if (command.ClientId != default)
+            _known.Add(command.ClientId, run);
         run.Node = _open.AddLast(run);
         Enqueue(run);
         return run;
@@ -90,7 +111,6 @@ internal sealed class ClassQueries(
 
     private async Task<KvReply> WaitAsync(Run run, IClientFlow? client)
     {
-        var id = run.Command.ClientId;
         run.Client = client;
         var reply = run.Reply;
         if (reply is null)
@@ -98,7 +118,7 @@ internal sealed class ClassQueries(
             var attempt = new TaskCompletionSource<KvReply>();
             run.Attempt?.TrySetResult(_stillRuns);
             run.Attempt = attempt;
-            using var timer = time.CreateIdleTimer(() => Keep(run, attempt));
+            using var timer = time.CreateIdleTimer(() => AskToRetry(run, attempt));
             timer.FireIn(_patience);
             reply = await attempt.Task;
         }
@@ -109,24 +129,28 @@ internal sealed class ClassQueries(
         }
 
         if (!ReferenceEquals(reply, _stillRuns))
-            Forget(id);
+            Forget(run);
         return reply;
     }
 
-    /// <summary>Tells the client to ask again, if a further result may be kept for it.</summary>
-    private void Keep(Run run, TaskCompletionSource<KvReply> attempt)
+    private void AskToRetry(Run run, TaskCompletionSource<KvReply> attempt)
     {
-        var id = run.Command.ClientId;
-        if (id == default || run.HasSlowClient)
+        if (run.Command.ClientId == default || run.HasSlowClient)
             return;
-        if (_kept.ContainsKey(id) || (_kept.Count < MaxKept && _kept.TryAdd(id, run)))
-            attempt.TrySetResult(_stillRuns);
+        run.AskedToRetryAt = time.GetTimestamp();
+        attempt.TrySetResult(_stillRuns);
     }
 
-    private void Forget(ClientId id)
+    private void Forget(Run run)
     {
-        if (_kept.Remove(id, out var run))
-            run.Result?.Dispose();
+        if (_known.GetValueOrDefault(run.Command.ClientId) == run)
+            _known.Remove(run.Command.ClientId);
+        run.Arguments?.Dispose();
+        if (run.Result is null)
+            return;
+        run.Result.Dispose();
+        run.Result = null;
+        _kept--;
     }
 
     private void RunBatchSoon()
@@ -170,19 +194,35 @@ internal sealed class ClassQueries(
         });
     }
 
-    /// <summary>Takes the next queries. Those of a congested client wait without a result.</summary>
+    /// <summary>Takes the next queries. Those of a congested client wait, and unwanted ones are dropped.</summary>
     private List<Run> TakeBatch()
     {
         var batch = new List<Run>();
         while (batch.Count < MaxBatch && _ready.TryDequeue(out var run))
         {
-            if (run.Client?.Congestion() is { } congestion)
+            if (!IsWanted(run))
+                Drop(run);
+            else if (run.Client?.Congestion() is { } congestion)
                 EnqueueAfter(congestion, run);
             else
                 batch.Add(run);
         }
 
         return batch;
+    }
+
+    /// <summary>A caller has gone if its connection has closed, or if it has not asked again.</summary>
+    private bool IsWanted(Run run) => run.Attempt is { Task.IsCompleted: true }
+        ? _kept < MaxKept && time.GetElapsedTime(run.AskedToRetryAt) < RetryTime
+        : run.Client is not { IsUnwanted: true };
+
+    /// <summary>Ends a run without a result. A retry that comes all the same begins a new one.</summary>
+    private void Drop(Run run)
+    {
+        _open.Remove(run.Node!);
+        run.Reply = _stillRuns;
+        Forget(run);
+        run.Attempt?.TrySetResult(_stillRuns);
     }
 
     private static List<CallOutcome> RunOnWorker(List<Run> batch, ClassState state, CallInput input)
@@ -212,15 +252,20 @@ internal sealed class ClassQueries(
     /// <summary>Keeps a result for as long as its client may take to ask again.</summary>
     private async Task KeepForRetryAsync(Run run, KvReply reply)
     {
-        using var result = run.Result = new KeptResult(gate);
+        var result = run.Result = new KeptResult(gate);
         run.Reply = result.Keep(reply);
-        await Task.Delay(replica.Raft.Options.MemberCallTimeout, time);
-        Forget(run.Command.ClientId);
+        _kept++;
+        await Task.Delay(RetryTime, time);
+        Forget(run);
     }
 
-    private sealed class Run(KvCommand command)
+    private sealed class Run(KvCommand command, MemoryHold? arguments)
     {
         public KvCommand Command => command;
+
+        public MemoryHold? Arguments => arguments;
+
+        public long AskedToRetryAt { get; set; }
 
         public LinkedListNode<Run>? Node { get; set; }
 

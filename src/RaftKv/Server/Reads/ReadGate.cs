@@ -36,6 +36,14 @@ internal sealed class ReadGate(
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);
 
+    /// <summary>Reserves memory for a read that waits.</summary>
+    /// <returns><see langword="null"/> if the node lacks that memory.</returns>
+    public MemoryHold? TryReserve(MemoryUse use, long bytes)
+    {
+        var hold = new MemoryHold(memory, use);
+        return hold.TryResize(bytes) ? hold : null;
+    }
+
     /// <summary>Waits until the state is recent enough. Pass the outcome to <see cref="RefusalOf"/>.</summary>
     public Task<ReadOutcome> PassBarrierAsync(ReadConsistency consistency)
     {

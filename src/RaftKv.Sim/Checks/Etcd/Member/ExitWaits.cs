@@ -1,3 +1,4 @@
+using RaftKv.Etcd;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scheduling;
@@ -9,7 +10,7 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// timer looks at the waiters regularly, so a lost wake-up only makes a call slow.
 /// </summary>
 internal sealed class ExitWaits(
-    TimeProvider time, ExitRoom room, TimeSpan requestTimeout, List<OpenCall> calls, Action<string, string> fail)
+    TimeProvider time, ExitRoom room, EtcdLimits limits, List<OpenCall> calls, Action<string, string> fail)
 {
     public const string Property = "a slow client delays only its own calls";
 
@@ -81,7 +82,9 @@ internal sealed class ExitWaits(
     {
         foreach (var waiter in share.Waiters.Where(waiter => !waiter.IsGone))
         {
-            if (CallOf(waiter.Reservation) is { } call && IsShort(call.Exchange))
+            var isShortEvent =
+                waiter.Reservation.Use == MemoryUse.Events && waiter.Size.Most <= limits.SmallAnswerBytes;
+            if (CallOf(waiter.Reservation) is { } call && (isShortEvent || IsShort(call.Exchange)))
                 fail(Property, $"lets {call} wait for room, although its answer is short");
         }
 
@@ -109,7 +112,7 @@ internal sealed class ExitWaits(
             fail(Property, $"keeps {CallOf(stalled)}, which reads nothing, while {CallOf(waiter.Reservation)} waits");
     }
 
-    private bool IsLongAgo(long timestamp) => time.GetElapsedTime(timestamp) > requestTimeout / 2;
+    private bool IsLongAgo(long timestamp) => time.GetElapsedTime(timestamp) > limits.RequestTimeout / 2;
 
     private OpenCall? CallOf(Reservation reservation) => calls.Find(call => call.Served == reservation.Call);
 }

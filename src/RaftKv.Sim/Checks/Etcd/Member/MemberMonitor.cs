@@ -34,8 +34,8 @@ internal sealed class MemberMonitor : IClerkObserver
         _server = server;
         var room = new ExitRoom(server.Node.Memory, settings);
         _limits = new ExitLimits(server, room, settings.Limits.RequestTimeout, _calls, Fail);
-        _waits = new ExitWaits(server.Node.Time, room, settings.Limits.RequestTimeout, _calls, Fail);
-        _renewals = new RenewalCheck(server, settings, Fail);
+        _waits = new ExitWaits(server.Node.Time, room, settings.Limits, _calls, Fail);
+        _renewals = new RenewalCheck(settings, Fail);
         _keys = new QueuedKeys(_calls, Fail);
         _audit = new AuditCheck(world.Scheduler, Fail);
         world.Scheduler.CallbackEnded += OnCallbackEnded;
@@ -93,12 +93,7 @@ internal sealed class MemberMonitor : IClerkObserver
         _keys.Answered(operation.Request);
     }
 
-    void IClerkObserver.Failed(ClerkOperation operation, string reason)
-    {
-        NoteEnd(operation);
-        if (operation.Request.FurtherLeases is not null)
-            _renewals.SharedOneFailed();
-    }
+    void IClerkObserver.Failed(ClerkOperation operation, string reason) => NoteEnd(operation);
 
     void IClerkObserver.Unknown(ClerkOperation operation, string reason) => NoteEnd(operation);
 

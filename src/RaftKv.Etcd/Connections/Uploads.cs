@@ -1,0 +1,154 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using RaftKv.Etcd.Calls;
+using RaftKv.Scheduling;
+
+namespace RaftKv.Etcd.Connections;
+
+/// <summary>
+/// Admits the long requests of a member in two steps, each in the order of arrival. A request first gets room for its
+/// bytes, and then, when it is complete, room to be decoded. The steps have separate limits, so slow uploads never keep
+/// a complete request from running. Any thread may use this class.
+/// </summary>
+/// <param name="memory">The account of the node.</param>
+/// <param name="stallTimeout">See <see cref="Rpc.RpcOptions.StallTimeout"/>.</param>
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
+internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
+{
+    /// <summary>A waiter outlasts the stalled uploads before it.</summary>
+    private const int TimeoutsOfWaiter = 2;
+
+    /// <summary>Thousands of calls may be refused together, and each search visits all uploads.</summary>
+    private static readonly TimeSpan _searchInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<Upload> _uploads = [];
+    private readonly HashSet<PortConnection> _waiting = [];
+    private readonly SemaphoreSlim _turnToArrive = new(1);
+    private readonly SemaphoreSlim _turnToDecode = new(1);
+    private long _bytes;
+    private long _searchedAt;
+
+    /// <summary>Whether complete requests wait for room, which no other long one may then take.</summary>
+    public bool AreWaitingToDecode => _turnToDecode.CurrentCount == 0;
+
+    /// <summary>Follows an upload until <see cref="Remove"/>.</summary>
+    public Upload Add(PortConnection connection)
+    {
+        var upload = new Upload(connection);
+        lock (_gate)
+            _uploads.Add(upload);
+        return upload;
+    }
+
+    public void Remove(Upload upload)
+    {
+        lock (_gate)
+        {
+            _uploads.Remove(upload);
+            Resize(upload, 0);
+        }
+    }
+
+    /// <summary>Reserves the bytes of an upload, if there is room and no other one waits.</summary>
+    public bool TryReserve(Upload upload, long bytes) => _turnToArrive.CurrentCount > 0 && TryGrant(upload, bytes);
+
+    /// <summary>Waits for room for the bytes of an upload.</summary>
+    /// <returns>False if it must be refused.</returns>
+    /// <remarks>
+    /// Its unread bytes use the window of its connection. So only one upload of a connection waits, which leaves the
+    /// rest of the window to the renewals, unlocks and admitted uploads of that connection.
+    /// </remarks>
+    public async Task<bool> WaitToArriveAsync(
+        Upload upload, long bytes, PortConnection connection, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            var isFull = (long)_waiting.Count * AdmittingTransport.ReadAheadBytes >= memory.Policy.WaitingUploadBytes;
+            if (isFull || !_waiting.Add(connection))
+                return false;
+        }
+
+        using var unread = new MemoryHold(memory, MemoryUse.Connections);
+        unread.Resize(AdmittingTransport.ReadAheadBytes);
+        try
+        {
+            return await WaitAsync(_turnToArrive, () => TryGrant(upload, bytes), MayArriveLater, cancellationToken);
+        }
+        finally
+        {
+            lock (_gate)
+                _waiting.Remove(connection);
+        }
+
+        bool MayArriveLater() => Volatile.Read(ref _bytes) + memory.BytesOf(MemoryUse.Requests)
+            + memory.FreeBytesForWork(isSmall: false) >= WithCopies(bytes);
+    }
+
+    /// <summary>Waits until a call with a complete request has so much memory.</summary>
+    /// <returns>False if it must be refused.</returns>
+    public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
+        _turnToDecode, () => call.TryResize(bytes),
+        () => memory.BytesOf(call.Use) + memory.FreeBytesFor(call.Use, isSmall: false) >= bytes, cancellationToken);
+
+    /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
+    public void EndStalled()
+    {
+        lock (_gate)
+        {
+            if (Stopwatch.GetElapsedTime(_searchedAt) < _searchInterval)
+                return;
+            _searchedAt = Stopwatch.GetTimestamp();
+            foreach (var upload in _uploads)
+                upload.EndIfStalled(stallTimeout);
+        }
+    }
+
+    private static long WithCopies(long bytes) => HttpCall.CopiesOfRequest * bytes;
+
+    /// <summary>The first waiter polls, because memory becomes free in many places and without an event.</summary>
+    private async Task<bool> WaitAsync(
+        SemaphoreSlim turn, Func<bool> tryTake, Func<bool> mayFitLater, CancellationToken cancellationToken)
+    {
+        var began = Stopwatch.GetTimestamp();
+        var timeout = TimeoutsOfWaiter * stallTimeout;
+        if (!await turn.WaitAsync(timeout, cancellationToken))
+            return false;
+        try
+        {
+            while (!tryTake())
+            {
+                if (!mayFitLater() || Stopwatch.GetElapsedTime(began) >= timeout)
+                    return false;
+                EndStalled();
+                await Task.Delay(PortConnection.PollInterval, cancellationToken);
+            }
+
+            return true;
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    /// <summary>An upload leaves the node enough memory to decode it.</summary>
+    private bool TryGrant(Upload upload, long bytes)
+    {
+        lock (_gate)
+        {
+            var hasRoom = (_bytes == 0 || bytes <= memory.Policy.UploadBytes - _bytes)
+                && WithCopies(bytes) <= memory.FreeBytesForWork(isSmall: false);
+            if (hasRoom)
+                Resize(upload, bytes);
+            return hasRoom;
+        }
+    }
+
+    private void Resize(Upload upload, long bytes)
+    {
+        memory.Add(MemoryUse.Connections, bytes - upload.Bytes);
+        _bytes += bytes - upload.Bytes;
+        upload.Bytes = bytes;
+    }
+}
