@@ -103,17 +103,18 @@ internal sealed class WatchSet(
 
     private long Revision => store.Revision;
 
-    private bool AreResponsesShort => TakenBytes + (ResponseBytes * _responses.Count) <= store.Limits.SmallAnswerBytes;
+    private bool IsShort(long bytes) => bytes <= store.Limits.SmallAnswerBytes;
 
     /// <summary>Says that there may be something to send.</summary>
     private void Signal() => _requests.Added.Set();
 
     /// <summary>Makes the responses of one slice, if any. The state must be that of an applied entry.</summary>
-    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: only short or reserved ones.</param>
+    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: short or reserved ones.</param>
     public List<WatchResponse> Take(long mostBytes)
     {
         TakenBytes = WantedBytes = 0;
-        while (_requests.Count > 0 && !Turns.IsSliceOver && (mostBytes > 0 || AreResponsesShort))
+        var hasRoom = mostBytes > 0;
+        while (_requests.Count > 0 && !Turns.IsSliceOver && (hasRoom || IsShort(ResponseBytes * _responses.Count)))
         {
             var asked = _requests.Take();
             if (asked.CreateRequest is { } create)
@@ -127,7 +128,7 @@ internal sealed class WatchSet(
         }
 
         var bytesLeft = mostBytes;
-        while ((mostBytes > 0 ? bytesLeft > 0 : AreResponsesShort) && _behind.TryPeek(out var watch))
+        while ((hasRoom ? bytesLeft > 0 : IsShort(TakenBytes)) && _behind.TryPeek(out var watch))
         {
             Turns.Add(MessageWork);
             CancelIfDenied(watch);
@@ -239,7 +240,7 @@ internal sealed class WatchSet(
         var mustBeShort = mostBytes == 0 && !watch.HasReserved && !reader.IsWithinRevision;
         var bytes = reader.Read(changes, mostBytes);
         var memory = bytes + (KvEvent.ObjectsBytes * changes.Count);
-        if (mustBeShort && memory > store.Limits.SmallAnswerBytes)
+        if (mustBeShort && !IsShort(memory))
         {
             reader.RewindTo(changes[0].Revision);
             watch.HasReserved = true;

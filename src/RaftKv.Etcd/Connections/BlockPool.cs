@@ -8,7 +8,7 @@ namespace RaftKv.Etcd.Connections;
 /// The buffers of HTTP/2 streams. Kestrel keeps a stream and its unsent bytes after the call has ended, and has no
 /// event for their departure. But it then returns the stream's last <see cref="Block"/>. Any thread may use the pool.
 /// </summary>
-/// <remarks>Kestrel does not document this. <c>UnreadAnswerTests</c> fails if a later version differs.</remarks>
+/// <remarks>Kestrel does not document this. <c>KeptStreamTests</c> fails if a later version differs.</remarks>
 internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFeature
 {
     /// <summary>Further blocks are left to the garbage collector, so that a burst leaves no memory behind.</summary>

@@ -19,6 +19,9 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection, Co
     /// <summary>Kestrel copies so much at a time, so looking further ahead gains nothing.</summary>
     private const int SliceBytes = Block.Bytes;
 
+    /// <summary>Refusals leave slowly, so the wait for them need not be exact.</summary>
+    private static readonly TimeSpan _refusalsInterval = TimeSpan.FromMilliseconds(50);
+
     private ReadOnlySequence<byte> _slice;
 
     // The unconsumed bytes that Kestrel may get. They end with a frame, which may not have arrived in full.
@@ -34,7 +37,7 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection, Co
             {
                 var read = await inner.ReadAsync(cancellationToken);
                 while (!TryPassFrames(read.Buffer) && _passedBytes == 0)
-                    await connection.WaitForStreamAsync(cancellationToken);
+                    await WaitForStreamAsync(cancellationToken);
                 if (_passedBytes == 0 && read is { IsCompleted: false, IsCanceled: false })
                 {
                     inner.AdvanceTo(read.Buffer.Start, read.Buffer.End);
@@ -76,6 +79,14 @@ internal sealed class PacedInput(PipeReader inner, PortConnection connection, Co
     public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
     public override ValueTask CompleteAsync(Exception? exception = null) => inner.CompleteAsync(exception);
+
+    private Task WaitForStreamAsync(CancellationToken cancellationToken)
+    {
+        connection.NoteInputOnItsWay();
+        if (connection.IsBackedUp)
+            connection.CloseIfStalled();
+        return connection.HasTooManyRefusals ? Task.Delay(_refusalsInterval, cancellationToken) : streams.WaitAsync();
+    }
 
     /// <returns>False if it has stopped before a request that must wait.</returns>
     private bool TryPassFrames(in ReadOnlySequence<byte> buffer)

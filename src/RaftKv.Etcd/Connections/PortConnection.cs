@@ -35,9 +35,6 @@ internal sealed class PortConnection(
     /// <summary>So many draining streams never hold up the input.</summary>
     private const int GuaranteedDraining = 16;
 
-    /// <summary>Refusals leave slowly, so the wait for them need not be exact.</summary>
-    private static readonly TimeSpan _refusalsInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _inputEnded = new();
 
@@ -74,8 +71,7 @@ internal sealed class PortConnection(
     public bool HasTooManyRefusals => IsBackedUp || HasTooManyDraining;
 
     /// <summary>Whether the client does not even read its refusals.</summary>
-    private bool IsBackedUp =>
-        Volatile.Read(ref _unsentUnadmitted) >= MostUnadmitted && _output?.BlockedFor is not null;
+    public bool IsBackedUp => Volatile.Read(ref _unsentUnadmitted) >= MostUnadmitted && _output?.BlockedFor is not null;
 
     private bool HasTooManyDraining =>
         Streams is { Draining: > GuaranteedDraining and var draining }
@@ -115,15 +111,6 @@ internal sealed class PortConnection(
     }
 
     public void NoteInputOnItsWay() => Volatile.Write(ref _inputOnItsWayAt, Stopwatch.GetTimestamp());
-
-    /// <summary>Waits until the next request is worth another try.</summary>
-    public async Task WaitForStreamAsync(CancellationToken cancellationToken)
-    {
-        NoteInputOnItsWay();
-        if (IsBackedUp)
-            CloseIfStalled();
-        await (HasTooManyRefusals ? Task.Delay(_refusalsInterval, cancellationToken) : Streams!.WaitAsync());
-    }
 
     /// <summary>Decides whether a call fits into the connection's share of the calls in progress.</summary>
     /// <remarks>A connection with many calls leaves room for another one's longest request.</remarks>

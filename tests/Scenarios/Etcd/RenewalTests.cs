@@ -3,6 +3,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Scheduling;
 using RaftKv.Wire;
 using Xunit;
 
@@ -11,47 +12,85 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>The renewals of a member's clients share entries of the log.</summary>
 public sealed class RenewalTests
 {
-    private static readonly TimeSpan _window = EtcdLimits.Default.RenewalWindow;
+    [Fact]
+    public void Renewals_in_a_row_take_no_longer_than_puts() =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, _, member) =>
+        {
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
+            var began = rig.Now;
+            for (var puts = 0; puts < 20; puts++)
+                await member.PutAsync("key");
+            var deadline = rig.Now + (2 * (rig.Now - began));
+
+            for (var renewals = 0; renewals < 20; renewals++)
+            {
+                var call = Renew(member, 1);
+                call.EndRequests();
+                await call.End;
+                Assert.Equal(500, TtlOf(call));
+            }
+
+            Assert.InRange(rig.Now, began, deadline);
+        });
 
     [Theory]
     [InlineData(ProtocolVersions.WithSharedRenewals, 1)]
     [InlineData(ProtocolVersions.WithParts, 4)]
-    public void The_first_renewal_goes_at_once_and_the_next_ones_go_together(int oldest, int entries) =>
+    public void Renewals_that_arrive_together_share_an_entry(int oldest, int entries) =>
         Run(oldest, async (rig, cluster, member) =>
         {
-            foreach (var (id, seconds) in new[] { (1, 500), (2, 600), (-3, 700) })
+            foreach (var (id, seconds) in new[] { (2, 600), (-3, 700) })
                 await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = seconds });
-            var first = Renew(member, 1);
-            await rig.SleepAsync(_window / 10);
-            Assert.Equal(500, TtlOf(first));
             var before = cluster.Leader.Replica.Raft.LastIndex;
 
-            LabCall[] later = [Renew(member, 2), Renew(member, -3), Renew(member, 4), Renew(member, 2)];
+            LabCall[] calls = [Renew(member, 2), Renew(member, -3), Renew(member, 4), Renew(member, 2)];
 
-            await rig.SleepAsync(_window / 2);
-            Assert.Equal(before, cluster.Leader.Replica.Raft.LastIndex);
-            await rig.SleepAsync(_window / 2);
-            Assert.Equal([600, 700, 0, 600], later.Select(TtlOf));
+            await rig.SleepAsync(Rig.Moment);
+            Assert.Equal([600, 700, 0, 600], calls.Select(TtlOf));
             Assert.Equal(entries, cluster.Leader.Replica.Raft.LastIndex - before);
             Assert.Single(cluster.Servers.Select(server => server.StateMachine.StateHash).Distinct());
         });
 
     [Fact]
-    public void A_full_entry_does_not_wait_and_no_renewal_is_answered_before_its_commit() =>
+    public void A_full_entry_is_followed_by_another_and_no_renewal_is_answered_before_its_commit() =>
         Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
             var before = cluster.Leader.Replica.Raft.LastIndex;
-            rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + (_window / 4)).Ticks;
+            rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + (Rig.Moment / 4)).Ticks;
 
             LabCall[] calls = [.. Enumerable.Range(0, 1 + 256).Select(_ => Renew(member, 1))];
 
-            await rig.SleepAsync(_window / 5);
+            await rig.SleepAsync(Rig.Moment / 5);
             Assert.Equal(2, cluster.Leader.Replica.Raft.LastIndex - before);
             Assert.All(calls, call => Assert.Empty(call.Responses));
-            await rig.SleepAsync(_window / 5);
+            await rig.SleepAsync(Rig.Moment / 5);
             Assert.All(calls, call => Assert.Equal(500, TtlOf(call)));
         });
+
+    [Fact]
+    public void Streams_that_do_not_read_hold_a_bounded_part_of_the_memory_and_delay_no_other() => MeteredMember.Run(
+        async member =>
+        {
+            await member.CallAsync(new LeaseGrantRequest { ID = 1, TTL = 500 });
+            var request = new LeaseKeepAliveRequest { ID = 1 };
+            var stalled = Enumerable.Range(0, 50)
+                .Select(_ => new LabCall(member.Services, request, login: null, isStalled: true)).ToList();
+            foreach (var call in stalled)
+                Enumerable.Repeat(request, 199).ToList().ForEach(call.Send);
+            await member.Rig.SleepAsync(Rig.Moment);
+
+            var memory = member.Services.Memory;
+            Assert.InRange(memory.BytesOf(MemoryUse.Requests), 1, memory.LimitBytes / 10);
+            Assert.InRange(stalled.Sum(call => call.Responses.Count), 50, 1_000);
+            Assert.Equal(500, TtlOf(await member.CallAsync(request)));
+
+            stalled.ForEach(call => call.Resume());
+            await member.Rig.SleepAsync(10 * Rig.Moment);
+            Assert.All(stalled, call => Assert.Equal(200, call.Responses.Count));
+            Assert.Equal(0, memory.BytesOf(MemoryUse.Requests));
+        },
+        new KvOptions { Memory = new MemoryAccount(10_000_000) });
 
     [Fact]
     public void A_lease_that_gets_a_forbidden_key_while_it_waits_fails_alone() => UsersLab.Run(async lab =>
@@ -59,15 +98,16 @@ public sealed class RenewalTests
         await lab.AddUserAsync("eve", UsersLab.Owns("a"));
         for (var id = 1; id <= 2; id++)
             await lab.AsRootAsync(new LeaseGrantRequest { ID = id, TTL = 500 });
-        lab.Begin(new LeaseKeepAliveRequest { ID = 1 }, "root");
+        // The put is in the log before the renewals, and is applied after the check of their permissions.
+        lab.Rig.Host.DiskFaults.FlushesHangUntilTicks = (lab.Rig.Now + Rig.Moment).Ticks;
+        lab.Begin(new PutRequest { Key = UsersLab.Bytes("b"), Lease = 2 }, "root");
+        await lab.Rig.SleepAsync(Rig.Moment / 10);
+
         var ofRoot = lab.Begin(new LeaseKeepAliveRequest { ID = 2 }, "root");
         var permitted = lab.Begin(new LeaseKeepAliveRequest { ID = 1 }, "eve");
         var forbidden = lab.Begin(new LeaseKeepAliveRequest { ID = 2 }, "eve");
-        await lab.Rig.SleepAsync(_window / 10);
 
-        await lab.AsRootAsync(new PutRequest { Key = UsersLab.Bytes("b"), Lease = 2 });
-
-        await lab.Rig.SleepAsync(_window * 2);
+        await lab.Rig.SleepAsync(2 * Rig.Moment);
         Assert.Equal([500, 500], [TtlOf(ofRoot), TtlOf(permitted)]);
         Assert.Empty(forbidden.Responses);
         Assert.Equal(GrpcStatus.PermissionDenied, (await forbidden.End)?.Status);

@@ -110,7 +110,7 @@ public sealed class WatchStreamTests
         var ballast = api.Memory.ShareOf(MemoryUse.Events) - held - (isFull ? 0 : 1);
         api.Memory.Add(MemoryUse.Events, ballast);
 
-        await api.PutAsync("b");
+        await api.PutAsync("b", 5_000);
         await rig.SleepAsync(LabCluster.ElectionTimeout);
 
         Assert.Single(reader.Responses);

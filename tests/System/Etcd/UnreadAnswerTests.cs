@@ -1,13 +1,12 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Scenarios.Etcd.Http2Frames;
 
 namespace RaftKv.Scenarios.Etcd;
 
@@ -18,8 +17,6 @@ namespace RaftKv.Scenarios.Etcd;
 public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     private const int Calls = 50;
-    private const byte EndOfStream = 1;
-    private const byte EndOfHeaders = 4;
 
     [Theory]
     [InlineData(true)]
@@ -31,7 +28,7 @@ public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
         var before = await MetricAsync("grpc_server_handled_total", "grpc_method=\"Range\"");
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPEndPoint.Parse(node.Endpoint));
-        await socket.SendAsync((byte[])[.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. StreamWindow(bytes: 0)]);
+        await socket.SendAsync((byte[])[.. Preface, .. StreamWindow(bytes: 0)]);
 
         for (var call = 0; call < Calls; call++)
             await socket.SendAsync(Get(stream: 1 + (2 * call)));
@@ -53,7 +50,7 @@ public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
         var pageBytes = (await MetricsPageAsync()).Length;
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPEndPoint.Parse(node.Endpoint));
-        await socket.SendAsync((byte[])[.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. StreamWindow(bytes: 0)]);
+        await socket.SendAsync((byte[])[.. Preface, .. StreamWindow(bytes: 0)]);
 
         for (var call = 0; call < Calls; call++)
             await socket.SendAsync(GetMetrics(stream: 1 + (2 * call)));
@@ -75,35 +72,14 @@ public sealed class UnreadAnswerTests(EtcdNode node) : IClassFixture<EtcdNode>
         return Frame(type: 1, EndOfHeaders | EndOfStream, stream, headers);
     }
 
-    private static byte[] StreamWindow(int bytes) =>
-        Frame(type: 4, flags: 0, stream: 0, [0, 4, .. BigEndian(bytes)]);
-
     private static byte[] Get(int stream)
     {
-        byte[] headers =
-        [
-            .. Header(":method", "POST"), .. Header(":scheme", "http"), .. Header(":path", "/etcdserverpb.KV/Range"),
-            .. Header(":authority", "node"), .. Header("content-type", "application/grpc"),
-        ];
         var request = new RangeRequest { Key = Bytes("key") }.ToByteArray();
         return
         [
-            .. Frame(type: 1, EndOfHeaders, stream, headers),
+            .. Begin(stream, "/etcdserverpb.KV/Range"),
             .. Frame(type: 0, EndOfStream, stream, [0, .. BigEndian(request.Length), .. request]),
         ];
-    }
-
-    private static byte[] Header(string name, string value) =>
-        [0, (byte)name.Length, .. Encoding.ASCII.GetBytes(name), (byte)value.Length, .. Encoding.ASCII.GetBytes(value)];
-
-    private static byte[] Frame(byte type, byte flags, int stream, byte[] body) =>
-        [.. BigEndian(body.Length)[1..], type, flags, .. BigEndian(stream), .. body];
-
-    private static byte[] BigEndian(int number)
-    {
-        var bytes = new byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32BigEndian(bytes, number);
-        return bytes;
     }
 
     /// <summary>The memory of requests, without the one that asks for it.</summary>
