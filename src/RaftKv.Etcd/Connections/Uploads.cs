@@ -26,11 +26,17 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     private readonly HashSet<PortConnection> _waiting = [];
     private readonly SemaphoreSlim _turnToArrive = new(1);
     private readonly SemaphoreSlim _turnToDecode = new(1);
+    private MemoryHold? _borrower;
     private long _bytes;
     private long _searchedAt;
 
     /// <summary>Whether complete requests wait for room, which no other long one may then take.</summary>
     public bool AreWaitingToDecode => _turnToDecode.CurrentCount == 0;
+
+    /// <summary>One long request at a time may use the memory of small work, so unread answers stop no put.</summary>
+    private long FreeBytesForOne => memory.FreeBytesForWork(isSmall: !memory.IsHeapFull);
+
+    private long LargeShare => memory.Policy.LargeShareOf(MemoryUse.Requests);
 
     /// <summary>Follows an upload until <see cref="Remove"/>.</summary>
     public Upload Add(PortConnection connection)
@@ -82,14 +88,14 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
         }
 
         bool MayArriveLater() => Volatile.Read(ref _bytes) + memory.BytesOf(MemoryUse.Requests)
-            + memory.FreeBytesForWork(isSmall: false) >= WithCopies(bytes);
+            + FreeBytesForOne >= WithCopies(bytes);
     }
 
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
     public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _turnToDecode, () => call.TryResize(bytes),
-        () => memory.BytesOf(call.Use) + memory.FreeBytesFor(call.Use, isSmall: false) >= bytes, cancellationToken);
+        _turnToDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
+        () => bytes <= Math.Min(LargeShare, memory.BytesOf(MemoryUse.Requests) + FreeBytesForOne), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
     public void EndStalled()
@@ -132,13 +138,26 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
         }
     }
 
+    /// <summary>Only the first waiter calls this. The last borrower has shrunk when its call has ended.</summary>
+    private bool TryBorrow(MemoryHold call, long bytes)
+    {
+        var freeBytes = Math.Min(FreeBytesForOne, LargeShare - memory.BytesOf(MemoryUse.Requests));
+        if (_borrower is { Bytes: > MemoryAccount.SmallBytes } || bytes - call.Bytes > freeBytes)
+            return false;
+        _borrower = call;
+        call.Resize(bytes);
+        return true;
+    }
+
     /// <summary>An upload leaves the node enough memory to decode it.</summary>
     private bool TryGrant(Upload upload, long bytes)
     {
         lock (_gate)
         {
-            var hasRoom = (_bytes == 0 || bytes <= memory.Policy.UploadBytes - _bytes)
-                && WithCopies(bytes) <= memory.FreeBytesForWork(isSmall: false);
+            var hasRoom = _bytes == upload.Bytes
+                ? WithCopies(bytes) <= FreeBytesForOne
+                : bytes <= memory.Policy.UploadBytes - _bytes
+                    && WithCopies(bytes) <= memory.FreeBytesForWork(isSmall: false);
             if (hasRoom)
                 Resize(upload, bytes);
             return hasRoom;

@@ -74,10 +74,15 @@ public sealed class SlowWatcherTests
         for (var values = 0; values < Values; values++)
             await member.Services.PutAsync("config", ValueBytes);
         await member.Rig.SleepAsync(Rig.Moment / 10);
-        Console.Error.WriteLine("DBG " + member.Revision + " " + string.Join("|", calls[0].Responses.Select(r => r.ToString()![..Math.Min(250, r.ToString()!.Length)])));
         return calls;
     }
 
-    private static void Run(Func<MeteredMember, Task> test) =>
-        MeteredMember.Run(test, new KvOptions { Memory = new MemoryAccount(LimitBytes) });
+    private static void Run(Func<MeteredMember, Task> test) => MeteredMember.Run(
+        async member =>
+        {
+            // Watches wait until the history has begun.
+            await member.Services.PutAsync("first");
+            await test(member);
+        },
+        new KvOptions { Memory = new MemoryAccount(LimitBytes), MaxHistoryBytes = 0 });
 }

@@ -72,6 +72,17 @@ public sealed class UploadTests
     }
 
     [Fact]
+    public async Task Long_requests_run_one_after_the_other_while_unread_answers_fill_the_memory_for_large_work()
+    {
+        _memory.Add(MemoryUse.Answers, _memory.FreeBytesForWork(isSmall: false));
+        var uploads = new Uploads(_memory, _never);
+        var first = new Client(this, uploads, valueBytes: 500_000);
+        var second = new Client(this, uploads, valueBytes: 500_000);
+
+        Assert.Equal([500_000, 500_000], await Task.WhenAll(first.FinishAsync(), second.FinishAsync()));
+    }
+
+    [Fact]
     public async Task A_stalled_upload_ends_only_when_another_needs_its_memory()
     {
         var timeout = TimeSpan.FromMilliseconds(100);

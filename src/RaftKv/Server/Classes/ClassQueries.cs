@@ -53,9 +53,7 @@ internal sealed class ClassQueries(
     {
         if (_known.TryGetValue(command.ClientId, out var begun))
             return await WaitAsync(begun, client);
-        var waits = command.Request.Time > TimeSpan.Zero;
-        using var arguments = gate.TryReserve(
-            waits ? MemoryUse.Watches : MemoryUse.Requests, CopiesOfArguments * command.Request.Value.Length);
+        using var arguments = gate.TryReserve(CopiesOfArguments * command.Request.Value.Length);
         if (arguments is null)
             return gate.RefuseOverload();
         if (gate.RefusalOf(await gate.PassBarrierAsync(command.Consistency)) is { } refusal)
@@ -66,7 +64,7 @@ internal sealed class ClassQueries(
             return new KvReply(KvStatus.Rejected, problem);
         if (_open.Count >= MaxQueued || client is { IsUnwanted: true })
             return gate.RefuseOverload();
-        if (waits)
+        if (command.Request.Time > TimeSpan.Zero)
             return await Waiters.WaitAsync(command.Request, client);
         var run = _known.GetValueOrDefault(command.ClientId) ?? Begin(command, client, arguments.Move());
         return await WaitAsync(run, client);

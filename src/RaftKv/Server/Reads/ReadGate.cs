@@ -36,11 +36,11 @@ internal sealed class ReadGate(
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);
 
-    /// <summary>Reserves memory for a read that waits.</summary>
+    /// <summary>Reserves memory for the request of a read that waits.</summary>
     /// <returns><see langword="null"/> if the node lacks that memory.</returns>
-    public MemoryHold? TryReserve(MemoryUse use, long bytes)
+    public MemoryHold? TryReserve(long bytes)
     {
-        var hold = new MemoryHold(memory, use);
+        var hold = new MemoryHold(memory, MemoryUse.Requests);
         return hold.TryResize(bytes) ? hold : null;
     }
 
