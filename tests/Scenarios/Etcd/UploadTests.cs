@@ -79,7 +79,9 @@ public sealed class UploadTests
         var first = new Client(this, uploads, valueBytes: 500_000);
         var second = new Client(this, uploads, valueBytes: 500_000);
 
-        Assert.Equal([500_000, 500_000], await Task.WhenAll(first.FinishAsync(), second.FinishAsync()));
+        var lengths = await Task.WhenAll(first.FinishAsync(), second.FinishAsync());
+
+        Assert.All(lengths, length => Assert.Equal(500_000, length));
     }
 
     [Fact]
