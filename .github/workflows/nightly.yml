@@ -16,7 +16,7 @@ jobs:
           - name: torture
             run: dotnet run --project tools/Torture -- --minutes 30 --seed $((GITHUB_RUN_ID % 1000000))
           - name: loads
-            run: dotnet run --project tools/Torture -- loads
+            run: sudo apt-get update && sudo apt-get install -y etcd-server && dotnet run --project tools/Torture -- loads
           - name: program
             run: dotnet run --project src/RaftKv.Sim -- sweep --program --seeds 1..500
           - name: upgrade

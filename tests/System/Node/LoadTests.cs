@@ -38,6 +38,31 @@ public sealed class LoadTests
     }
 
     [Fact]
+    public async Task Each_load_has_a_control_in_the_API_of_etcd_that_is_no_heavier()
+    {
+        await using var member = await LocalMember.StartAsync();
+        var loads = LoadTable.Generate(member, LoadTable.Recipes);
+
+        Assert.All(loads, load =>
+        {
+            var control = MatchingLoads.For(load with { IsStoreFull = true }, loads);
+            Assert.NotEqual(Transport.Clerk, control.Transport);
+            Assert.InRange(control.Calls, 1, load.Calls);
+            Assert.True(control.IsStoreFull);
+        });
+    }
+
+    [Fact]
+    public async Task Each_excuse_names_a_load_that_exists()
+    {
+        await using var member = await LocalMember.StartAsync();
+        var loads = LoadTable.Generate(member, LoadTable.Recipes);
+        var names = loads.SelectMany(load => new[] { load.Name, (load with { IsStoreFull = true }).Name });
+
+        Assert.Empty(Excuse.Listed.Select(excuse => excuse.Load).Except(names));
+    }
+
+    [Fact]
     public async Task Members_withstand_unread_answers_in_each_protocol_and_a_draw_of_the_other_loads()
     {
         using var output = new StringWriter();

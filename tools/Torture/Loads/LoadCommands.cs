@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using RaftKv.Node.Startup;
 using RaftKv.Torture.Soak;
 
@@ -24,9 +25,17 @@ internal static class LoadCommands
         };
         var build = new Option<FileInfo>("--program") { Description = "The RaftKv.Node of another build." };
         build.AcceptExistingOnly();
+        var part = new Option<(int Number, int Count)>("--part")
+        {
+            Description = "Runs only a part of the loads, such as 2/4. Parts can run at the same time.",
+            DefaultValueFactory = _ => (1, 1),
+            Arity = ArgumentArity.ExactlyOne,
+            CustomParser = ParsePart,
+        };
+        var onEtcd = new Option<bool>("--on-etcd") { Description = "Runs the loads only on real etcd, and reports." };
         var command = new Command("loads", "Sends large or many calls to each method, and does not always read.")
         {
-            names, draw, seed, clients, build,
+            names, draw, seed, clients, build, part, onEtcd,
         };
         return SoakCommands.WithLimit(command, 300, output, async (parsed, directory, limit, log, end) =>
         {
@@ -35,10 +44,20 @@ internal static class LoadCommands
             var count = parsed.GetValue(draw);
             var loads = words.Length == 0 && count is not null ? [] : Choose(all, words);
             loads.AddRange(Draw(all.Except(loads), count ?? 0, parsed.GetValue(seed)));
+            var (number, parts) = parsed.GetValue(part);
+            loads = [.. loads.Where((_, index) => index % parts == number - 1).OrderBy(load => load.IsStoreFull)];
             log.Say("run", $"{loads.Count} of {all.Count} loads");
+            var behaviours = parsed.GetRequiredValue(clients);
+            using var control = new EtcdControl(directory, limit, all, log);
+            if (parsed.GetValue(onEtcd))
+            {
+                await RunOnEtcdAsync(control, loads, behaviours, log, end);
+                return;
+            }
+
             var program = parsed.GetValue(build) is { } file ? [file.FullName] : NodeProcess.Program;
-            using var run = new LoadRun(directory, limit, program, log);
-            await run.RunAsync(loads, parsed.GetRequiredValue(clients), end);
+            using var run = new LoadRun(directory, limit, program, control, log);
+            await run.RunAsync(loads, behaviours, end);
         });
     }
 
@@ -58,8 +77,9 @@ internal static class LoadCommands
         command.SetAction(async (parsed, end) =>
         {
             await using var member = await LocalMember.StartAsync();
-            // JSON is decoded and encoded outside the loop, so it has the turns of gRPC.
-            var loads = LoadTable.Generate(member, LoadTable.Recipes).FindAll(load => load.Transport != Transport.Json);
+            // JSON is decoded and encoded outside the loop, so it has the turns of gRPC. A spread load has one size.
+            var loads = LoadTable.Generate(member, LoadTable.Recipes)
+                .FindAll(load => load.Transport != Transport.Json && load.Recipe.Connections is null);
             try
             {
                 await TurnBenchmark.RunAsync(member, Choose(loads, parsed.GetRequiredValue(names)), output, end);
@@ -79,6 +99,27 @@ internal static class LoadCommands
         Description = "Chooses the loads whose names contain one of these, such as json:KV/Range or :full.",
         DefaultValueFactory = _ => [],
     };
+
+    private static (int Number, int Count) ParsePart(ArgumentResult result)
+    {
+        var text = result.Tokens[0].Value;
+        var numbers = text.Split('/').Select(word => int.TryParse(word, out var number) ? number : 0).ToArray();
+        if (numbers is [> 0 and var part, var count] && part <= count)
+            return (part, count);
+        result.AddError($"--part {text} is no part. For the second of four, write 2/4.");
+        return default;
+    }
+
+    private static async Task RunOnEtcdAsync(
+        EtcdControl control, List<Load> loads, Behaviour[] clients, EventLog log, CancellationToken end)
+    {
+        foreach (var load in loads)
+        {
+            if (await control.RunAsync(load, clients, end) == ControlResult.None)
+                log.Fail("etcd", $"{load.Name} has no result");
+            log.Count("loads on etcd");
+        }
+    }
 
     private static async Task<List<Load>> GenerateAsync()
     {

@@ -32,6 +32,8 @@ internal static class LoadTable
             throw new InvalidDataException($"No member serves {string.Join(", ", unknown)}. Remove the recipe.");
         return [.. from route in routes
                    from recipe in byMethod[route.Method]
+                   // In JSON, each call of any recipe has its own connection.
+                   where recipe.Connections is null || route.Transport != Transport.Json
                    select new Load(recipe, route.Transport, route.Path)];
     }
 

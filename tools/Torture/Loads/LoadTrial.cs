@@ -1,12 +1,11 @@
 using System.Diagnostics;
-using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Soak;
+using System.Net.Sockets;
 
 namespace RaftKv.Torture.Loads;
 
 /// <summary>
 /// Runs one load. The clients that do not read come first, and take what memory they can. Beside them, the client that
-/// reads must get its answers, and a bystander must be able to put and get.
+/// reads must get its answers. The bystanders work all the time.
 /// </summary>
 /// <param name="load">The load.</param>
 /// <param name="target">The member that gets the calls.</param>
@@ -14,46 +13,52 @@ namespace RaftKv.Torture.Loads;
 /// <param name="store">Writes the data of the recipe.</param>
 /// <param name="end">Stops the load.</param>
 internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader, LoadStore store, CancellationToken end)
-    : IDisposable
+    : IAsyncDisposable
 {
-    /// <summary>A member is at rest if it allocates less while it serves the bystander once.</summary>
-    private const int RestingBytes = 256 * 1024;
-
-    /// <summary>The connections of the members and of the bystander, with their buffers.</summary>
-    private const int IdleBytesOfClients = 8 << 20;
-
     /// <summary>Four times as long as a member lets a call wait for the cluster.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMinutes(1);
 
     /// <summary>In a full store, the reader takes turns with the slow connections, and may need minutes.</summary>
     private static readonly TimeSpan _longestReading = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan _bystanderInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan _restInterval = TimeSpan.FromMilliseconds(30);
 
     private readonly List<LoadClient> _clients = [];
+    private readonly Bystanders _bystanders = new(target, leader, store);
     private LoadClient? _reader;
-    private Usage? _usage;
+    private string? _memory;
     private TimeSpan _refusedFor;
+
+    /// <summary>Whether a reader whose calls are all refused tries again.</summary>
+    public bool RetriesRefusals { get; init; } = true;
 
     /// <summary>Whether the member has passed all checks of its memory.</summary>
     public bool HasLeftMemberSound { get; private set; }
 
+    /// <inheritdoc cref="Bystanders.Harms"/>
+    public IReadOnlyDictionary<string, string> Harms => _bystanders.Harms;
+
     /// <summary>What was measured so far.</summary>
     public string Figures =>
-        (_usage is null ? "" : $"heap {_usage.HeapBytes >> 20} MiB, account {_usage.AccountedBytes >> 20} MiB; ")
+        (_memory is null ? "" : $"{_memory}; ")
+        + $"{_bystanders.Figures}; "
         + (_refusedFor > TimeSpan.Zero ? $"after {_refusedFor.TotalSeconds:F0} s of refusals, " : "")
         + $"the reader got {_reader?.Answers.ToString() ?? "nothing"}";
 
-    /// <returns>The fault; <see langword="null"/> if there is none.</returns>
+    /// <summary>Whether an exception comes from a member, and not from a bug of this tool.</summary>
+    public static bool IsFailureOfMember(Exception failure) => failure
+        is IOException or HttpRequestException or SocketException or TimeoutException or TaskCanceledException;
+
+    /// <returns>The fault, apart from <see cref="Harms"/>; <see langword="null"/> if there is none.</returns>
     /// <exception cref="IOException">A member has ended, or a call beside the load has failed.</exception>
     /// <exception cref="TimeoutException">Something does not end.</exception>
     public async Task<string?> RunAsync(IReadOnlyList<Behaviour> behaviours)
     {
+        await StepUntilAsync(_bystanders.BeginBackupAsync());
         var workload = await load.Recipe.PrepareAsync(store, new LoadSize(Divisor: 1, load.Calls, behaviours.Count));
+        await StepUntilAsync(_bystanders.BeginOthersAsync());
         foreach (var behaviour in behaviours.Where(behaviour => behaviour != Behaviour.Reads))
             Connect(behaviour, workload, load.Calls, firstCall: _clients.Count * load.Calls);
-        if (await CompareAccountAsync() is { } missed)
+        if (await CheckMemoryAsync() is { } missed)
             return missed;
 
         if (behaviours.Contains(Behaviour.Reads))
@@ -64,13 +69,17 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
             await StepUntilAsync(trigger());
         }
 
+        await ServeBystandersAsync();
+        // A second long list may wait or be refused while a slow reader holds the memory, but not for a stalled one.
+        if (workload.IsLongList && _reader is { WasAnswered: false })
+            _clients.Find(client => client.Behaviour == Behaviour.ReadsSlowly)?.Dispose();
         var isReaderServed = await ServeReaderAsync();
-        if (isReaderServed && _reader is { IsRefused: true })
+        if (isReaderServed && RetriesRefusals && _reader is { IsRefused: true })
             isReaderServed = await RetryAsync(workload);
-        if (workload.StaysOpen && await CompareAccountAsync() is { } missedLater)
+        if (workload.StaysOpen && await CheckMemoryAsync() is { } missedLater)
             return missedLater;
 
-        Dispose();
+        await DisposeAsync();
         if (!await WaitUntilFreedAsync())
             return $"{target.Name} still counts memory for clients that have left";
         HasLeftMemberSound = true;
@@ -78,13 +87,17 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     }
 
     /// <summary>Lets all clients vanish.</summary>
-    public void Dispose() => _clients.ForEach(client => client.Dispose());
+    public ValueTask DisposeAsync()
+    {
+        _clients.ForEach(client => client.Dispose());
+        return _bystanders.DisposeAsync();
+    }
 
     private LoadClient Connect(Behaviour behaviour, Workload workload, int calls, int firstCall)
     {
         var port = target.Process.Port + (load.Transport == Transport.Clerk ? 1 : 0);
         var address = new Target(load.Transport, port, load.Path, store.Users.Token);
-        _clients.Add(new LoadClient(address, behaviour, workload, calls, firstCall));
+        _clients.Add(new LoadClient(address, behaviour, workload, calls, firstCall, load.Recipe.Connections));
         return _clients[^1];
     }
 
@@ -93,15 +106,11 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         : !_reader.WasAnswered ? "the client that reads gets no answer"
         : null;
 
-    private async Task<string?> CompareAccountAsync()
+    private async Task<string?> CheckMemoryAsync()
     {
         await WaitForRestAsync();
-        _usage = await target.MeasureAsync();
-        if (await target.IsAccountTrueAsync(_usage))
-            return null;
-        var uses = (await target.Process.ReadAccountAsync()).Where(use => use.Value >> 20 > 0);
-        return $"the account of {target.Name} misses its heap. It has these MiB: "
-            + string.Join(", ", uses.Select(use => $"{use.Key} {use.Value >> 20}"));
+        (_memory, var fault) = await target.CheckMemoryAsync();
+        return fault;
     }
 
     /// <summary>Waits until the member has done all that it can do while the slow client does not read.</summary>
@@ -109,20 +118,29 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     {
         _clients.ForEach(client => client.IsHeld = true);
         var began = Stopwatch.GetTimestamp();
-        long allocated;
-        bool haveAllCalled;
+        bool haveAllCalled, rests;
         do
         {
             if (Stopwatch.GetElapsedTime(began) > 2 * _timeout)
                 throw new TimeoutException($"{target.Name} does not come to rest");
             haveAllCalled = _clients.All(client => client.HasCalled);
-            var before = target.Probe.Read().AllocatedBytes;
-            await StepUntilAsync(Task.Delay(_restInterval));
-            await StepUntilAsync(StandByAsync());
-            allocated = target.Probe.Read().AllocatedBytes - before;
+            rests = await target.RestsDuringAsync(TickAsync);
         }
-        while (!haveAllCalled || allocated > RestingBytes);
+        while (!haveAllCalled || !rests);
         _clients.ForEach(client => client.IsHeld = false);
+    }
+
+    /// <summary>Gives each bystander a round while the load is at its height, however short the load is.</summary>
+    private async Task ServeBystandersAsync()
+    {
+        var began = Stopwatch.GetTimestamp();
+        _bystanders.AskForRound();
+        while (!_bystanders.HaveVerdicts)
+        {
+            if (Stopwatch.GetElapsedTime(began) > 2 * _timeout)
+                throw new TimeoutException("the bystanders do not finish their round");
+            await TickAsync();
+        }
     }
 
     /// <returns>False if the reader has stopped getting answers.</returns>
@@ -130,19 +148,18 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     {
         var began = Stopwatch.GetTimestamp();
         var lastProgress = began;
-        do
+        while (_reader is { IsDone: false })
         {
-            var before = (_reader?.Answers.Bytes, _reader?.Answers.Ended);
-            await StepUntilAsync(StandByAsync());
-            await StepUntilAsync(Task.Delay(_bystanderInterval));
-            if (before != (_reader?.Answers.Bytes, _reader?.Answers.Ended))
+            var before = (_reader.Answers.Bytes, _reader.Answers.Ended);
+            await TickAsync();
+            if (before != (_reader.Answers.Bytes, _reader.Answers.Ended))
                 lastProgress = Stopwatch.GetTimestamp();
             if (Stopwatch.GetElapsedTime(lastProgress) > _timeout)
                 return false;
-            if (_reader is { WasAnswered: true } && Stopwatch.GetElapsedTime(began) > _longestReading)
+            if (_reader.WasAnswered && Stopwatch.GetElapsedTime(began) > _longestReading)
                 break;
         }
-        while (_reader is { IsDone: false });
+
         return true;
     }
 
@@ -157,7 +174,8 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         while (_reader!.IsRefused && _refusedFor < _timeout)
         {
             _reader.Dispose();
-            await StepUntilAsync(Task.Delay(_retryInterval));
+            while (Stopwatch.GetElapsedTime(began) < _refusedFor + _retryInterval)
+                await TickAsync();
             _refusedFor = Stopwatch.GetElapsedTime(began);
             _reader = Connect(Behaviour.Reads, workload, calls: 1, firstCall);
             if (!await ServeReaderAsync())
@@ -171,7 +189,7 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     {
         var began = Stopwatch.GetTimestamp();
         await WaitForRestAsync();
-        while (await target.ReadBytesOfClientsAsync() > IdleBytesOfClients)
+        while (!await target.HasFreedClientsAsync())
         {
             if (Stopwatch.GetElapsedTime(began) > _timeout)
                 return false;
@@ -180,6 +198,8 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
 
         return true;
     }
+
+    private Task TickAsync() => StepUntilAsync(_bystanders.TickAsync());
 
     /// <summary>Lets the clients work until a task has ended.</summary>
     private async Task StepUntilAsync(Task task)
@@ -198,26 +218,5 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
         }
 
         await task;
-    }
-
-    /// <summary>Puts at the leader. Then puts and gets at the member under load.</summary>
-    private async Task StandByAsync()
-    {
-        var key = LoadStore.Bytes("bystander");
-        var put = new PutRequest { Key = key, Value = LoadStore.Bytes($"{Stopwatch.GetTimestamp()}") };
-        var get = new RangeRequest { Key = key };
-        var headers = store.Users.Headers;
-        try
-        {
-            await leader.Client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, headers);
-            await target.Client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, headers);
-            var read = await target.Client.CallAsync("/etcdserverpb.KV/Range", get, RangeResponse.Parser, headers);
-            if (read.Kvs is not [var found] || found.Value != put.Value)
-                throw new IOException("it does not get what it has put");
-        }
-        catch (Exception failure) when (failure is IOException or HttpRequestException)
-        {
-            throw new IOException($"the bystander fails: {failure.Message}", failure);
-        }
     }
 }

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace RaftKv.Torture.Loads;
 
-/// <summary>Calls one method by gRPC. It has as much of HTTP/2 (RFC 9113) as Kestrel needs.</summary>
+/// <summary>Calls one method by gRPC. It has as much of HTTP/2 (RFC 9113) as Kestrel and etcd need.</summary>
 internal sealed class GrpcConnection : LoadConnection
 {
     private const int HeaderBytes = 9;
@@ -109,11 +109,11 @@ internal sealed class GrpcConnection : LoadConnection
 
     private static byte[] Setting(ushort name, int value) => [(byte)(name >> 8), (byte)name, .. BigEndian(value)];
 
-    private static string EndOf(ReadOnlySpan<byte> trailers) => Hpack.Find(trailers, "grpc-status") switch
+    private static string EndOf(ReadOnlySpan<byte> trailers) => Hpack.FindStatus(trailers) switch
     {
         null => Answers.Cut,
         "0" => Answers.Ok,
-        _ => Uri.UnescapeDataString(Hpack.Find(trailers, "grpc-message") ?? ""),
+        var status => Uri.UnescapeDataString(Hpack.Find(trailers, "grpc-message") ?? $"status {status}"),
     };
 
     private void OnFrame(FrameType type, byte flags, int stream, ReadOnlySpan<byte> payload)
@@ -164,13 +164,17 @@ internal sealed class GrpcConnection : LoadConnection
             EndCall(end);
     }
 
-    /// <summary>Applies the member's settings, which arrive before the first call.</summary>
+    /// <summary>Applies the member's settings, which may change while calls are in progress.</summary>
     private void Apply(ReadOnlySpan<byte> settings)
     {
         for (; !settings.IsEmpty; settings = settings[(sizeof(ushort) + sizeof(int))..])
         {
-            if (BinaryPrimitives.ReadUInt16BigEndian(settings) == StreamWindowSetting)
-                _firstStreamWindow = BinaryPrimitives.ReadInt32BigEndian(settings[sizeof(ushort)..]);
+            if (BinaryPrimitives.ReadUInt16BigEndian(settings) != StreamWindowSetting)
+                continue;
+            var window = BinaryPrimitives.ReadInt32BigEndian(settings[sizeof(ushort)..]);
+            foreach (var upload in _uploads.Values)
+                upload.Window += window - _firstStreamWindow;
+            _firstStreamWindow = window;
         }
 
         QueueFrame(FrameType.Settings, Acknowledge, 0, []);

@@ -9,6 +9,9 @@ internal static class Hpack
     private const int LongLength = 127;
     private const int Continues = 128;
 
+    /// <summary>The name <c>grpc-status</c> in Huffman's code, as etcd sends it. Its value stays plain.</summary>
+    private static ReadOnlySpan<byte> CodedStatus => [0x88, 0x9a, 0xca, 0xc8, 0xb2, 0x12, 0x34, 0xda, 0x8f];
+
     public static byte[] Encode(IEnumerable<(string Name, string Value)> headers)
     {
         List<byte> block = [];
@@ -18,9 +21,14 @@ internal static class Hpack
     }
 
     /// <summary>The value of a header; <see langword="null"/> if the block has none.</summary>
-    public static string? Find(ReadOnlySpan<byte> block, string name)
+    public static string? Find(ReadOnlySpan<byte> block, string name) => Find(block, Encode(name));
+
+    /// <summary>The status of a call; <see langword="null"/> if the block has none.</summary>
+    public static string? FindStatus(ReadOnlySpan<byte> block) =>
+        Find(block, "grpc-status") ?? Find(block, CodedStatus);
+
+    private static string? Find(ReadOnlySpan<byte> block, ReadOnlySpan<byte> encodedName)
     {
-        var encodedName = Encode(name);
         var at = block.IndexOf(encodedName);
         if (at < 0)
             return null;

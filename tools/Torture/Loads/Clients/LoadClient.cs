@@ -24,7 +24,9 @@ internal sealed class LoadClient : IDisposable
     /// <param name="workload">Makes the requests.</param>
     /// <param name="calls">The number of calls.</param>
     /// <param name="firstCall">The number of the first call, among those of all clients.</param>
-    public LoadClient(Target target, Behaviour behaviour, Workload workload, int calls, int firstCall = 0)
+    /// <param name="connections">The connections; <see langword="null"/>: as many as the behaviour needs.</param>
+    public LoadClient(
+        Target target, Behaviour behaviour, Workload workload, int calls, int firstCall = 0, int? connections = null)
     {
         Behaviour = behaviour;
         _workload = workload;
@@ -32,8 +34,7 @@ internal sealed class LoadClient : IDisposable
         _firstCall = firstCall;
         _buffer = new byte[behaviour == Behaviour.ReadsSlowly ? SlowReadBytes : 256 * 1024];
         var count = target.Transport is Transport.Json or Transport.Page ? calls
-            : behaviour == Behaviour.ReadsSlowly ? Math.Min(calls, SlowConnections)
-            : 1;
+            : Math.Min(calls, connections ?? (behaviour == Behaviour.ReadsSlowly ? SlowConnections : 1));
         _connections = [.. Enumerable.Range(0, count).Select(_ => Connect(target))];
     }
 

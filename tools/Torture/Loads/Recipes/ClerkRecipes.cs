@@ -22,6 +22,7 @@ internal static class ClerkRecipes
     [
         new("Clerk/Get", "value", 1_000, (store, size) => GetAsync(store, size, size.Of(MediumBytes))),
         new("Clerk/Get", "large-value", 200, (store, size) => GetAsync(store, size, size.Of(LargeBytes))),
+        Recipe.Spread("Clerk/Get", 4, (store, size) => GetAsync(store, size, MediumBytes)),
         new("Clerk/Scan", "keys", 100, ScanAsync),
         new("Clerk/CompareAndSwap", "large-value", 100, FailSwapAsync),
         new("Clerk/Transaction", "values", 100, GetInTransactionAsync),

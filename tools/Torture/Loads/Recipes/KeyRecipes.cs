@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using static RaftKv.Torture.Loads.LoadStore;
 
@@ -17,9 +18,12 @@ internal static class KeyRecipes
         new("KV/Range", "large-values", 24, ListValuesAsync),
         new("KV/Range", "keys", 24, (store, size) => ListKeysAsync(store, size, isSorted: false)),
         new("KV/Range", "sorted", 12, (store, size) => ListKeysAsync(store, size, isSorted: true)),
+        Recipe.Spread("KV/Range", 70, (store, _) => GetAsync(store, SmallBytes)),
+        Recipe.Spread("KV/Range", 4, (store, _) => GetAsync(store, MediumBytes), name: "spread-value"),
         new("KV/RangeStream", "large-values", 24, ListValuesAsync),
         Recipe.Many("KV/Put", 500, new PutRequest { Key = Scratch("key") }),
         new("KV/Put", "previous", 100, PutAsync),
+        Recipe.Spread("KV/Put", 1, (_, _) => Task.FromResult(Upload(MediumBytes))),
         new("KV/DeleteRange", "previous", 40, DeleteAsync),
         new("KV/Txn", "failed-compare", 176, FailCompareAsync),
         new("KV/Txn", "values", 24, GetInTransactionAsync),
@@ -31,7 +35,9 @@ internal static class KeyRecipes
         Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchBeyondLimit()), name: "beyond-limit"),
         new("Watch/Watch", "watches", 1, (_, size) => Task.FromResult(WatchIdly(size.Of(2_500)))),
         new("Watch/Watch", "history", 8, WatchHistoryAsync),
-        new("Watch/Watch", "events", 100, (store, size) => Task.FromResult(WatchEvents(store, size))),
+        new("Watch/Watch", "events", 100, (store, size) => WatchEventsAsync(store, size.Of(10), MediumBytes)),
+        new("Watch/Watch", "large-events", 20, (store, size) => WatchEventsAsync(store, 2, size.Of(LargeBytes))),
+        Recipe.Spread("Watch/Watch", 1, (store, _) => WatchEventsAsync(store, 5, MediumBytes)),
     ];
 
     private static async Task<Workload> GetAsync(LoadStore store, int bytes) =>
@@ -41,7 +47,7 @@ internal static class KeyRecipes
     {
         const int Values = 8;
         var bytes = size.Of(LargeBytes);
-        return new(Below(await store.KeysAsync(Values, bytes))) { AnswerBytes = Values * bytes };
+        return new(Below(await store.KeysAsync(Values, bytes))) { AnswerBytes = Values * bytes, IsLongList = true };
     }
 
     private static async Task<Workload> ListKeysAsync(LoadStore store, LoadSize size, bool isSorted)
@@ -63,6 +69,9 @@ internal static class KeyRecipes
         await store.PutAsync(Scratch("key"), bytes);
         return new(new PutRequest { Key = Scratch("key"), IgnoreValue = true, PrevKv = true }) { AnswerBytes = bytes };
     }
+
+    private static Workload Upload(int bytes) =>
+        new(new PutRequest { Key = Scratch("key"), Value = ByteString.CopyFrom(new byte[bytes]) });
 
     private static async Task<Workload> DeleteAsync(LoadStore store, LoadSize size)
     {
@@ -94,7 +103,8 @@ internal static class KeyRecipes
     {
         var gets = size.Of(120);
         var get = new RequestOp { RequestRange = new RangeRequest { Key = await store.ValueAsync(MediumBytes) } };
-        return new(new TxnRequest { Success = { Enumerable.Repeat(get, gets) } }) { AnswerBytes = gets * MediumBytes };
+        var transaction = new TxnRequest { Success = { Enumerable.Repeat(get, gets) } };
+        return new(transaction) { AnswerBytes = gets * MediumBytes, IsLongList = true };
     }
 
     private static async Task<Workload> ReadPastAsync(LoadStore store, int gets)
@@ -140,18 +150,15 @@ internal static class KeyRecipes
         return new(new WatchRequest { CreateRequest = create }) { AnswerBytes = 2 * Changes * bytes, StaysOpen = true };
     }
 
-    private static Workload WatchEvents(LoadStore store, LoadSize size)
-    {
-        var changes = size.Of(10);
-        return new(new WatchRequest { CreateRequest = new() { Key = Scratch("key") } })
+    private static Task<Workload> WatchEventsAsync(LoadStore store, int changes, int bytes) =>
+        Task.FromResult(new Workload(new WatchRequest { CreateRequest = new() { Key = Scratch("key") } })
         {
-            AnswerBytes = changes * MediumBytes,
+            AnswerBytes = changes * bytes,
             StaysOpen = true,
             TriggerAsync = async () =>
             {
                 for (var change = 0; change < changes; change++)
-                    await store.PutAsync(Scratch("key"), MediumBytes);
+                    await store.PutAsync(Scratch("key"), bytes);
             },
-        };
-    }
+        });
 }

@@ -13,10 +13,11 @@ internal static class LeaseRecipes
         new("Lease/LeaseRevoke", "keys", 100, RevokeAsync),
         Recipe.Many("Lease/LeaseKeepAlive", 250, (store, _) => RenewAsync(store, renewals: 1)),
         new("Lease/LeaseKeepAlive", "renewals", 1, (store, size) => RenewAsync(store, size.Of(2_000))),
+        Recipe.Spread("Lease/LeaseKeepAlive", 1, (store, _) => RenewAsync(store, renewals: 150)),
         new("Lease/LeaseTimeToLive", "keys", 200, ListKeysAsync),
         new("Lease/LeaseLeases", "leases", 24, ListAsync),
-        Recipe.Many("Lock/Lock", 100, (store, size) =>
-            QueueAsync(store, size, (name, lease) => new LockRequest { Name = name, Lease = lease })),
+        Recipe.Many("Lock/Lock", 100, LockAsync),
+        Recipe.Spread("Lock/Lock", 1, LockAsync),
         Recipe.Many("Lock/Unlock", 250, new UnlockRequest { Key = Scratch("lock/1") }),
         Recipe.Many("Election/Campaign", 100, (store, size) =>
             QueueAsync(store, size, (name, lease) => new CampaignRequest { Name = name, Lease = lease })),
@@ -55,6 +56,9 @@ internal static class LeaseRecipes
         await store.LeasesAsync(leases);
         return new(new LeaseLeasesRequest()) { AnswerBytes = 4 * leases };
     }
+
+    private static Task<Workload> LockAsync(LoadStore store, LoadSize size) =>
+        QueueAsync(store, size, (name, lease) => new LockRequest { Name = name, Lease = lease });
 
     /// <summary>Each client has its own name. One of its calls gets that, and the others wait.</summary>
     private static async Task<Workload> QueueAsync(

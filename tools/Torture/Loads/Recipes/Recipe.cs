@@ -10,8 +10,20 @@ namespace RaftKv.Torture.Loads;
 internal sealed record Recipe(
     string Method, string Name, int Calls, Func<LoadStore, LoadSize, Task<Workload>> PrepareAsync)
 {
+    /// <summary>The connections of each of the four clients of a recipe that is spread.</summary>
+    private const int SpreadConnections = 100;
+
+    /// <summary>The connections of each client; <see langword="null"/>: as many as its behaviour needs.</summary>
+    public int? Connections { get; private init; }
+
     /// <summary>Whether the size of the load is the number of its calls, and not the size of each.</summary>
     public bool HasManyCalls { get; private init; }
+
+    /// <summary>Creates a recipe whose calls are spread over hundreds of connections.</summary>
+    public static Recipe Spread(
+        string method, int callsPerConnection, Func<LoadStore, LoadSize, Task<Workload>> prepare,
+        string name = "spread") =>
+        new(method, name, callsPerConnection * SpreadConnections, prepare) { Connections = SpreadConnections };
 
     /// <summary>Creates a recipe with many small calls.</summary>
     public static Recipe Many(

@@ -21,6 +21,9 @@ internal sealed record Workload(Func<int, IMessage> Request)
     /// <summary>Whether the calls wait for events or for a lock until their client leaves.</summary>
     public bool StaysOpen { get; init; }
 
+    /// <summary>Whether an answer is so long that a slow client holds its memory for about a minute.</summary>
+    public bool IsLongList { get; init; }
+
     /// <summary>A part of the error that is a right answer, such as that to a second deletion.</summary>
     public string? Error { get; init; }
 
