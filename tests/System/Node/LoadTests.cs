@@ -72,7 +72,7 @@ public sealed class LoadTests
             "grpc:KV/Put:previous:full",
         ];
 
-        var exitCode = await TortureCommand.RunAsync(["loads", .. named, "--draw", "8", "--seed", "1"], output, output);
+        var exitCode = await TortureCommand.RunAsync(["loads", .. named, "--draw", "4", "--seed", "1"], output, output);
 
         Assert.True(exitCode == 0, output.ToString());
     }

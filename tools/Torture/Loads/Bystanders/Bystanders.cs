@@ -35,9 +35,9 @@ internal sealed class Bystanders(LoadMember target, LoadMember leader, LoadStore
         }
     }
 
-    /// <summary>The longest wait.</summary>
+    /// <summary>The longest round, and the time that the clock has counted.</summary>
     public string Figures => _all.MaxBy(each => each.Wait) is { } slowest
-        ? $"longest round {slowest.Wait.TotalSeconds:F1} s ({slowest.Name})"
+        ? $"longest round {slowest.Wait.TotalSeconds:F1} of {_clock.Now.TotalSeconds:F1} s ({slowest.Name})"
         : "no bystanders";
 
     private Target Address => new(Transport.Grpc, target.Process.Port, Token: store.Users.Token);

@@ -6,12 +6,12 @@ namespace RaftKv.Torture.Loads;
 /// <summary>
 /// Measures the waits of bystanders without the delays of a busy machine. It advances only when the member has served
 /// a short put and get, and by at most <see cref="Tick"/>, so a slow disk stops it. On Linux, it also leaves out the
-/// time for which a process has waited for a processor.
+/// time for which a thread has waited for a processor.
 /// </summary>
 /// <param name="processIds">The processes that do the work.</param>
 internal sealed class FairClock(params int[] processIds)
 {
-    private readonly TimeSpan[] _starved = [.. processIds.Select(ReadStarvedTime)];
+    private Dictionary<string, TimeSpan> _starved = ReadStarvedTimes(processIds);
     private long _lastTick = Stopwatch.GetTimestamp();
 
     /// <summary>The pause between two puts.</summary>
@@ -21,38 +21,37 @@ internal sealed class FairClock(params int[] processIds)
 
     /// <summary>The time that counts between two puts.</summary>
     /// <param name="elapsed">The real time.</param>
-    /// <param name="starved">The time for which threads have waited for a processor.</param>
+    /// <param name="starved">The time for which a thread has waited for a processor.</param>
     public static TimeSpan Counted(TimeSpan elapsed, TimeSpan starved) =>
         TimeSpan.FromTicks(Math.Clamp((elapsed - starved).Ticks, 0, Tick.Ticks));
 
     /// <summary>Call this when the member has served a put and a get.</summary>
     public void Advance()
     {
-        var starved = processIds.Select(ReadStarvedTime).ToArray();
-        var mostStarved = starved.Zip(_starved, (now, before) => now - before).Max();
-        starved.CopyTo(_starved, 0);
-        Now += Counted(Stopwatch.GetElapsedTime(_lastTick), mostStarved);
+        var starved = ReadStarvedTimes(processIds);
+        // The waits of different threads overlap, so their sum would stop the clock on any busy machine.
+        var waits = starved.Select(thread => thread.Value - _starved.GetValueOrDefault(thread.Key));
+        Now += Counted(Stopwatch.GetElapsedTime(_lastTick), waits.DefaultIfEmpty().Max());
+        _starved = starved;
         _lastTick = Stopwatch.GetTimestamp();
     }
 
-    private static TimeSpan ReadStarvedTime(int processId)
-    {
-        var threads = $"/proc/{processId}/task";
-        var nanoseconds = Directory.Exists(threads) ? Directory.GetDirectories(threads).Sum(ReadStarvedNanoseconds) : 0;
-        return TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
-    }
+    private static Dictionary<string, TimeSpan> ReadStarvedTimes(int[] processIds) => processIds.Distinct()
+        .Select(id => $"/proc/{id}/task").Where(Directory.Exists).SelectMany(Directory.GetDirectories)
+        .ToDictionary(thread => thread, ReadStarvedTime);
 
     /// <summary>The second number of <c>schedstat</c> is the time in the run queue.</summary>
-    private static long ReadStarvedNanoseconds(string thread)
+    private static TimeSpan ReadStarvedTime(string thread)
     {
         try
         {
-            return long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[1], CultureInfo.InvariantCulture);
+            var nanoseconds = File.ReadAllText($"{thread}/schedstat").Split(' ')[1];
+            return new TimeSpan(long.Parse(nanoseconds, CultureInfo.InvariantCulture) / TimeSpan.NanosecondsPerTick);
         }
         catch (IOException)
         {
             // The thread has ended, or the kernel keeps no such figures.
-            return 0;
+            return TimeSpan.Zero;
         }
     }
 }

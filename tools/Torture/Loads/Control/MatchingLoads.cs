@@ -1,6 +1,6 @@
 namespace RaftKv.Torture.Loads;
 
-/// <summary>Finds the load that etcd gets in place of one whose method it lacks.</summary>
+/// <summary>Finds the load that etcd gets in place of one that it cannot run.</summary>
 internal static class MatchingLoads
 {
     /// <summary>For each such recipe, the one that does the same in the API of etcd.</summary>
@@ -35,17 +35,28 @@ internal static class MatchingLoads
         ["Administration/ReadSnapshot:store"] = "Maintenance/Snapshot:store",
     };
 
-    /// <summary>Returns the load itself if etcd has its method. A matching load never has more calls.</summary>
+    /// <summary>Returns the load itself if etcd can run it. A matching load never has more calls.</summary>
     /// <param name="load">The load on RaftKv.</param>
     /// <param name="all">All loads.</param>
     public static Load For(Load load, IEnumerable<Load> all)
     {
+        if (load.Recipe.Name == UserRecipes.LongName)
+            return WithShorterNames(load);
         if (!_matches.TryGetValue(NameOf(load.Recipe), out var name))
             return load;
         var transport = load.Transport == Transport.Clerk ? Transport.Grpc : load.Transport;
         var match = all.First(each => each.Transport == transport && NameOf(each.Recipe) == name);
         var recipe = match.Recipe with { Calls = Math.Min(match.Calls, load.Calls) };
         return match with { Recipe = recipe, IsStoreFull = load.IsStoreFull };
+    }
+
+    /// <summary>A name of more than 32 KiB ends etcd before the load begins.</summary>
+    private static Load WithShorterNames(Load load)
+    {
+        return load with { Recipe = load.Recipe with { PrepareAsync = PrepareAsync } };
+
+        Task<Workload> PrepareAsync(LoadStore store, LoadSize size) =>
+            load.Recipe.PrepareAsync(store, size with { Divisor = 4 });
     }
 
     private static string NameOf(Recipe recipe) => $"{recipe.Method}:{recipe.Name}";

@@ -1,7 +1,7 @@
 namespace RaftKv.Torture.Loads;
 
 /// <summary>The size at which a recipe runs.</summary>
-/// <param name="Divisor">1 for a load; the benchmark also runs a tenth.</param>
+/// <param name="Divisor">1 for a load; the benchmark and the control also run smaller sizes.</param>
 /// <param name="Calls">The calls of each client.</param>
 /// <param name="Clients">The number of clients.</param>
 internal sealed record LoadSize(int Divisor, int Calls, int Clients)

@@ -7,6 +7,9 @@ namespace RaftKv.Torture.Loads;
 /// <summary>The recipes of the service <c>Auth</c>.</summary>
 internal static class UserRecipes
 {
+    /// <summary>The name of the recipes whose answers contain a long name.</summary>
+    public const string LongName = "long-name";
+
     private const string Name = "name";
     private const string Exists = "already exists";
     private const string NotFound = "not found";
@@ -60,7 +63,7 @@ internal static class UserRecipes
 
     /// <summary>One long text makes the answer large. Many users take long: each change writes all.</summary>
     private static Recipe Read(string method, IMessage request, Func<LoadUsers, string, Task> prepare) =>
-        new($"Auth/{method}", "long-name", 250, async (store, size) =>
+        new($"Auth/{method}", LongName, 250, async (store, size) =>
         {
             var bytes = size.Of(2 * MediumBytes);
             await prepare(store.Users, new string('n', bytes));
