@@ -1,6 +1,6 @@
 namespace RaftKv.Torture.Loads;
 
-/// <summary>What a load has done to real etcd.</summary>
+/// <summary>The outcome of a load on real etcd.</summary>
 /// <param name="Program">The version of etcd, and the load that it got.</param>
 /// <param name="Harms">The bystanders that were harmed, and how.</param>
 /// <param name="PeakBytes">The most memory of the member under load.</param>
