@@ -4,6 +4,8 @@ using RaftKv.Node.Startup;
 using RaftKv.Terminals;
 
 Utf8Console.Use();
+if (EtcdCommand.IsNameOfProcess())
+    args = [EtcdCommand.Name, .. args];
 if (args is [JobGuard.Argument])
     return JobGuard.Run();
 CollectorSettings.FitHeapToContainer();

@@ -3,6 +3,7 @@ using System.Text;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;
+using Serilog.Formatting.Display;
 using Serilog.Sinks.File;
 
 namespace RaftKv.Node.Startup;
@@ -22,9 +23,10 @@ internal sealed class LogFile : FileLifecycleHooks, ILogEventSink, IDisposable
 
     public LogFile(string path, RollingInterval interval, NodeOptions options) =>
         _file = new LoggerConfiguration().MinimumLevel.Verbose().WriteTo.File(
+            options.LogFormat == LogFormat.Json
+                ? new JsonLogFormatter()
+                : new MessageTemplateTextFormatter(Line, CultureInfo.InvariantCulture),
             path,
-            outputTemplate: Line,
-            formatProvider: CultureInfo.InvariantCulture,
             rollingInterval: interval,
             rollOnFileSizeLimit: true,
             fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,

@@ -30,9 +30,9 @@ internal static class NodeLogging
         NodeOptions options, ILoggerProvider another, IReadOnlyList<string>? outputs = null)
     {
         outputs ??= ["default"];
-        var configuration = new LoggerConfiguration()
-            .MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel))
-            .Enrich.With(new Escaping());
+        var configuration = new LoggerConfiguration().MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel));
+        if (options.LogFormat == LogFormat.Text)
+            configuration.Enrich.With(new Escaping());
         foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
         {
             RequireAppendable(file);
@@ -46,7 +46,7 @@ internal static class NodeLogging
             configuration.WriteTo.Sink(new LogFile(path, RollingInterval.Day, options));
         }
 
-        var console = OpenConsole();
+        var console = OpenConsole(options.LogFormat);
         var usesConsole = outputs.Any(_consoles.Contains);
         configuration.WriteTo.Conditional(_ => usesConsole, sinks => sinks.Sink(console));
         return LoggerFactory.Create(builder => builder
@@ -56,11 +56,14 @@ internal static class NodeLogging
     }
 
     /// <summary>The console also reports each line that Serilog cannot write to a file.</summary>
-    private static ConsoleQueue OpenConsole()
+    private static ConsoleQueue OpenConsole(LogFormat format)
     {
-        var output = new LoggerConfiguration().MinimumLevel.Verbose()
-            .WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: CultureInfo.InvariantCulture).CreateLogger();
-        var console = new ConsoleQueue(output.Write);
+        var output = new LoggerConfiguration().MinimumLevel.Verbose();
+        if (format == LogFormat.Json)
+            output.WriteTo.Console(new JsonLogFormatter());
+        else
+            output.WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: CultureInfo.InvariantCulture);
+        var console = new ConsoleQueue(output.CreateLogger().Write);
         SelfLog.Enable(problem => console.Warn(problem.Split('\n')[0]));
         return console;
     }

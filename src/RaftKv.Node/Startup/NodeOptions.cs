@@ -101,6 +101,10 @@ internal sealed class NodeOptions : IValidatableObject
     [EnumDataType(typeof(LogLevel))]
     public LogLevel LogLevel { get; set; } = LogLevel.Information;
 
+    [Description("Format of the log, on the console and in files. Json: one object in each line.")]
+    [EnumDataType(typeof(LogFormat))]
+    public LogFormat LogFormat { get; set; } = LogFormat.Text;
+
     [Description("Size at which a new log file starts. Each day starts a new one, too.")]
     [Range(1, 1024)]
     public int LogFileMegabytes { get; set; } = 16;

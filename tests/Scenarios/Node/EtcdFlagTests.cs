@@ -53,6 +53,18 @@ public sealed class EtcdFlagTests : IDisposable
         Assert.Equal(["--feature-gates"], settings.Remarks.Select(remark => remark.Split(" has no effect. ")[0]));
     }
 
+    [Theory]
+    [InlineData("", false, 0)]
+    [InlineData("--log-format=json", true, 0)]
+    [InlineData("--log-format=console", false, 0)]
+    [InlineData("--log-format=xml", false, 1)]
+    public void Only_an_explicit_flag_makes_the_log_JSON(string flags, bool isJson, int warnings)
+    {
+        var settings = Translate(flags);
+
+        Assert.Equal((isJson, warnings), (settings.Options.LogFormat == LogFormat.Json, settings.Remarks.Count()));
+    }
+
     [Fact]
     public void The_variables_of_a_chart_work_and_no_secret_is_logged()
     {

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Commands;
@@ -52,6 +54,27 @@ public sealed class EtcdStartTests : IDisposable
         using var lost = Start("a", 0, flags);
         await lost.PrintsAsync("is missing or empty");
         Assert.Equal(ExitCode.Usage, await lost.ExitCodeAsync());
+    }
+
+    [LinuxFact]
+    public async Task A_link_with_the_name_etcd_takes_its_flags_and_logs_JSON_if_asked()
+    {
+        var link = _directory.File("etcd");
+        File.CreateSymbolicLink(link, Path.Combine(AppContext.BaseDirectory, "RaftKv.Node"));
+        var dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
+        using var member = new ProgramProcess(["env", $"DOTNET_ROOT={dotnet}", link],
+        [
+            $"--data-dir={_directory.File("a")}", $"--listen-client-urls={Url(0)}", $"--advertise-client-urls={Url(0)}",
+            $"--listen-peer-urls={Url(1)}", $"--initial-advertise-peer-urls={Url(1)}", "--log-format=json",
+        ]);
+
+        await member.PrintsAsync(Serves);
+
+        Assert.Equal(ExitCode.Good, await member.EndAsync());
+        // Only the standard error, which has no log, may warn of a variable of the tests.
+        var log = member.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !line.Contains("RAFTKV_", StringComparison.Ordinal));
+        Assert.Contains("stopped as asked", log.Select(line => $"{JsonNode.Parse(line)!["msg"]}").ToList());
     }
 
     [EtcdctlFact]

@@ -8,7 +8,7 @@ namespace RaftKv.Node.Commands;
 /// <summary><c>etcd</c> runs the node of <c>serve</c> with etcd's flags and variables.</summary>
 internal static class EtcdCommand
 {
-    private const string Name = "etcd";
+    public const string Name = "etcd";
 
     public static Command Create()
     {
@@ -32,9 +32,21 @@ internal static class EtcdCommand
         return command;
     }
 
+    /// <summary>Whether this process was started through a link or a copy that is called <c>etcd</c>.</summary>
+    public static bool IsNameOfProcess() => Path.GetFileName(StartedAs()) is Name or $"{Name}.exe";
+
     /// <summary>Keeps the parser of the other commands away from the flags, which have Go's syntax.</summary>
     public static string[] Shield(string[] arguments) =>
         arguments is [Name, .. var flags] ? [Name, "--", .. flags] : arguments;
+
+    /// <summary>Only a native program gets its own name from .NET. Any other gets the path of its assembly.</summary>
+    private static string StartedAs()
+    {
+        const string commandLine = "/proc/self/cmdline";
+        return OperatingSystem.IsLinux() && File.Exists(commandLine)
+            ? File.ReadAllText(commandLine).Split('\0')[0]
+            : Environment.GetCommandLineArgs()[0];
+    }
 
     private static string Help() => string.Join(
         Environment.NewLine,

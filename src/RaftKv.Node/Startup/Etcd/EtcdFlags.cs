@@ -54,6 +54,7 @@ internal static class EtcdFlags
         .. Used("cipher-suites", "The cipher suites for TLS 1.2."),
         .. Used("tls-min-version tls-max-version", "`TLS1.2` or `TLS1.3`."),
         .. Used("log-level=info", "`debug`, `info`, `warn`, `error`, `panic` or `fatal`."),
+        .. Used("log-format", "`json` or `console`. Without it: `console`."),
         .. Used("log-outputs=default", "Files. `default`, `stdout`, `stderr`, `systemd/journal`: standard output."),
         .. Used("version?=false", "Print the version of etcd that this program stands for, and exit."),
 
@@ -95,7 +96,7 @@ internal static class EtcdFlags
             "etcd ignores it, too."),
         .. Logged("metrics enable-pprof?", "All metrics are always served, and there are no profiles of Go."),
         .. Logged(
-            "logger log-format log-output log-package-levels debug? enable-log-rotation? log-rotation-config-json "
+            "logger log-output log-package-levels debug? enable-log-rotation? log-rotation-config-json "
                 + "+warning-apply-duration~ +warning-unary-request-duration~",
             "RaftKv has its own log."),
         .. Logged(

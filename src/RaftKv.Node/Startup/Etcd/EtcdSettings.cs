@@ -248,11 +248,29 @@ internal sealed class EtcdSettings
                 _ => throw _flags.Invalid("log-level", "must be debug, info, warn, error, panic or fatal"),
             },
         };
+        if (ReadLogFormat() is { } format)
+            values[nameof(NodeOptions.LogFormat)] = format;
         var options = NodeOptionsLoader.Load(null, values.ToDictionary(
             each => each.Key, each => Convert.ToString(each.Value, CultureInfo.InvariantCulture)));
         if (quota == 0)
             options.MaxStoreMegabytes = DefaultQuotaMegabytes;
         return options;
+    }
+
+    private LogFormat? ReadLogFormat()
+    {
+        switch (_flags.Given("log-format"))
+        {
+            case null:
+                return null;
+            case "json":
+                return LogFormat.Json;
+            case "console":
+                return LogFormat.Text;
+            default:
+                _flags.Warn("--log-format has no effect. It must be json or console.");
+                return null;
+        }
     }
 
     private int Seconds(string flag) => GoValues.Seconds(_flags[flag]) is >= 0 and <= int.MaxValue and { } time
