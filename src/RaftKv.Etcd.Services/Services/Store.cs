@@ -218,7 +218,7 @@ internal sealed class Store
 
     /// <summary>Waits for the Clerk, and words its failure for etcd's clients.</summary>
     /// <exception cref="EtcdException">The cluster refused the request, or there was no leader in time.</exception>
-    public async ValueTask<T> AskAsync<T>(Task<T> answer, CancellationToken cancellationToken)
+    public async ValueTask<T> AskAsync<T>(Task<T> answer, CancellationToken cancellationToken, bool isWrite = false)
     {
         try
         {
@@ -236,6 +236,13 @@ internal sealed class Store
         {
             throw EtcdException.Stopped();
         }
+        finally
+        {
+            // As in etcd, a write that times out is a failed proposal of this member. A refusal is a result.
+            var hasResult = answer.IsCompletedSuccessfully || answer.Exception?.InnerException is KvRejectedException;
+            if (isWrite && !hasResult)
+                Replica.Proposals.CountFailedForwarding();
+        }
     }
 
     /// <summary>Executes a request whose result is small, or is not for the client.</summary>
@@ -245,7 +252,7 @@ internal sealed class Store
         request = OfEtcd(request);
         return LocalReads.Includes(request)
             ? Reads.ReadAsync(request, ReadConsistency.ReadIndex, call: null, cancellationToken)
-            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken).AsTask(), cancellationToken);
+            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken).AsTask(), cancellationToken, isWrite: true);
     }
 
     /// <summary>Executes a request whose result goes to the client. It waits for room for that result first.</summary>

@@ -31,7 +31,8 @@ internal sealed class CallMetrics
             "etcd_mvcc_range_total", () => _methods["/etcdserverpb.KV/Range"].Started,
             description: "Calls of Range that have begun.");
         _seconds = meter.CreateHistogram(
-            "grpc_server_handling_seconds", "s", "Time from the beginning of a call of the etcd API to its end.", null,
+            "grpc_server_handling_seconds", "s",
+            "Duration of the calls of the etcd API, except for streams, Lock and Campaign.", null,
             new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
@@ -46,7 +47,8 @@ internal sealed class CallMetrics
     {
         var counts = _methods[method.Path];
         Interlocked.Increment(ref counts.Started);
-        return new Running(counts, _seconds, Stopwatch.GetTimestamp());
+        // A wait for a lock or an event is no slow request, but etcd's alert would take it for one.
+        return new Running(counts, method.Waits ? null : _seconds, Stopwatch.GetTimestamp());
     }
 
     private static Label[] LabelsOf(Method method)
@@ -66,13 +68,13 @@ internal sealed class CallMetrics
     };
 
     /// <summary>A call that has begun.</summary>
-    internal readonly struct Running(Counts counts, Histogram<double> seconds, long began)
+    internal readonly struct Running(Counts counts, Histogram<double>? seconds, long began)
     {
         /// <summary>Counts the end of the call.</summary>
         public void End(GrpcStatus status)
         {
             Interlocked.Increment(ref counts.Ended[(int)status]);
-            seconds.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, counts.Labels.AsSpan());
+            seconds?.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, counts.Labels.AsSpan());
         }
     }
 

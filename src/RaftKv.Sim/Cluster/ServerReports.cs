@@ -154,7 +154,9 @@ internal sealed class ServerReports
         Equal("raftkv_sessions", store.SessionCount);
         Equal("raftkv_keys", store.KeyCount);
         Equal("etcd_mvcc_db_total_size_in_use_in_bytes", series["etcd_mvcc_db_total_size_in_bytes"]);
-        Equal("etcd_server_quota_backend_bytes", _server.Limits.MaxStoreBytes);
+        // The memory may set a lower limit, but none hides the quota.
+        if (_server.Limits.MaxStoreBytes > 0)
+            Between("etcd_server_quota_backend_bytes", 1, _server.Limits.MaxStoreBytes);
         // A rate needs its series from the start, but there is none for a result that has never occurred.
         foreach (var operation in LabelNames<KvOperation>.All)
             Between($"raftkv_operations_total {operation.Label} ok", 0, long.MaxValue);

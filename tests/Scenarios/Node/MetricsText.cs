@@ -45,6 +45,8 @@ internal sealed partial class MetricsText
             CheckHistogram(count.Key[..^"_count".Length], count.Value);
     }
 
+    public IReadOnlyDictionary<string, double> Samples => _samples;
+
     public double this[string sample] => _samples[sample];
 
     private static double Number(Match sample) =>
@@ -66,6 +68,6 @@ internal sealed partial class MetricsText
     private static partial Regex Type();
 
     [GeneratedRegex(
-        """^([a-z][a-z0-9_]*)((?:\{[a-z_]+="[^"\\]*"(?:,[a-z_]+="[^"\\]*")*\})?) ([0-9.]+(?:E-?[0-9]+)?)$""")]
+        """^([a-z][a-z0-9_]*)((?:\{[A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*\})?) ([0-9.]+(?:E-?[0-9]+)?)$""")]
     private static partial Regex Sample();
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Scenarios.Node;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -8,6 +9,52 @@ namespace RaftKv.Scenarios.Etcd;
 public sealed class MetricsTests
 {
     private const string Range = "grpc_method=\"Range\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"";
+    private const string StartedLocks = "grpc_server_started_total{grpc_method=\"Lock\"";
+
+    [Fact]
+    public async Task A_wait_for_a_lock_fires_no_alert_of_gRPC_but_a_write_without_a_majority_fires_both()
+    {
+        await using var cluster = await EtcdCluster.StartAsync();
+        var client = cluster[1];
+        var first = await ScrapeAsync();
+        var held = await LockAsync();
+        var waiting = LockAsync();
+        await Eventually.HoldsAsync("the second call has begun", async () => (await ScrapeAsync()).Samples
+            .Single(series => series.Key.StartsWith(StartedLocks, StringComparison.Ordinal)).Value == 2);
+        await Task.Delay(300);
+        await client.CallAsync("/v3lockpb.Lock/Unlock", new UnlockRequest { Key = held.Key }, UnlockResponse.Parser);
+        await waiting;
+
+        var alerts = await AlertsAsync();
+        Assert.DoesNotContain("Lock", alerts.SlowMethods);
+        Assert.Empty(alerts.FailingMethods);
+
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(3);
+        var put = new PutRequest { Key = EtcdNode.Bytes("key") };
+        await Assert.ThrowsAsync<GrpcFailure>(
+            () => client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, ("grpc-timeout", "300m")));
+
+        alerts = await AlertsAsync();
+        Assert.Contains("Put", alerts.SlowMethods);
+        Assert.Equal(["Put"], alerts.FailingMethods);
+
+        async Task<LockResponse> LockAsync()
+        {
+            var lease = await client.CallAsync(
+                "/etcdserverpb.Lease/LeaseGrant", new LeaseGrantRequest { TTL = 600 }, LeaseGrantResponse.Parser);
+            var request = new LockRequest { Name = EtcdNode.Bytes("job"), Lease = lease.ID };
+            return await client.CallAsync("/v3lockpb.Lock/Lock", request, LockResponse.Parser);
+        }
+
+        async Task<EtcdAlerts> AlertsAsync() => new(first, await ScrapeAsync(), TimeSpan.FromMinutes(5));
+
+        async Task<MetricsText> ScrapeAsync()
+        {
+            using var http = new HttpClient();
+            return new MetricsText(await http.GetStringAsync(new Uri($"http://{cluster.Endpoint(1)}/metrics")));
+        }
+    }
 
     [Fact]
     public async Task Calls_peers_and_disks_are_measured_under_etcds_names()

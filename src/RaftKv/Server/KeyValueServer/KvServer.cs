@@ -50,6 +50,7 @@ public sealed class KvServer : IDisposable
         Memory = new MemoryGuard(options, machine, node, voters, Versions, Settings);
         var warnings = new MemoryWarnings(Memory, time, node.Platform.Logging.CreateLogger("RaftKv.Memory"));
         _fullness = new FullStoreMonitor(machine, raft, node.Health);
+        Capacity = new StoreCapacity(machine, Memory, Settings, node.Heap);
         if (options.ValueMemory is { } values)
             Evictor = new ValueEvictor(values, replica, Turns.LongReads, node.Heap);
 
@@ -117,6 +118,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Says how much memory the members have left for the store.</summary>
     internal MemoryGuard Memory { get; }
+
+    /// <summary>Says at which size the store refuses to grow.</summary>
+    internal StoreCapacity Capacity { get; }
 
     /// <summary>Moves values to the disk; <see langword="null"/> if they all stay in memory.</summary>
     internal ValueEvictor? Evictor { get; }
@@ -282,6 +286,7 @@ public sealed class KvServer : IDisposable
     {
         _maintenance.Dispose();
         _fullness.Dispose();
+        Capacity.Dispose();
         Disk.Dispose();
         Evictor?.Dispose();
         Replica.Dispose();

@@ -95,7 +95,7 @@ public sealed class KvServerMeter : IDisposable
             "etcd_server_proposals_pending", "Proposals of this node that are not applied yet.",
             () => replica.Proposals.Count);
         Counter(
-            "etcd_server_proposals_failed_total", "Proposals of this node that had no result.",
+            "etcd_server_proposals_failed_total", "Proposals of this node, and writes of its etcd API, with no result.",
             () => replica.Proposals.Failed);
         replica.Proposals.Seconds = Meter.CreateHistogram(
             "raftkv_proposal_duration_seconds", "s", "Time from a proposal to its result on the leader.", null,
@@ -162,8 +162,9 @@ public sealed class KvServerMeter : IDisposable
             "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the size counts no free space.",
             () => _server.UsedBytes, "By");
         Gauge(
-            "etcd_server_quota_backend_bytes", "Size at which the store refuses to grow. The leader's limit applies.",
-            () => _server.Limits.MaxStoreBytes, "By");
+            "etcd_server_quota_backend_bytes",
+            "Size at which the store refuses to grow: the quota, or an estimate if the memory runs out first.",
+            () => _server.Capacity.Bytes, "By");
     }
 
     private void AddClass(ClassServer hosted)

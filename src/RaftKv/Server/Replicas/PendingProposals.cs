@@ -26,6 +26,9 @@ internal sealed class PendingProposals<TResult>(Func<long> now)
     /// <summary>Records the time from a proposal to its result; <see langword="null"/>: nobody wants to know.</summary>
     public Histogram<double>? Seconds { get; set; }
 
+    /// <summary>Counts a write that this node has tried to send to a leader, and that got no result.</summary>
+    public void CountFailedForwarding() => Failed++;
+
     /// <summary>
     /// Registers a caller before the core gets its command, so that even an immediate decision reaches it.
     /// </summary>
