@@ -14,10 +14,10 @@ jobs:
       matrix:
         shard: [0, 1, 2, 3]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
       # Each run has its own million seeds. All shards of a run have the same run_id.
       - run: |
           dotnet run -c Release --project src/RaftKv.Sim -- sweep --seeds ${{ github.run_id }}000000.. \
@@ -28,7 +28,7 @@ jobs:
           DOTNET_TieredPGO: 1
       # failures/ holds a page and a schedule for each failure: replay failures/seed-SEED.json
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: shard-${{ matrix.shard }}
           path: |
@@ -39,11 +39,11 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
-          global-json-file: global.json
-      - uses: actions/download-artifact@v4
+          dotnet-version: 10.0.x
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: dotnet run -c Release --project src/RaftKv.Sim -- merge result-*.txt
@@ -51,13 +51,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
       - run: dotnet run -c Release --project tools/Torture -- soak --minutes 60
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: soak
           path: /tmp/raftkv-soak-*/*.log
