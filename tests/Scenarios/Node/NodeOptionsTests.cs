@@ -65,6 +65,7 @@ public sealed class NodeOptionsTests : IDisposable
     [InlineData("LogLevel", "Loud")]
     [InlineData("LogLevel", "Debug, Information")]
     [InlineData("LogLevel", "99")]
+    [InlineData("LogFormat", "Xml")]
     [InlineData("LogFileMegabytes", "0")]
     [InlineData("LogFilesKept", "-1")]
     [InlineData("ElectionTimeoutMs", "1")]
