@@ -21,7 +21,8 @@ internal static class NodeCommandLine
         CommandHelp.Replace(root, NodeExamples.All, NodeExamples.GroupsOf);
         // A value may begin with @. Do not treat it as a file with more arguments.
         var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null };
-        var parsed = root.Parse(EtcdCommand.Shield(CommandHelp.Translate(arguments)), syntax);
+        var parsed = EtcdCommand.ParseAsRoot(arguments, syntax)
+            ?? root.Parse(EtcdCommand.Shield(CommandHelp.Translate(arguments)), syntax);
         if (WrongUsage.LacksCommand(parsed))
         {
             var help = root.Parse([.. arguments, "--help"], syntax);

@@ -33,19 +33,26 @@ internal static class EtcdCommand
     }
 
     /// <summary>Whether this process was started through a link or a copy that is called <c>etcd</c>.</summary>
-    public static bool IsNameOfProcess() => Path.GetFileName(StartedAs()) is Name or $"{Name}.exe";
+    public static bool IsNameOfProcess() => RootCommand.ExecutableName == Name || NameOnLinux() == Name;
+
+    /// <summary>Parses a command line without the root command, which must not have the name of a subcommand.</summary>
+    /// <returns><see langword="null"/> if the root command has another name, and can parse the line.</returns>
+    public static ParseResult? ParseAsRoot(string[] arguments, ParserConfiguration syntax) =>
+        RootCommand.ExecutableName == Name && arguments is [Name, .. var flags]
+            ? Create().Parse(["--", .. flags], syntax)
+            : null;
 
     /// <summary>Keeps the parser of the other commands away from the flags, which have Go's syntax.</summary>
     public static string[] Shield(string[] arguments) =>
         arguments is [Name, .. var flags] ? [Name, "--", .. flags] : arguments;
 
     /// <summary>Only a native program gets its own name from .NET. Any other gets the path of its assembly.</summary>
-    private static string StartedAs()
+    private static string? NameOnLinux()
     {
         const string commandLine = "/proc/self/cmdline";
         return OperatingSystem.IsLinux() && File.Exists(commandLine)
-            ? File.ReadAllText(commandLine).Split('\0')[0]
-            : Environment.GetCommandLineArgs()[0];
+            ? Path.GetFileName(File.ReadAllText(commandLine).Split('\0')[0])
+            : null;
     }
 
     private static string Help() => string.Join(
