@@ -133,20 +133,45 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length)
     {
         length = TryReadLength(buffer, out var body) && buffer.Length >= PrefixBytes + body ? PrefixBytes + body : 0;
-        return length > 0 ? Parse(parser, buffer.Slice(PrefixBytes, body))
-            : isComplete && !buffer.IsEmpty ? throw new EtcdException(GrpcStatus.Internal, "the request is cut off")
+        if (length > 0)
+        {
+            var message = buffer.Slice(PrefixBytes, body);
+            return IsCompressed(buffer)
+                ? UnpackAndParse(parser, message)
+                : Parse(parser, message, length, inflationBytes: null);
+        }
+
+        return isComplete && !buffer.IsEmpty
+            ? throw new EtcdException(GrpcStatus.Internal, "the request is cut off")
             : null;
     }
 
     public override long ExpectedLength(ReadOnlySequence<byte> buffer) =>
         TryReadLength(buffer, out var body) ? PrefixBytes + body : buffer.Length;
 
-    private IMessage? Parse(MessageParser parser, in ReadOnlySequence<byte> body)
+    private static bool IsCompressed(in ReadOnlySequence<byte> buffer) =>
+        new SequenceReader<byte>(buffer).TryPeek(out var flag) && flag != 0;
+
+    private IMessage? UnpackAndParse(MessageParser parser, in ReadOnlySequence<byte> packed)
+    {
+        var unpackedBytes = GzipMessage.LengthOf(packed);
+        RequireWithinLimit(unpackedBytes, MaxRequestBytes);
+        // The health check is outside the account of memory, and its requests are short.
+        if (Memory is null && unpackedBytes > CountedBytes)
+            throw EtcdException.TooLarge();
+        var length = PrefixBytes + packed.Length;
+        var inflationBytes = Math.Max(0, unpackedBytes - packed.Length);
+        return TryReserveUnpacking(length, inflationBytes)
+            ? Parse(parser, GzipMessage.Unpack(packed, (int)unpackedBytes), length, inflationBytes)
+            : null;
+    }
+
+    private IMessage? Parse(MessageParser parser, in ReadOnlySequence<byte> body, long length, long? inflationBytes)
     {
         var messages = body.Length > CountedBytes
             ? MessageParts.Count(body, parser.ParseFrom(ByteString.Empty).Descriptor)
             : 0;
-        if (!TryReserveDecoding(PrefixBytes + body.Length, messages))
+        if (!TryReserveDecoding(length, messages, inflationBytes: inflationBytes))
             return null;
         try
         {
@@ -165,15 +190,35 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
             return false;
         Span<byte> prefix = stackalloc byte[PrefixBytes];
         buffer.Slice(0, PrefixBytes).CopyTo(prefix);
-        if (prefix[0] != 0)
-            throw EtcdException.Unimplemented("compressed requests are not supported");
+        var isCompressed = prefix[0] != 0;
+        if (isCompressed)
+            RequireGzip();
         var announced = BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
+        // The limit is on the unpacked bytes, and gzip lengthens random ones a little.
+        RequireWithinLimit(announced, isCompressed ? MaxRequestBytes + OverheadBytes : MaxRequestBytes);
+        length = (int)announced;
+        return true;
+    }
+
+    private void RequireGzip()
+    {
+        var encoding = (string?)_headers.GrpcEncoding;
+        if (encoding == "gzip")
+            return;
+        throw encoding is null or "" or "identity"
+            ? new EtcdException(GrpcStatus.Internal, "grpc: compressed flag set with identity or empty encoding")
+            : new EtcdException(
+                GrpcStatus.Unimplemented, $"grpc: Decompressor is not installed for grpc-encoding \"{encoding}\"");
+    }
+
+    private void RequireWithinLimit(uint announced, int limit)
+    {
         if (announced > MaxRequestBytes + OverheadBytes)
             throw new EtcdException(
                 GrpcStatus.ResourceExhausted,
                 $"grpc: received message larger than max ({announced} vs. {MaxRequestBytes + OverheadBytes})");
-        length = announced <= MaxRequestBytes ? (int)announced : throw EtcdException.TooLarge();
-        return true;
+        if (announced > limit)
+            throw EtcdException.TooLarge();
     }
 
     /// <summary>Encodes a long message part by part, so that the connection's buffer never holds all of it.</summary>

@@ -194,6 +194,10 @@ internal abstract class HttpCall : IDisposable
     public abstract long ExpectedLength(ReadOnlySequence<byte> buffer);
 
     /// <inheritdoc cref="RequestReader.TryReserveDecoding"/>
-    protected bool TryReserveDecoding(long length, int messages, long textBytes = 0) =>
-        _requests.TryReserveDecoding(length, messages, textBytes);
+    protected bool TryReserveDecoding(long length, int messages, long textBytes = 0, long? inflationBytes = null) =>
+        _requests.TryReserveDecoding(length, messages, textBytes, inflationBytes);
+
+    /// <inheritdoc cref="RequestReader.TryReserveUnpacking"/>
+    protected bool TryReserveUnpacking(long length, long inflationBytes) =>
+        _requests.TryReserveUnpacking(length, inflationBytes);
 }

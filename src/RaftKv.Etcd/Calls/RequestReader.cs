@@ -26,6 +26,9 @@ internal sealed class RequestReader(HttpCall call, PipeReader body)
     private long _decodedBytes;
     private long _objectBytes;
 
+    // By how much unpacking has lengthened those requests.
+    private long _inflationBytes;
+
     // The memory that the call needs for its next request, and has not got; otherwise 0.
     private long _wantedBytes;
     private Upload? _upload;
@@ -50,7 +53,7 @@ internal sealed class RequestReader(HttpCall call, PipeReader body)
         MessageParser parser, Queue<IMessage>? further, CancellationToken cancellationToken)
     {
         Reserve();
-        _decodedBytes = _objectBytes = 0;
+        _decodedBytes = _objectBytes = _inflationBytes = 0;
         try
         {
             while (true)
@@ -105,28 +108,52 @@ internal sealed class RequestReader(HttpCall call, PipeReader body)
         }
     }
 
+    /// <summary>Asks for the memory of a compressed request, before it is unpacked.</summary>
+    /// <param name="length">Its bytes.</param>
+    /// <param name="inflationBytes">By how much unpacking lengthens it.</param>
+    public bool TryReserveUnpacking(long length, long inflationBytes)
+    {
+        var bytes = MemoryWith(length + inflationBytes);
+        // After a wait, the call may already have the memory for the messages that an earlier attempt has counted.
+        return bytes <= call.Memory?.Bytes || TryReserveInTurn(bytes);
+    }
+
     /// <summary>Asks for the memory of a complete request, before it is decoded.</summary>
     /// <param name="length">Its bytes.</param>
     /// <param name="messages">The number of its messages.</param>
     /// <param name="textBytes">The memory of the text that the parser makes of it.</param>
+    /// <param name="inflationBytes">By how much unpacking has lengthened it; null: it was not compressed.</param>
     /// <exception cref="EtcdException">It has too many messages.</exception>
-    public bool TryReserveDecoding(long length, int messages, long textBytes)
+    public bool TryReserveDecoding(long length, int messages, long textBytes, long? inflationBytes)
     {
         if (messages > MostMessages)
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "too many operations in txn request");
         var ownBytes = (MessageBytes * messages) + textBytes;
-        var objectBytes = _objectBytes + (ownBytes > HttpCall.CallBytes ? ownBytes : 0);
-        var bytes = MemoryOf(_decodedBytes + length) + objectBytes;
-        var wouldOvertake = bytes > Math.Max(MemoryAccount.SmallBytes, call.Memory?.Bytes ?? 0)
-            && MayWait && call.Connection!.Uploads.AreWaitingToDecode;
-        if (wouldOvertake || !TryResize(bytes))
+        var objectBytes = ownBytes > HttpCall.CallBytes ? ownBytes : 0;
+        if (!TryReserveInTurn(MemoryWith(length + (inflationBytes ?? 0)) + objectBytes))
         {
-            _wantedBytes = bytes;
+            // The unpacked bytes are dropped. Calls that kept their memory would wait for each other.
+            if (inflationBytes is not null)
+                call.Memory?.Resize(MemoryWith(0));
             return false;
         }
 
-        _objectBytes = objectBytes;
+        _objectBytes += objectBytes;
+        _inflationBytes += inflationBytes ?? 0;
         return true;
+    }
+
+    /// <summary>The memory of the requests that the present read has decoded, and of one more.</summary>
+    private long MemoryWith(long length) => MemoryOf(_decodedBytes + _inflationBytes + length) + _objectBytes;
+
+    private bool TryReserveInTurn(long bytes)
+    {
+        var wouldOvertake = bytes > Math.Max(MemoryAccount.SmallBytes, call.Memory?.Bytes ?? 0)
+            && MayWait && call.Connection!.Uploads.AreWaitingToDecode;
+        if (!wouldOvertake && TryResize(bytes))
+            return true;
+        _wantedBytes = bytes;
+        return false;
     }
 
     private long MemoryOf(long requestBytes) => Math.Max(

@@ -88,14 +88,20 @@ public sealed class EncodingMemoryTests
         return (call.Memory.Bytes, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent) =>
-        NewCall(isJson, PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)), sent, aborted: default);
+    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent, string? encoding = null) => NewCall(
+        isJson, PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)), sent, connection: null, encoding,
+        aborted: default);
 
     internal static HttpCall NewCall(bool isJson, PipeReader body, Stream sent, CancellationToken aborted) =>
         NewCall(isJson, body, sent, connection: null, aborted);
 
     internal static HttpCall NewCall(
-        bool isJson, PipeReader body, Stream sent, PortConnection? connection, CancellationToken aborted)
+        bool isJson, PipeReader body, Stream sent, PortConnection? connection, CancellationToken aborted) =>
+        NewCall(isJson, body, sent, connection, encoding: null, aborted);
+
+    private static HttpCall NewCall(
+        bool isJson, PipeReader body, Stream sent, PortConnection? connection, string? encoding,
+        CancellationToken aborted)
     {
         const int MaxBytes = 3 << 19;
         var features = new DefaultHttpContext().Features;
@@ -104,9 +110,10 @@ public sealed class EncodingMemoryTests
         features.Set<IRequestBodyPipeFeature>(exchange);
         features.Set<IHttpResponseTrailersFeature>(exchange);
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(sent));
+        var headers = new HeaderDictionary { ["grpc-encoding"] = encoding };
         return isJson
             ? new JsonCall(features, isStream: false, aborted) { MaxRequestBytes = MaxBytes }
-            : new GrpcCall(features, new HeaderDictionary(), aborted) { MaxRequestBytes = MaxBytes };
+            : new GrpcCall(features, headers, aborted) { MaxRequestBytes = MaxBytes };
     }
 
     private sealed record Exchange(PipeReader Reader) : IRequestBodyPipeFeature, IHttpResponseTrailersFeature

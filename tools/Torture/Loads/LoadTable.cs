@@ -34,6 +34,7 @@ internal static class LoadTable
                    from recipe in byMethod[route.Method]
                    // In JSON, each call of any recipe has its own connection.
                    where recipe.Connections is null || route.Transport != Transport.Json
+                   where !recipe.UsesGzip || route.Transport == Transport.Grpc
                    select new Load(recipe, route.Transport, route.Path)];
     }
 

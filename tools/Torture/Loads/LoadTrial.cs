@@ -96,7 +96,10 @@ internal sealed class LoadTrial(Load load, LoadMember target, LoadMember leader,
     private LoadClient Connect(Behaviour behaviour, Workload workload, int calls, int firstCall)
     {
         var port = target.Process.Port + (load.Transport == Transport.Clerk ? 1 : 0);
-        var address = new Target(load.Transport, port, load.Path, store.Users.Token);
+        var address = new Target(load.Transport, port, load.Path, store.Users.Token)
+        {
+            UsesGzip = load.Recipe.UsesGzip,
+        };
         _clients.Add(new LoadClient(address, behaviour, workload, calls, firstCall, load.Recipe.Connections));
         return _clients[^1];
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Compression;
 using Google.Protobuf;
 
 namespace RaftKv.Torture.Loads;
@@ -17,12 +18,16 @@ internal sealed class GrpcConnection : LoadConnection
 
     private readonly byte[] _headers;
     private readonly bool _staysOpen;
+    private readonly bool _usesGzip;
     private readonly int _windowBytes;
     private readonly byte[] _frame = new byte[HeaderBytes + MostPayloadBytes];
     private readonly HashSet<int> _streams = [];
 
     // The requests that wait for the member's windows, by stream.
     private readonly SortedDictionary<int, Upload> _uploads = [];
+
+    // Most calls repeat one request. To compress it each time would slow the client down.
+    private (IMessage? Request, byte[] Bytes) _packed = (null, []);
     private int _frameBytes;
     private int _nextStream = 1;
     private int _consumedBytes;
@@ -33,12 +38,14 @@ internal sealed class GrpcConnection : LoadConnection
         : base(target.Port, behaviour, answers)
     {
         _staysOpen = staysOpen;
+        _usesGzip = target.UsesGzip;
         _windowBytes = behaviour == Behaviour.ReadsSlowly ? DefaultWindowBytes : int.MaxValue;
         _headers = Hpack.Encode(
         [
             (":method", "POST"), (":scheme", "http"), (":path", target.Path), (":authority", "127.0.0.1"),
             ("content-type", "application/grpc"), ("te", "trailers"),
             .. target.Token is { } token ? [("token", token)] : Array.Empty<(string, string)>(),
+            .. _usesGzip ? [("grpc-encoding", "gzip")] : Array.Empty<(string, string)>(),
         ]);
         Queue("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
         // Without a table, the member's headers are plain text.
@@ -67,9 +74,10 @@ internal sealed class GrpcConnection : LoadConnection
         using var body = new MemoryStream();
         foreach (var request in requests)
         {
-            body.WriteByte(0);
-            body.Write(BigEndian(request.CalculateSize()));
-            body.Write(request.ToByteArray());
+            var message = _usesGzip ? Pack(request) : request.ToByteArray();
+            body.WriteByte(_usesGzip ? (byte)1 : (byte)0);
+            body.Write(BigEndian(message.Length));
+            body.Write(message);
         }
 
         var stream = _nextStream;
@@ -115,6 +123,17 @@ internal sealed class GrpcConnection : LoadConnection
         "0" => Answers.Ok,
         var status => Uri.UnescapeDataString(Hpack.Find(trailers, "grpc-message") ?? $"status {status}"),
     };
+
+    private byte[] Pack(IMessage request)
+    {
+        if (ReferenceEquals(request, _packed.Request))
+            return _packed.Bytes;
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionLevel.Optimal))
+            request.WriteTo(gzip);
+        _packed = (request, packed.ToArray());
+        return _packed.Bytes;
+    }
 
     private void OnFrame(FrameType type, byte flags, int stream, ReadOnlySpan<byte> payload)
     {

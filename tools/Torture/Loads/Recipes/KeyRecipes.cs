@@ -30,6 +30,7 @@ internal static class KeyRecipes
         new("KV/Txn", "past", 12, (store, size) => ReadPastAsync(store, NestedOperations * size.Of(60))),
         Recipe.Many("KV/Txn", 20, (store, _) => ReadPastAsync(store, NestedOperations * 10), name: "many-long"),
         new("KV/Txn", "writes", 4, (_, size) => Task.FromResult(CheckWrites(size))),
+        new("KV/Txn", "gzip", 100, (_, size) => Task.FromResult(CompareWithZeros(size))) { UsesGzip = true },
         Recipe.Many("KV/Compact", 200, new CompactionRequest { Revision = 1 }, error: "compacted"),
         Recipe.Many("Watch/Watch", 300, (_, _) => Task.FromResult(WatchIdly(watches: 1))),
         Recipe.Many("Watch/Watch", 2_500, (_, _) => Task.FromResult(WatchBeyondLimit()), name: "beyond-limit"),
@@ -68,6 +69,14 @@ internal static class KeyRecipes
         var bytes = size.Of(MediumBytes);
         await store.PutAsync(Scratch("key"), bytes);
         return new(new PutRequest { Key = Scratch("key"), IgnoreValue = true, PrevKv = true }) { AnswerBytes = bytes };
+    }
+
+    /// <summary>A request that gzip shortens a thousandfold. It writes nothing, so a full store takes it.</summary>
+    private static Workload CompareWithZeros(LoadSize size)
+    {
+        var zeros = ByteString.CopyFrom(new byte[size.Of(LargeBytes)]);
+        var compare = new Compare { Key = Scratch("key"), Target = Compare.Types.CompareTarget.Value, Value = zeros };
+        return new(new TxnRequest { Compare = { compare } });
     }
 
     private static Workload Upload(int bytes) =>

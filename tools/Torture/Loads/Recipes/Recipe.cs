@@ -19,6 +19,9 @@ internal sealed record Recipe(
     /// <summary>Whether the size of the load is the number of its calls, and not the size of each.</summary>
     public bool HasManyCalls { get; private init; }
 
+    /// <summary>Whether the requests are compressed, which only gRPC can do.</summary>
+    public bool UsesGzip { get; init; }
+
     /// <summary>Creates a recipe whose calls are spread over hundreds of connections.</summary>
     public static Recipe Spread(
         string method, int callsPerConnection, Func<LoadStore, LoadSize, Task<Workload>> prepare,
