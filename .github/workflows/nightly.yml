@@ -32,16 +32,16 @@ jobs:
           - name: steer
             run: first=$((GITHUB_RUN_ID % 1000000 * 10000)); dotnet run --project src/RaftKv.Sim -- steer --seeds $((first + 1))..$((first + 5000)) --variants 30000
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade builds the last release.
           fetch-depth: 0
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v6
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
       - run: ${{ matrix.run }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.name }}
           path: |
