@@ -123,7 +123,10 @@ jobs:
       - if: env.HAS_NUGET == 'true'
         env:
           KEY: ${{ secrets.NUGET_API_KEY }}
-        run: dotnet nuget push '*.nupkg' --source https://api.nuget.org/v3/index.json --api-key "$KEY" --skip-duplicate
+        run: |
+          # The only source of a new runner is NuGet's public feed.
+          feed=$(dotnet nuget list source --format short | awk 'NR == 1 { print $2 }')
+          dotnet nuget push '*.nupkg' --source "$feed" --api-key "$KEY" --skip-duplicate
       - if: env.HAS_REGISTRY == 'true'
         env:
           IMAGE: ${{ vars.REGISTRY_IMAGE }}
