@@ -20,8 +20,7 @@ internal sealed partial class ClassRecovery(KvServerOptions server, NodePlatform
         }
         catch (CorruptStorageException damage)
         {
-            if (await StoreSalvage.OpenAsync(server, platform.Disk) is not { } salvage)
-                throw;
+            var salvage = await StoreSalvage.OpenAsync(server, platform.Disk) ?? throw StoreSalvage.RefusalOf(damage);
             founding = await SalvageAsync(salvage, damage);
         }
 

@@ -73,6 +73,13 @@ internal sealed class StoreSalvage
         bool IsAlone(Configuration members) => members is { IsJoint: false, Voters: [var only] } && only == self;
     }
 
+    /// <summary>The error for data that <see cref="OpenAsync"/> has refused.</summary>
+    public static IOException RefusalOf(CorruptStorageException damage) => new(
+        $"{damage.Message}. Nothing has changed. A damaged log can be recovered only if the node has its snapshot and "
+            + "no shards, and the part before the damage names it as the only voter. Recover another member, or "
+            + "restore a backup.",
+        damage);
+
     /// <summary>Makes the node the only member of a new cluster. If it is interrupted, salvage again.</summary>
     /// <param name="entropy">Creates the new cluster's fingerprint.</param>
     /// <param name="revisionBump">How far the revision moves ahead. It must pass the lost revisions.</param>

@@ -88,6 +88,27 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_recovery_that_cannot_know_the_members_refuses_and_advises_a_backup()
+    {
+        const int SectorBytes = 512;
+        await RunAsync(ExitCode.Good, ["init", .. Flags("data")]);
+        await ServeAsync("data", async clerk =>
+        {
+            for (var key = 0; key < 20; key++)
+                await clerk.PutAsync($"key{key}", new string('v', 100));
+        });
+        var file = Directory.GetFiles(_directory.File("data"), "wal-*").Single();
+        var damaged = await File.ReadAllBytesAsync(file);
+        damaged.AsSpan(SectorBytes, SectorBytes).Clear();
+        await File.WriteAllBytesAsync(file, damaged);
+
+        var refusal = await RunAsync(ExitCode.Failed, ["recover", "--accept-data-loss", .. Flags("data")]);
+
+        Assert.Contains("restore a backup", refusal, StringComparison.Ordinal);
+        Assert.Equal(damaged, await File.ReadAllBytesAsync(file));
+    }
+
+    [Fact]
     public async Task A_command_that_fails_leaves_no_directory()
     {
         var path = _directory.File("data");

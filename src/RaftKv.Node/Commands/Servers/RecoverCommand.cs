@@ -66,7 +66,7 @@ internal static class RecoverCommand
             catch (CorruptStorageException damage)
             {
                 if (!await node.SalvageAsync(parsed.GetValue(bump), agrees, found => ReviewSalvage(found, damage)))
-                    throw;
+                    throw StoreSalvage.RefusalOf(damage);
             }
 
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
