@@ -11,15 +11,19 @@ internal static class GzipMessage
     /// <summary>The header and the trailer.</summary>
     private const int LeastBytes = 18;
 
+    /// <summary>Deflate needs at least two bits for 258 bytes.</summary>
+    private const int HighestRatio = 1032;
+
     /// <summary>Reads the unpacked length from the trailer. <see cref="Unpack"/> holds the message to it.</summary>
-    /// <exception cref="EtcdException">The message is too short.</exception>
+    /// <exception cref="EtcdException">The message is too short for that length, or for any.</exception>
     public static uint LengthOf(in ReadOnlySequence<byte> packed)
     {
         if (packed.Length < LeastBytes)
             throw Malformed("it is cut off");
         Span<byte> length = stackalloc byte[sizeof(uint)];
         packed.Slice(packed.Length - length.Length).CopyTo(length);
-        return BinaryPrimitives.ReadUInt32LittleEndian(length);
+        var announced = BinaryPrimitives.ReadUInt32LittleEndian(length);
+        return announced <= HighestRatio * packed.Length ? announced : throw Malformed("it ends with no valid trailer");
     }
 
     /// <summary>Unpacks a message, and never more bytes than it has announced.</summary>

@@ -60,7 +60,7 @@ internal sealed class HttpPages : IDisposable
             server.Dispose();
             throw new IOException(
                 $"Cannot listen at {endPoint} for HTTP: {failure.GetBaseException().Message}. "
-                + "Give another --http-port.",
+                + "Give another --http-port, or with etcd's flags other --listen-metrics-urls.",
                 failure);
         }
     }

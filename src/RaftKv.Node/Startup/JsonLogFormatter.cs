@@ -11,7 +11,7 @@ namespace RaftKv.Node.Startup;
 /// <summary>Writes a message as one line of JSON. It has etcd's fields and levels, which collectors know.</summary>
 internal sealed class JsonLogFormatter : ITextFormatter
 {
-    private readonly MessageTemplateTextFormatter _message = new("{Message:lj}", CultureInfo.InvariantCulture);
+    private readonly MessageTemplateTextFormatter _message = new("{Message:l}", CultureInfo.InvariantCulture);
 
     /// <inheritdoc/>
     public void Format(LogEvent logEvent, TextWriter output)

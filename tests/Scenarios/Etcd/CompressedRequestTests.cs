@@ -49,6 +49,14 @@ public sealed class CompressedRequestTests
     }
 
     [Fact]
+    public async Task A_short_message_with_a_damaged_end_is_not_called_too_large()
+    {
+        using var call = NewCall(Frame([.. Pack(Zeros(100)), .. "junk"u8]), new MemoryAccount());
+
+        await AssertRefusedCheaplyAsync(call, "failed to decompress");
+    }
+
+    [Fact]
     public async Task A_call_outside_the_account_unpacks_no_long_request()
     {
         using var call = NewCall(Frame(Pack(Zeros(1_000_000))), account: null);

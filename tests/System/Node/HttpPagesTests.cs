@@ -90,7 +90,10 @@ public sealed class HttpPagesTests : IAsyncLifetime
         var failure = await Assert.ThrowsAsync<IOException>(
             () => HttpPages.StartAsync(_address, _pages, NullLogger.Instance));
         var inUse = new SocketException((int)SocketError.AddressAlreadyInUse).Message;
-        Assert.Equal($"Cannot listen at {_address} for HTTP: {inUse}. Give another --http-port.", failure.Message);
+        Assert.Equal(
+            $"Cannot listen at {_address} for HTTP: {inUse}. Give another --http-port, or with etcd's flags other "
+                + "--listen-metrics-urls.",
+            failure.Message);
     }
 
     private static bool IsClosed(Socket socket) => socket.Poll(0, SelectMode.SelectRead) && socket.Available == 0;
