@@ -17,16 +17,38 @@ internal static class CallExpressions
         _ => Interpret(argument)(),
     };
 
+    /// <summary>
+    /// Makes a delegate for one use. The interpreter starts faster, but cannot hold a span, to which C# 14 converts an
+    /// array for calls such as <c>Contains</c>.
+    /// </summary>
+    public static T Compile<T>(Expression<T> lambda)
+    {
+        var spans = new SpanFinder();
+        spans.Visit(lambda);
+        return lambda.Compile(preferInterpretation: !spans.HasFound);
+    }
+
     private static Func<object?> Interpret(Expression argument)
     {
         try
         {
             var boxed = Expression.Convert(argument, typeof(object));
-            return Expression.Lambda<Func<object?>>(boxed).Compile(preferInterpretation: true);
+            return Compile(Expression.Lambda<Func<object?>>(boxed));
         }
         catch (InvalidOperationException unbound)
         {
             throw new ArgumentException($"The argument '{argument}' uses the state, which only servers have.", unbound);
+        }
+    }
+
+    private sealed class SpanFinder : ExpressionVisitor
+    {
+        public bool HasFound { get; private set; }
+
+        public override Expression? Visit(Expression? node)
+        {
+            HasFound |= node is { Type.IsByRefLike: true };
+            return base.Visit(node);
         }
     }
 }

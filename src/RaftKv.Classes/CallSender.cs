@@ -12,7 +12,7 @@ internal sealed class CallSender(
 {
     public async Task<KvResult> SendAsync(ClassMethod method, object?[] arguments, CancellationToken cancellationToken)
     {
-        var request = method.Encode(arguments, replicated.Rules);
+        var request = method.Encode(arguments, replicated.CallerRules);
         try
         {
             return await execute(request, cancellationToken);
@@ -41,7 +41,7 @@ internal sealed class CallSender(
     {
         try
         {
-            return method.Encode(method.ArgumentsOf(request, replicated.Rules), replicated.RulesOf(version));
+            return method.Encode(method.ArgumentsOf(request, replicated.CallerRules), replicated.RulesOf(version));
         }
         catch (Exception unfit) when (unfit is NotSupportedException or InvalidDataException)
         {

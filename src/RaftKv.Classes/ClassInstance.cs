@@ -17,6 +17,9 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     private readonly TimerCalls _timerCalls = new(replicated, rules);
 
+    // The timer that has kept a version from beginning at the last search.
+    private (long Number, string Reason)? _lostTimer;
+
     public object Value => value;
 
     public ReplicatedClass Class => replicated;
@@ -42,24 +45,32 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public byte[] Save() => rules.Number > 0 ? timers.PutBefore(Serialize()) : Serialize();
 
-    public StateSurvey Survey()
+    public StateSurvey Survey(HostedVersion? blocked = null)
     {
-        var (bytes, heapBytes, fields) = SurveyValue();
+        var removed = blocked is null ? null : new RemovedCases(replicated.RulesOf(blocked).State.Format!);
+        var (bytes, heapBytes, fields) = SurveyValue(removed);
+        var lostTimer = blocked is not null && _lostTimer is var (number, reason) && timers.Has(number) ? reason : null;
         var ofTimers = timers.PutBefore([]);
         return new StateSurvey(
             bytes + ofTimers.Length, heapBytes + ofTimers.Length + ((long)ClassTimers.HeapBytesOfOne * timers.Count),
-            [new FieldHash("the timers", XxHash3.HashToUInt64(ofTimers)), .. fields]);
+            [new FieldHash("the timers", XxHash3.HashToUInt64(ofTimers)), .. fields])
+        {
+            Obstacle = ObstacleOf(removed?.Found) ?? lostTimer,
+        };
     }
 
     /// <summary>
-    /// Passes the state through a snapshot of the old version. So new fields begin with their initial values on every
-    /// server, whatever the new code has written to them before.
+    /// Passes the state through a snapshot of the old version, if fields come or go. So new fields begin with their
+    /// initial values on every server, whatever the new code has written to them before.
     /// </summary>
     /// <exception cref="IOException">This code cannot convert the arguments of a timer.</exception>
     public ClassInstance Upgrade(HostedVersion version, bool convertsTimers)
     {
+        var change = ChangeTo(version);
         if (convertsTimers)
-            ConvertTimers(version);
+            ConvertTimers(version, change);
+        if (!change.ChangesFields)
+            return new ClassInstance(replicated, replicated.RulesOf(version).RequireFit(), value, timers);
         try
         {
             return replicated.Load(Save(), version);
@@ -71,17 +82,15 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         }
     }
 
-    public string? WhyTimerIsLost(HostedVersion version)
+    public string? FindObstacle(HostedVersion version)
     {
-        try
-        {
-            _timerCalls.Convert(timers, replicated.RulesOf(version));
-            return null;
-        }
-        catch (InvalidDataException loss)
-        {
-            return loss.Message;
-        }
+        var change = ChangeTo(version);
+        var newer = replicated.RulesOf(version);
+        _lostTimer = null;
+        if (change.RemovesCases && ObstacleOf(FindRemovedCase(newer)) is { } held)
+            return held;
+        _timerCalls.Convert(timers, newer, change, out _lostTimer);
+        return _lostTimer?.Reason;
     }
 
     /// <summary>Refuses newer code that would stop when one of the pending timers is due.</summary>
@@ -96,18 +105,34 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     IHostedInstance IHostedInstance.Upgrade(HostedVersion version, bool convertsTimers) =>
         Upgrade(version, convertsTimers);
 
-    private void ConvertTimers(HostedVersion version)
+    private static string? ObstacleOf(string? held) => held is null ? null : $"{held}, which that version removes";
+
+    private VersionChange ChangeTo(HostedVersion version) => new(replicated.Schema!, rules.Version, version);
+
+    private string? FindRemovedCase(ClassRules newer)
     {
+        using var context = new CallContext(rules.Number);
+        var removed = new RemovedCases(newer.State.Format!);
         try
         {
-            foreach (var (number, call) in _timerCalls.Convert(timers, replicated.RulesOf(version)))
-                timers.Replace(number, call);
+            GraphWriter.Search(value, replicated.Type, rules.State.Format!, removed);
         }
-        catch (InvalidDataException loss)
+        catch (NotSupportedException)
         {
-            // The leader has converted all of them, so it has other code.
-            throw new IOException($"{replicated.Name} cannot begin version {version.Number}: {loss.Message}", loss);
+            // The snapshots report it. The new version may have the command that repairs the state.
         }
+
+        return removed.Found;
+    }
+
+    private void ConvertTimers(HostedVersion version, VersionChange change)
+    {
+        var converted = _timerCalls.Convert(timers, replicated.RulesOf(version), change, out var lost);
+        // The leader has converted all of them, so it has other code.
+        if (lost is var (_, reason))
+            throw new IOException($"{replicated.Name} cannot begin version {version.Number}: {reason}");
+        foreach (var (number, call) in converted)
+            timers.Replace(number, call);
     }
 
     /// <summary>Runs due timers until one throws. The result is a hash of their numbers and results.</summary>
@@ -134,11 +159,11 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     private byte[] Serialize() => Storing(() => rules.State.Serialize(value, replicated.Type));
 
-    private StateSurvey SurveyValue()
+    private StateSurvey SurveyValue(RemovedCases? removed)
     {
         if (!replicated.HasOwnSerializer)
         {
-            var survey = Storing(() => GraphWriter.Survey(value, replicated.Type, rules.State.Format!));
+            var survey = Storing(() => GraphWriter.Survey(value, replicated.Type, rules.State.Format!, removed));
             return rules.HasAllFields ? survey : survey with { Fields = [] };
         }
 

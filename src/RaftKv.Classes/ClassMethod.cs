@@ -64,6 +64,8 @@ internal sealed class ClassMethod
 
     private bool IsVoid => Info.ReturnType == typeof(void);
 
+    public bool TakesNull(int position) => _takesNull[position];
+
     /// <summary>Visits the types of the arguments and the result, each with its place for a message.</summary>
     public void VisitTypes(Action<Type, StoredUse, string> visit)
     {
@@ -93,8 +95,8 @@ internal sealed class ClassMethod
     }
 
     /// <summary>
-    /// Like <see cref="ArgumentsOf"/>, but accepts every null. The schema does not say which parameters are nullable,
-    /// so servers could disagree about a stored one.
+    /// Like <see cref="ArgumentsOf"/>, but accepts every null. Servers with other code may disagree about which
+    /// parameters are nullable.
     /// </summary>
     /// <exception cref="InvalidDataException">The request does not fit the method.</exception>
     public object?[] StoredArgumentsOf(KvRequest request, ClassRules rules)
@@ -165,7 +167,7 @@ internal sealed class ClassMethod
         long allocatedBefore = 0;
         try
         {
-            arguments ??= ArgumentsOf(request, rules);
+            arguments ??= rules.PassesNull ? StoredArgumentsOf(request, rules) : ArgumentsOf(request, rules);
             allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
             var value = Info.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, arguments, null);
             var growth = Growth();
@@ -178,7 +180,9 @@ internal sealed class ClassMethod
         }
         catch (Exception failure)
         {
-            var problem = $"{this} has thrown {failure.GetType().Name}: {failure.Message}";
+            var problem = arguments is null && !request.IsReadOnly
+                ? $"{this} cannot read its arguments: {failure.Message}"
+                : $"{this} has thrown {failure.GetType().Name}: {failure.Message}";
             // The leader has read the arguments, so a server that cannot read them has other code.
             var isLocal = arguments is null || LocalFailures.Include(failure);
             if (!request.IsReadOnly && (isLocal || rules.StopsOnException))
@@ -203,7 +207,17 @@ internal sealed class ClassMethod
             throw new MethodFailedException($"{this}", type);
         if (!result.Succeeded)
             throw new CommandRefusedException(Encoding.UTF8.GetString(value.Span));
-        return IsVoid ? null : Decode(rules.Answers, value, Info.ReturnType);
+        try
+        {
+            return IsVoid ? null : Decode(rules.Answers, value, Info.ReturnType);
+        }
+        catch (InvalidDataException unreadable)
+        {
+            throw new InvalidDataException(
+                $"{this} {(IsQuery ? "has run" : "was applied, so do not repeat it")}. But this client cannot read "
+                + $"its result: {unreadable.Message.TrimEnd('.')}. Give the client the servers' version of the class.",
+                unreadable);
+        }
     }
 
     /// <summary>Describes a call as in C#, with its arguments as JSON.</summary>

@@ -9,6 +9,10 @@ internal sealed class ClassRules
     private readonly ReplicatedClass _class;
     private readonly StoredFormat _members;
     private readonly Lazy<bool> _hasAllFields;
+    private readonly bool _hasRanges;
+
+    // Null if this code reads no other calls than the version's own code does.
+    private readonly Dictionary<string, Dictionary<string, string>>? _schemaForAdmission;
 
     public ClassRules(ReplicatedClass replicated, HostedVersion version)
     {
@@ -18,6 +22,10 @@ internal sealed class ClassRules
         Func<Type, string, bool?>? has = schema is null ? null : (type, name) => _class.Schema!.Has(schema, type, name);
         _members = new StoredFormat(Number, StoredUse.State, has);
         _hasAllFields = new(() => Number == 0 || _class.Schema!.RequireFit(version, _class.Newest.Number));
+        _hasRanges = schema?.ContainsKey(ClassSchema.Ranges) == true;
+        var differs = Number < _class.Newest.Number
+            || (_hasRanges && (version != _class.Newest || _class.Schema!.KeepsRemovedFlags));
+        _schemaForAdmission = differs && !replicated.HasOwnSerializer ? schema : null;
         // The schema of a class with its own serializer has only commands.
         var hasField = replicated.HasOwnSerializer ? null : has;
         State = Create(StoredUse.State, hasField);
@@ -45,6 +53,18 @@ internal sealed class ClassRules
 
     public bool StopsOnException => Number == 0 || _class.StopsOnException;
 
+    /// <summary>
+    /// Whether a logged null goes to a parameter that is not nullable. The version's own code has accepted it then.
+    /// </summary>
+    public bool PassesNull => _hasRanges || (Number > 0 && Number < _class.Newest.Number);
+
+    /// <inheritdoc cref="CallAdmission.Require"/>
+    public void RequireAdmissible(ClassMethod method, KvRequest call)
+    {
+        if (_schemaForAdmission is { } schema && !method.IsQuery)
+            new CallAdmission(_class.Schema!, schema, this).Require(method, call);
+    }
+
     /// <exception cref="IOException">This code cannot run the version; the message names the member.</exception>
     public ClassRules RequireFit()
     {
@@ -62,7 +82,7 @@ internal sealed class ClassRules
     public bool Has(ClassMethod method) => method.IsQuery || _members.Has(_class.Type, method.NameInSchema);
 
     public bool HasArgument(ClassMethod method, int position) => method.IsQuery || Version == _class.Newest
-        || _members.Has(_class.Type, ClassSchema.ArgumentName(method, position));
+        || Version == _class.WithCases || _members.Has(_class.Type, ClassSchema.ArgumentName(method, position));
 
     private ClassSerializer Create(StoredUse use, Func<Type, string, bool?>? has) =>
         _class.SerializerFor(new StoredFormat(Number, use, has));

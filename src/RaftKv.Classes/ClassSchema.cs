@@ -9,9 +9,16 @@ namespace RaftKv.Classes;
 /// What a class stores: its commands, and its types with their fields, enum members and derived types. The log has the
 /// schema of each version. So newer code knows what the version in force lacks, and whether it can run that version.
 /// </summary>
-/// <remarks>As text, it is a JSON object of types, each with the names and the descriptions of its members.</remarks>
+/// <remarks>
+/// As text, it is a JSON object of types, each with the names and the descriptions of its members. A <i>case</i> is an
+/// enum member or a derived type. Results follow from the logged text, so they do not depend on a server's release.
+/// And a version begins only when its members report the same text, so none has an older release then.
+/// </remarks>
 internal sealed class ClassSchema
 {
+    /// <summary>The entry for the <see cref="ArgumentRanges"/>. Release 0.5.0 writes none, and ignores it.</summary>
+    public const string Ranges = "(ranges)";
+
     /// <summary>The name of the class itself, which may change freely.</summary>
     private const string Root = "this";
     private const string EnumMember = "enum member";
@@ -22,6 +29,7 @@ internal sealed class ClassSchema
     private readonly Dictionary<string, ClassMethod> _commands = [];
     private readonly Dictionary<string, (Type Type, Members Members)> _types = [];
     private readonly HashSet<(Type Type, StoredUse Use)> _visited = [];
+    private readonly HashSet<(ClassMethod Command, Type Type)> _inArguments = [];
 
     /// <exception cref="NotSupportedException">A member cannot be stored exactly; the message names it.</exception>
     public ClassSchema(Type root, IEnumerable<ClassMethod> methods, bool hasOwnSerializer)
@@ -31,15 +39,31 @@ internal sealed class ClassSchema
         Visit(root, StoredUse.State, root.Name);
         foreach (var method in methods.Where(method => !method.IsQuery))
             AddCommand(method);
-        var stored = new SortedDictionary<string, SortedDictionary<string, string>>(StringComparer.Ordinal);
-        foreach (var (name, (type, members)) in _types)
-            stored[name] = new(members.Where(one => !IsRetired(type, one)).ToDictionary(), StringComparer.Ordinal);
+        TextWithCases = JsonSerializer.Serialize(Stored(keepsCases: true), LeafShape.Options);
+        var stored = Stored(keepsCases: false);
+        if (!hasOwnSerializer)
+            stored[Ranges] = ArgumentRanges.Texts;
         Text = JsonSerializer.Serialize(stored, LeafShape.Options);
         foreach (var query in methods.Where(method => method.IsQuery && !hasOwnSerializer))
             query.VisitTypes((type, use, place) => Shape.Require(type, place, one => RequireExact(one, use)));
     }
 
     public string Text { get; }
+
+    /// <summary>The text as release 0.5.0 writes it: with the removed cases that this code keeps.</summary>
+    public string TextWithCases { get; }
+
+    public ArgumentRanges ArgumentRanges { get; } = new();
+
+    /// <summary>Whether this code keeps a flag that it has removed.</summary>
+    public bool KeepsRemovedFlags => _types.Values.Any(one => one.Type.IsDefined(typeof(FlagsAttribute), inherit: false)
+        && one.Members.Keys.Any(member => IsRemoved(one.Type, member)));
+
+    public static bool IsCase(string description) => description is EnumMember or DerivedType;
+
+    public static string PlaceOf(ClassMethod method, int position) => $"{Root}.{ArgumentName(method, position)}";
+
+    public string PlaceOf(Type type, string member) => $"{NameOf(type)}.{member}";
 
     public static Dictionary<string, Members> Parse(string text) =>
         JsonSerializer.Deserialize<Dictionary<string, Members>>(text)!;
@@ -51,6 +75,39 @@ internal sealed class ClassSchema
     public bool? Has(Dictionary<string, Members> schema, Type type, string member) =>
         schema.GetValueOrDefault(NameOf(type))?.ContainsKey(member);
 
+    public bool HasField(Dictionary<string, Members> schema, Type type, string member) =>
+        schema.GetValueOrDefault(NameOf(type))?.GetValueOrDefault(member) is { } description && !IsCase(description);
+
+    /// <summary>Whether the arguments of a command may contain a type of a schema.</summary>
+    public bool MayOccurIn(ClassMethod command, string type) =>
+        !_types.TryGetValue(type, out var known) || _inArguments.Contains((command, known.Type));
+
+    /// <summary>Warns of each case that a version accepts, although this code expects it to be rejected.</summary>
+    /// <param name="version">The version.</param>
+    /// <param name="own">The version of this code.</param>
+    public IEnumerable<string> WarningsOf(HostedVersion version, int own)
+    {
+        foreach (var (name, stored) in Parse(version.Schema))
+        {
+            if (!_types.TryGetValue(name, out var now))
+                continue;
+            foreach (var (member, _) in stored.Where(one => IsCase(one.Value) && IsRemoved(now.Type, one.Key)))
+            {
+                var accepts = $"version {version.Number} still accepts {Shape.NameOf(now.Type)}.{member}";
+                if (!now.Members.ContainsKey(member) && _visited.Contains((now.Type, StoredUse.Argument)))
+                {
+                    yield return $"{accepts}, which this code has deleted. One call with it stops each server that "
+                        + $"has this code. Put it back, beside its [Removed], until version {own} is in force";
+                }
+                else if (version.Number == own)
+                {
+                    yield return $"{accepts} in spite of its [Removed]. Raise the version once more before you "
+                        + "delete it";
+                }
+            }
+        }
+    }
+
     /// <summary>Checks that this code can run a version.</summary>
     /// <param name="version">The version.</param>
     /// <param name="own">The version of this code.</param>
@@ -59,7 +116,9 @@ internal sealed class ClassSchema
     public bool RequireFit(HostedVersion version, int own)
     {
         var hasAllFields = true;
-        foreach (var (name, stored) in Parse(version.Schema))
+        var schema = Parse(version.Schema);
+        var hasRanges = schema.TryGetValue(Ranges, out var ranges);
+        foreach (var (name, stored) in schema)
         {
             if (!_types.TryGetValue(name, out var now))
                 continue;
@@ -68,28 +127,39 @@ internal sealed class ClassSchema
                 var place = $"{Shape.NameOf(now.Type)}.{member}";
                 var present = now.Members.GetValueOrDefault(member);
                 if (present is null)
-                    RequireRemoved(now.Type, member, description, own - version.Number);
+                    RequireRemoved(now.Type, member, description, own - version.Number, hasRanges);
                 else if (present != description)
                     throw new InvalidDataException($"{place} was {description} and is {present} now. Give a renamed "
                         + "type [StoredAs] with its old name; for another type, add a member with another name");
                 hasAllFields &= present is not null;
             }
 
-            foreach (var added in now.Members.Where(one => !stored.ContainsKey(one.Key) && !IsRetired(now.Type, one)))
+            foreach (var added in now.Members.Where(one => !stored.ContainsKey(one.Key) && !IsRemoved(now.Type, one.Key)))
                 RequireAddable(now.Type, added.Key, stored, own - version.Number);
         }
 
+        ArgumentRanges.RequireWider(ranges ?? []);
         return hasAllFields;
     }
 
-    /// <summary>Whether the code keeps a field or a command only to run older versions.</summary>
-    private static bool IsRetired(Type type, KeyValuePair<string, string> member) =>
-        member.Value is not (EnumMember or DerivedType) && IsRemoved(type, member.Key);
-
+    /// <summary>Whether a member is gone, or the code keeps it only to run older versions.</summary>
     private static bool IsRemoved(Type type, string member) =>
         StoredNames.RemovedFrom(type).Contains(member.Split('(')[0]);
 
-    private void RequireRemoved(Type type, string member, string description, int versionsAhead)
+    private SortedDictionary<string, SortedDictionary<string, string>> Stored(bool keepsCases)
+    {
+        var stored = new SortedDictionary<string, SortedDictionary<string, string>>(StringComparer.Ordinal);
+        foreach (var (name, (type, members)) in _types)
+        {
+            var kept = members.Where(one => !IsRemoved(type, one.Key) || (keepsCases && IsCase(one.Value)));
+            stored[name] = new(kept.ToDictionary(), StringComparer.Ordinal);
+        }
+
+        return stored;
+    }
+
+    /// <remarks>A version of release 0.5.0 has no ranges. Its successor may delete a case at once.</remarks>
+    private void RequireRemoved(Type type, string member, string description, int versionsAhead, bool hasRanges)
     {
         var place = $"{Shape.NameOf(type)}.{member}";
         var name = member.Split('(')[0];
@@ -100,9 +170,10 @@ internal sealed class ClassSchema
                 + $"Otherwise give {Shape.NameOf(type)} [Removed(\"{name}\")]");
         if (versionsAhead == 0)
             throw new InvalidDataException($"{place} is gone, so raise the version");
-        var isFieldOfResult = description is not (EnumMember or DerivedType)
-            && _visited.Contains((type, StoredUse.Result));
-        if (versionsAhead == 1 && (name != member || isFieldOfResult))
+        var isInCalls = IsCase(description)
+            ? hasRanges && _visited.Contains((type, StoredUse.Argument))
+            : name != member || _visited.Contains((type, StoredUse.Result));
+        if (versionsAhead == 1 && isInCalls)
             throw new InvalidDataException($"calls of that version need {place}. Keep it beside [Removed] in this "
                 + "version, and delete it in the next");
     }
@@ -133,6 +204,21 @@ internal sealed class ClassSchema
         members[command.NameInSchema] = Describe(command.Info.ReturnType);
         foreach (var parameter in command.Parameters)
             members[ArgumentName(command, parameter.Position)] = Describe(parameter.ParameterType);
+        foreach (var parameter in _hasOwnSerializer ? [] : command.Parameters)
+        {
+            var type = parameter.ParameterType;
+            ArgumentRanges.Add(PlaceOf(command, parameter.Position), type, command.TakesNull(parameter.Position));
+            Shape.Require(type, command.Name, part => AddPartOfArgument(command, Shape.Of(part)));
+        }
+    }
+
+    private void AddPartOfArgument(ClassMethod command, Shape shape)
+    {
+        _inArguments.Add((command, shape.Type));
+        if (shape is not ObjectShape { Type.IsAbstract: false } own || Shape.IsOfFramework(own.Type))
+            return;
+        foreach (var field in own.Fields)
+            ArgumentRanges.Add(PlaceOf(own.Type, field.Name), field.Type);
     }
 
     private void Visit(Type type, StoredUse use, string place)

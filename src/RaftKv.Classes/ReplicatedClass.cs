@@ -47,6 +47,7 @@ internal sealed class ReplicatedClass : IHostedClass
             _oldestVersion = declared.OldestVersion;
             Schema = new ClassSchema(type, Methods, HasOwnSerializer);
             Newest = new HostedVersion(declared.Version, Schema.Text);
+            WithCases = new HostedVersion(declared.Version, Schema.TextWithCases);
             StopsOnException = declared.StopsOnException;
         }
         else if (!HasOwnSerializer)
@@ -57,6 +58,7 @@ internal sealed class ReplicatedClass : IHostedClass
         }
 
         Rules = RulesOf(Newest);
+        CallerRules = RulesOf(WithCases);
     }
 
     public Type Type { get; }
@@ -67,6 +69,12 @@ internal sealed class ReplicatedClass : IHostedClass
 
     /// <summary>The rules of the <see cref="Newest"/> version.</summary>
     public ClassRules Rules { get; }
+
+    /// <summary>The newest version with <see cref="ClassSchema.TextWithCases"/>.</summary>
+    public HostedVersion WithCases { get; } = HostedVersion.None;
+
+    /// <summary>The rules of a client. It sends a removed case, because the version in force may accept it.</summary>
+    public ClassRules CallerRules { get; }
 
     /// <summary>The schema of this code; <see langword="null"/> without a version.</summary>
     public ClassSchema? Schema { get; }
@@ -87,7 +95,7 @@ internal sealed class ReplicatedClass : IHostedClass
         try
         {
             var replicated = new ReplicatedClass(type);
-            replicated.Load(replicated.Create().Save());
+            replicated.Load(replicated.Create(replicated.WithCases).Save(), replicated.WithCases);
             return replicated;
         }
         catch (NotSupportedException problem)
@@ -147,6 +155,7 @@ internal sealed class ReplicatedClass : IHostedClass
         try
         {
             method.Check(request, rules);
+            rules.RequireAdmissible(method, request);
             return null;
         }
         catch (Exception problem) when (problem is not OutOfMemoryException)
@@ -154,6 +163,9 @@ internal sealed class ReplicatedClass : IHostedClass
             return $"the call does not fit {method}: {problem.Message}";
         }
     }
+
+    public IEnumerable<string> WarningsOf(HostedVersion version) =>
+        version.Number > 0 ? Schema!.WarningsOf(version, Newest.Number) : [];
 
     /// <exception cref="IOException">The code declares that it no longer has the behaviour of a version.</exception>
     public void RequireKnown(int version)

@@ -55,6 +55,7 @@ public sealed class ReplicatedClient<T>
     /// <exception cref="ArgumentException">The expression has another form.</exception>
     /// <exception cref="NotSupportedException">An argument cannot be stored; nothing was sent.</exception>
     /// <exception cref="InvalidOperationException">The method has run, but its result exceeds 1 MiB.</exception>
+    /// <exception cref="InvalidDataException">The method has run, but this code cannot read its result.</exception>
     public async Task<TResult> CallAsync<TResult>(
         Expression<Func<T, TResult>> call, CancellationToken cancellationToken = default) =>
         (TResult)(await SendAsync(call, cancellationToken))!;

@@ -63,14 +63,21 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
 
     /// <summary>Writes the calls of timers as a newer version would.</summary>
     /// <returns>The converted calls. A timer that either version drops when it is due has none.</returns>
-    /// <exception cref="InvalidDataException">The newer version would lose an argument.</exception>
-    public List<(long Number, KvRequest Call)> Convert(ClassTimers timers, ClassRules newer)
+    /// <param name="timers">The timers.</param>
+    /// <param name="newer">The rules of the newer version.</param>
+    /// <param name="change">Its change. Timers that it does not concern are left out.</param>
+    /// <param name="lost">The last timer that would lose an argument, and why. The conversion ends there.</param>
+    public List<(long Number, KvRequest Call)> Convert(
+        ClassTimers timers, ClassRules newer, VersionChange change, out (long Number, string Reason)? lost)
     {
         using var context = new CallContext(newer.Number);
         List<(long Number, KvRequest Call)> converted = [];
-        foreach (var timer in timers.All)
+        lost = null;
+        var methods = replicated.Methods.Where(one => newer.Has(one) && change.ChangesArguments(one))
+            .ToDictionary(one => one.Key);
+        foreach (var timer in methods.Count > 0 ? timers.All.Reverse() : [])
         {
-            if (replicated.Find(timer.Call.Key) is not { } method || !newer.Has(method))
+            if (!methods.TryGetValue(timer.Call.Key, out var method))
                 continue;
             try
             {
@@ -78,8 +85,10 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
             }
             catch (Exception unfit) when (!LocalFailures.Include(unfit))
             {
-                if (FailureToRead(timer) is not { } earlier || !StoredFormat.IsNotInSchema(earlier))
-                    throw new InvalidDataException($"{Describe(timer, method)} would be lost: {unfit.Message}", unfit);
+                if (FailureToRead(timer) is { } earlier && StoredFormat.IsNotInSchema(earlier))
+                    continue;
+                lost = (timer.Number, $"{Describe(timer, method)} would be lost: {unfit.Message}");
+                break;
             }
         }
 

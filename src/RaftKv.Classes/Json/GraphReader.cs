@@ -7,7 +7,8 @@ namespace RaftKv.Classes.Json;
 /// Reads what a <see cref="GraphWriter"/> has written, with or without a version. It refuses a field that it would
 /// drop, unless its type has <see cref="RemovedAttribute"/> for it.
 /// </summary>
-internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat format)
+/// <remarks>It adds each object that it reads to <c>objects</c>, if there is such a list.</remarks>
+internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat format, List<DecodedObject>? objects)
 {
     private static readonly JsonReaderOptions _options = new() { MaxDepth = Shape.MaxDepth };
 
@@ -21,10 +22,11 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
     // The offset at which the present JSON reader has begun.
     private int _origin;
 
-    public static object? Decode(ReadOnlyMemory<byte> bytes, Type type, StoredFormat format) =>
+    public static object? Decode(
+        ReadOnlyMemory<byte> bytes, Type type, StoredFormat format, List<DecodedObject>? objects = null) =>
         Shape.Of(type) is LeafShape and not EnumShape && !bytes.Span.StartsWith((byte)'[')
             ? JsonSerializer.Deserialize(bytes.Span, type, LeafShape.Options)
-            : new GraphReader(bytes, format).ReadAll(type);
+            : new GraphReader(bytes, format, objects).ReadAll(type);
 
     /// <summary>Moves to the value of the next property if that has a name.</summary>
     private static bool TryEnter(ref Utf8JsonReader json, string name)
@@ -155,17 +157,24 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
         return value;
     }
 
-    private ObjectShape SubtypeOf(ObjectShape declared, string name) =>
-        name == declared.Name || format.Has(declared.Type, name)
+    private ObjectShape SubtypeOf(ObjectShape declared, string name)
+    {
+        if (name != declared.Name && !format.Has(declared.Type, name))
+            throw format.NotInSchema(declared.Type, $"derived type {name}");
+        return declared.HasSubtype(name)
             ? declared.Subtype(name)
-            : throw format.NotInSchema(declared.Type, $"derived type {name}");
+            : throw format.Deleted(declared.Type, $"derived type {name}");
+    }
 
     private void ReadFields(ref Utf8JsonReader json, ObjectShape shape, object value)
     {
         var fields = format.LayoutOf(shape).Fields;
         Span<bool> isRead = stackalloc bool[fields.Length];
+        objects?.Add(new DecodedObject(shape, value, []));
+        var names = objects?[^1].Names;
         for (var next = 0; json.Read() && json.TokenType != JsonTokenType.EndObject; next++)
         {
+            names?.Add(json.GetString()!);
             if (next >= fields.Length || !json.ValueTextEquals(fields[next].Utf8Name))
                 next = Find(json.GetString()!, shape, fields);
             json.Read();
@@ -279,3 +288,6 @@ internal sealed class GraphReader(ReadOnlyMemory<byte> bytes, StoredFormat forma
         return [key, value];
     }
 }
+
+/// <summary>An object that a <see cref="GraphReader"/> has read, with the names of the fields in its bytes.</summary>
+internal sealed record DecodedObject(ObjectShape Shape, object Value, HashSet<string> Names);

@@ -41,6 +41,8 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     private readonly List<string> _path = [];
     private readonly Queue<(object Value, Shape Shape)> _deferred = [];
     private List<FieldHash>? _hashes;
+    private RemovedCases? _removed;
+    private bool _isSearch;
     private int _count;
     private long _heapBytes;
 
@@ -56,13 +58,23 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     }
 
     /// <summary>Measures a state and hashes its fields, without keeping its bytes.</summary>
+    /// <remarks>On the way, <c>removed</c> sees most values that its version keeps, and no others.</remarks>
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
-    public static StateSurvey Survey(object value, Type type, StoredFormat format)
+    public static StateSurvey Survey(object value, Type type, StoredFormat format, RemovedCases? removed = null)
     {
         var sink = new JsonSink(new XxHash3());
-        using var writer = new GraphWriter(sink, format) { _hashes = [] };
+        using var writer = new GraphWriter(sink, format) { _hashes = [], _removed = removed };
         writer.WriteAll(value, type);
         return new StateSurvey(sink.Length, writer._heapBytes, [.. writer._hashes, new("linked objects", sink.Hash())]);
+    }
+
+    /// <summary>Shows <paramref name="removed"/> all the values of a state that its version keeps.</summary>
+    /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
+    public static void Search(object value, Type type, StoredFormat format, RemovedCases removed)
+    {
+        var sink = new JsonSink(new XxHash3());
+        using var writer = new GraphWriter(sink, format) { _removed = removed, _isSearch = true };
+        writer.WriteAll(value, type);
     }
 
     /// <summary>A value as text, for messages and comparisons.</summary>
@@ -88,6 +100,9 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         {
             Write(value, type);
             _json.Flush();
+            // A deferred value may come from a field that the newer version drops.
+            if (!_isSearch)
+                _removed = null;
             while (_deferred.TryDequeue(out var deferred))
             {
                 type = deferred.Shape.Type;
@@ -117,7 +132,9 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
             return;
         }
 
-        switch (Shape.Of(type))
+        var shape = Shape.Of(type);
+        _removed?.Visit(value, shape, format, _path);
+        switch (shape)
         {
             case LeafShape when value is byte[] { Length: > 0 } array && format.IsExact:
                 WriteBytes(array);
@@ -168,11 +185,17 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         var fields = format.LayoutOf(shape).Fields;
         if (format.Use == StoredUse.Argument && fields.Length < shape.Fields.Length)
             RequireInitial(value, shape, shape.Fields.Except(fields));
+        var removed = _removed;
         foreach (var field in fields)
         {
+            var isDropped = removed?.Keeps(shape, field) == false;
+            if (isDropped && _isSearch)
+                continue;
             _json.WritePropertyName(field.Utf8Name);
             _path.Add(field.Name);
+            _removed = isDropped ? null : removed;
             Write(field.Info.GetValue(value), field.Type);
+            _removed = removed;
             _path.RemoveAt(_path.Count - 1);
             if (_hashes is null || _json.CurrentDepth > 1)
                 continue;

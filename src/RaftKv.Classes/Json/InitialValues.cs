@@ -41,6 +41,9 @@ internal sealed class InitialValues
     /// <summary>Whether new objects are known to differ in a field.</summary>
     public bool Varies(StoredField field) => _texts[field].Length > 1;
 
+    /// <summary>Whether new objects are known to agree in a field.</summary>
+    public bool IsConstant(StoredField field) => _texts[field].Length == 1;
+
     public bool IsInitial(StoredField field, object value) => _texts[field] is [var only]
         && only == field.TextIn(value);
 

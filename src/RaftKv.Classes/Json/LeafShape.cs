@@ -84,6 +84,14 @@ internal sealed class EnumShape : LeafShape
     /// <summary>The values by their stored names.</summary>
     public SortedList<string, ulong> Members { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The names under which a format stores a value.</summary>
+    public string[] NamesOf(object value, StoredFormat format) => NameOf(BitsOf(value), format)?.Split(Separator) ?? [];
+
+    /// <summary>The single flags that a value has; none if the enum has no flags.</summary>
+    public IEnumerable<string> FlagsOf(object value) => _hasFlags
+        ? Members.Where(one => ulong.IsPow2(one.Value) && (BitsOf(value) & one.Value) != 0).Select(one => one.Key)
+        : [];
+
     public override void Write(Utf8JsonWriter json, object value, StoredFormat format)
     {
         if (format.IsExact && NameOf(BitsOf(value), format) is { } name)
@@ -104,7 +112,7 @@ internal sealed class EnumShape : LeafShape
             if (!format.Has(Type, name))
                 throw format.NotInSchema(Type, $"member {name}");
             if (!Members.TryGetValue(name, out var member))
-                throw new InvalidDataException($"{Type.Name} has no member {name}");
+                throw format.Deleted(Type, $"member {name}");
             bits |= member;
         }
 

@@ -75,6 +75,8 @@ internal sealed class ObjectShape : Shape
     /// <summary>The name of a field, or of the property or parameter for which the compiler has made it.</summary>
     public static string NameOf(FieldInfo field) => field.Name.TrimStart('<').Split('>')[0];
 
+    public bool HasSubtype(string name) => SubtypesByName.Contains(name);
+
     /// <summary>Finds a derived type by its name. Stored bytes can name no type of another assembly.</summary>
     /// <exception cref="NotSupportedException">There is none, or there are several.</exception>
     public ObjectShape Subtype(string name) =>

@@ -63,6 +63,11 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
         return failure;
     }
 
+    /// <summary>Like <see cref="Lacks"/>, if the version has a member and only this code lacks it.</summary>
+    public InvalidDataException Deleted(Type type, string member) => new(
+        $"{Shape.NameOf(type)} has no {member}"
+        + (has is null ? "" : $" in this code, but version {version} has it. Put it back, beside its [Removed]"));
+
     private Layout CreateLayout(ObjectShape shape)
     {
         if (IsExact)

@@ -6,7 +6,9 @@ using RaftKv.Rpc;
 namespace RaftKv.Client;
 
 /// <summary>The connection of one Clerk to a <see cref="TestStore"/>. Use it on the loop only.</summary>
-internal sealed class TestChannel(NodePlatform platform, Func<KvCommand, ValueTask<KvReply>> server) : IKvChannel
+/// <remarks>The function <c>fault</c> says why the server has stopped, if it has.</remarks>
+internal sealed class TestChannel(
+    NodePlatform platform, Func<KvCommand, ValueTask<KvReply>> server, Func<string?> fault) : IKvChannel
 {
     private const string Disconnected = "the test has disconnected this Clerk";
 
@@ -31,6 +33,8 @@ internal sealed class TestChannel(NodePlatform platform, Func<KvCommand, ValueTa
     {
         if (cancellationToken.IsCancellationRequested)
             return Failed(RpcOutcome.NotSent, "cancelled before it was sent");
+        if (fault() is { } reason)
+            return Failed(RpcOutcome.Refused, reason);
         if (_calls is null)
         {
             // A retry waits for the test's time. At the end of an `await using`, nobody would advance it.
@@ -38,7 +42,7 @@ internal sealed class TestChannel(NodePlatform platform, Func<KvCommand, ValueTa
             return Failed(isCleanUp ? RpcOutcome.Refused : RpcOutcome.NotSent, Disconnected);
         }
 
-        var answer = _calls.WaitAsync(server(command), timeout, cancellationToken);
+        var answer = RefuseAfterFaultAsync(_calls.WaitAsync(server(command), timeout, cancellationToken));
         if (!LosesNextAnswer || !WritesKeys(command.Request))
             return answer;
         LosesNextAnswer = false;
@@ -56,6 +60,13 @@ internal sealed class TestChannel(NodePlatform platform, Func<KvCommand, ValueTa
     }
 
     public void Dispose() => Disconnect();
+
+    /// <summary>A stopped server never comes back, and a retry would wait for the test's time.</summary>
+    private async Task<RpcResult> RefuseAfterFaultAsync(Task<RpcResult> call)
+    {
+        var result = await call;
+        return fault() is { } reason ? RpcResult.Failed(RpcOutcome.Refused, reason) : result;
+    }
 
     private static bool WritesKeys(KvRequest request) =>
         !request.IsReadOnly && (request.CanBePart || request.Operation == KvOperation.CompareAndSwap);

@@ -56,6 +56,9 @@ public sealed class TestStore : IAsyncDisposable
 
     private NodePlatform Platform { get; }
 
+    /// <summary>Why the server has stopped, such as for an exception of its class; otherwise null.</summary>
+    private string? Fault => ((IReplica?)_server?.Replica)?.Fault;
+
     /// <summary>Starts an empty store.</summary>
     public static Task<TestStore> StartAsync() => StartAsync(new KvOptions());
 
@@ -63,7 +66,7 @@ public sealed class TestStore : IAsyncDisposable
     public Clerk CreateClerk()
     {
         ObjectDisposedException.ThrowIf(_loop.IsStopped, this);
-        var channel = new TestChannel(Platform, command => _server!.ExecuteAsync(command));
+        var channel = new TestChannel(Platform, command => _server!.ExecuteAsync(command), () => Fault);
         // Keeping an unused session alive would take 432 writes for each day that a test skips.
         var options = RaftKvClient.Options(_self.Address) with { Observer = _activity, ClosesIdleSessions = true };
         var clerk = new Clerk(Platform, options, (_, _, _) => channel);
@@ -93,6 +96,7 @@ public sealed class TestStore : IAsyncDisposable
     /// Lets time pass for the store and its Clerks, and completes when all have done what became due. A lease that
     /// nobody renews expires up to 100 ms after its time to live.
     /// </summary>
+    /// <exception cref="InvalidOperationException">A method of a replicated class has stopped the server.</exception>
     public Task AdvanceAsync(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
@@ -181,6 +185,8 @@ public sealed class TestStore : IAsyncDisposable
         var left = goal.EndsEarly() ? 0 : goal.Ticks - _clock.Ticks;
         if (left > 0)
             _clock.Ticks += dueMs == Timeout.Infinite ? left : Math.Min(left, dueMs * TimeSpan.TicksPerMillisecond);
+        else if (dueMs != 0 && Fault is { } fault)
+            _goals.Dequeue().Reached.SetException(new InvalidOperationException($"In the test store, {fault}"));
         else if (dueMs != 0)
             _goals.Dequeue().Reached.SetResult();
         _loop.Post(static _ => { }, null);

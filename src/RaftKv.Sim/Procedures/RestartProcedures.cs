@@ -87,7 +87,10 @@ internal sealed class RestartProcedures(Site site)
         site.Insist("the beginning of the new version", HasBegun);
         return true;
 
-        bool HasBegun() => cluster.Nodes.TrueForAll(node =>
+        // Only clients can remove what a version waits for, and they may be paused, or rejected by a full class.
+        bool IsBlocked() => cluster.Nodes.Exists(node => node.Server?.Class?.Leader.Obstacle is not null);
+
+        bool HasBegun() => IsBlocked() || cluster.Nodes.TrueForAll(node =>
             node.Server?.StateMachine.State.Class is { IsUsed: true } hosted && hosted.Version == servers.Code.Newest);
     }
 

@@ -68,8 +68,8 @@ public sealed class ClassTest<T>
     public ClassTest<T> WithoutAwkwardArguments() => new(_tested with { DrawsAwkward = false });
 
     /// <summary>
-    /// Chooses where warnings go: a use of time zones or of a culture's order, and what a recording has never run. By
-    /// default, they go to the standard error, which a test runner may hide.
+    /// Chooses where warnings go: a use of time zones or of a culture's order, a number that stops the servers, and
+    /// what a recording leaves open. By default, they go to the standard error, which a test runner may hide.
     /// </summary>
     /// <param name="report">Gets each warning. Throw in it to fail the test.</param>
     public ClassTest<T> OnWarning(Action<string> report)
@@ -151,6 +151,12 @@ public sealed class ClassTest<T>
             Blamed = () => isBlamed = true,
             Called = (method, isAccepted) => hasAccepted[method] = isAccepted || hasAccepted.GetValueOrDefault(method),
         });
+        if (_tested.DrawsAwkward)
+        {
+            foreach (var warning in new ExtremeNumbers(_tested, new SimWorld(1).Choose).FindStops())
+                Warn(warning);
+        }
+
         using var escapes = new EscapeDetector();
         for (var done = 0UL; done <= lastSeed - firstSeed; done++)
         {

@@ -69,6 +69,12 @@ public sealed record ServerStatus(
     /// <summary>The incarnation of the cluster to which the server is bound; 0 if it is unknown.</summary>
     internal ulong Incarnation { get; init; }
 
+    /// <summary>The name of the hosted class; empty if the server has none with a version.</summary>
+    internal string ClassName { get; init; } = "";
+
+    /// <summary>The version of that class which is in force.</summary>
+    internal int ClassVersion { get; init; }
+
     /// <summary>The release that the server runs, such as 0.3.0. It is empty for the releases before that.</summary>
     public string Release { get; init; } = "";
 

@@ -223,6 +223,8 @@ internal static class ReplyCodec
         IsShortOfMemory = server.IsShortOfMemory,
         Life = server.Incarnation,
         Release = server.Release,
+        ClassName = server.ClassName,
+        ClassVersion = server.ClassVersion,
     };
 
     /// <returns>The problem with the status; <see langword="null"/> if there is none.</returns>
@@ -265,6 +267,8 @@ internal static class ReplyCodec
             IsShortOfMemory = message.IsShortOfMemory,
             Incarnation = message.Life,
             Release = message.Release,
+            ClassName = message.ClassName,
+            ClassVersion = message.ClassVersion,
         };
         return null;
     }

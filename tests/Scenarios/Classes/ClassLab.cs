@@ -25,6 +25,9 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
     /// <summary>The newest protocol version of each server that starts.</summary>
     public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
 
+    /// <summary>Whether each server that starts offers its version with the schema that release 0.5.0 writes.</summary>
+    public bool HasOldSchema { get; set; }
+
     public IEnumerable<int> Versions =>
         Cluster.Servers.Select(server => server.StateMachine.State.Class.Version.Number);
 
@@ -97,9 +100,29 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
         Versions = ProtocolVersions.Supported with { Newest = Protocol },
         KeyValue = new KvOptions
         {
-            Class = ReplicatedClass.ForServer(typeof(T)),
+            Class = HasOldSchema
+                ? new WithOldSchema(ReplicatedClass.ForServer(typeof(T)))
+                : ReplicatedClass.ForServer(typeof(T)),
             ClassServing = Serving,
             Memory = new MemoryAccount(MemoryBytes),
         },
     };
+
+    private sealed class WithOldSchema(ReplicatedClass code) : IHostedClass
+    {
+        public string Name => code.Name;
+
+        public HostedVersion Newest => code.WithCases;
+
+        public string? WhyUnknown(KvRequest request, HostedVersion version) => code.WhyUnknown(request, version);
+
+        public IEnumerable<string> WarningsOf(HostedVersion version) => [];
+
+        public bool FreesMemory(KvRequest call) => code.FreesMemory(call);
+
+        public IHostedInstance Create(HostedVersion version) => code.Create(version);
+
+        public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
+            ((IHostedClass)code).Load(state, version);
+    }
 }

@@ -64,16 +64,18 @@ public sealed class PendingTimerTests
     });
 
     [Fact]
-    public void Code_that_cannot_read_a_pending_timer_does_not_start() => ClassLab.Run<First>(async lab =>
-    {
-        await lab.Client<First>().CallAsync(o => o.Send(First.Channel.Fax, DueIn(lab, _hour)));
-        lab.Server(1).Replica.Snapshots.TakeNow();
-        await lab.RestAsync();
-        var refusal = await Assert.ThrowsAsync<IOException>(() => lab.DeployAsync<WithoutFax>(1));
-        Assert.Contains(
-            "timer 1 for WithoutFax.Deliver cannot be read: Channel has no member Fax", refusal.Message,
-            StringComparison.Ordinal);
-    });
+    public void Code_that_cannot_read_a_pending_timer_does_not_start() => ClassLab.Run<First>(
+        async lab =>
+        {
+            await lab.Client<First>().CallAsync(o => o.Send(First.Channel.Fax, DueIn(lab, _hour)));
+            lab.Server(1).Replica.Snapshots.TakeNow();
+            await lab.RestAsync();
+            var refusal = await Assert.ThrowsAsync<IOException>(() => lab.DeployAsync<WithoutFax>(1));
+            Assert.Contains(
+                "timer 1 for WithoutFax.Deliver cannot be read: Channel has no member Fax", refusal.Message,
+                StringComparison.Ordinal);
+        },
+        lab => lab.HasOldSchema = true);
 
     [Fact]
     public void A_server_whose_own_code_lacks_a_member_stops_instead_of_dropping_the_timer()
@@ -81,7 +83,7 @@ public sealed class PendingTimerTests
         var first = ReplicatedClass.ForServer(typeof(First));
         var instance = first.Create();
         instance.Run(first.Find("Send")!.Encode([First.Channel.Fax, DateTimeOffset.UnixEpoch], first.Rules));
-        var newer = ReplicatedClass.ForServer(typeof(WithoutFax)).Load(instance.Save(), first.Newest);
+        var newer = ReplicatedClass.ForServer(typeof(WithoutFax)).Load(instance.Save(), first.WithCases);
         Assert.Throws<InvalidOperationException>(() => newer.Run(LeaderCalls.Timers));
     }
 

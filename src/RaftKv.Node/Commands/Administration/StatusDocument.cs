@@ -34,6 +34,8 @@ internal sealed record StatusDocument(
 
         public string? Release { get; init; }
 
+        public int? ClassVersion { get; init; }
+
         public long? StoreBytes { get; init; }
 
         public long? MaxStoreBytes { get; init; }

@@ -21,6 +21,8 @@ internal static class StatusRemarks
         // Followers hold the same state, and the leader's quota is in force.
         if (isLeader && server.MaxStoreBytes != 0)
             yield return $"{name}: {Quota(server)}";
+        if (isLeader && server.ClassVersion > 0)
+            yield return $"{name}: version {server.ClassVersion} of {server.ClassName} is in force";
         foreach (var follower in server.Followers.Where(follower => follower.SnapshotBytes > 0))
             yield return $"{follower.Id.Name}: is receiving a snapshot, "
                 + Progress(follower.SnapshotBytesReceived, follower.SnapshotBytes);

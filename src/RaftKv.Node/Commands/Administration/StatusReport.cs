@@ -92,6 +92,7 @@ internal sealed class StatusReport : ClusterStatus
             Leader = server.Leader == NodeId.None ? null : server.Leader.Value,
             Lag = Leader is { } leader ? Math.Max(0, leader.Commit.Value - server.Applied.Value) : null,
             Release = string.IsNullOrEmpty(server.Release) ? null : server.Release,
+            ClassVersion = server.ClassVersion > 0 ? server.ClassVersion : null,
             StoreBytes = server.StoreBytes,
             MaxStoreBytes = server.MaxStoreBytes,
             Faults = server.Faults,

@@ -20,6 +20,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
     public string? WhyUnknown(KvRequest request, HostedVersion version) => release.WhyUnknown(request, version);
 
+    public IEnumerable<string> WarningsOf(HostedVersion version) => release.WarningsOf(version);
+
     public bool FreesMemory(KvRequest call) => release.FreesMemory(call);
 
     public IHostedInstance Create(HostedVersion version)
@@ -63,7 +65,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
         public byte[] Save() => State.Snapshot;
 
-        public StateSurvey Survey() => instance.Survey() with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
+        public StateSurvey Survey(HostedVersion? blocked) =>
+            instance.Survey(blocked) with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
 
         public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers)
         {
@@ -73,6 +76,6 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
             return new CheckedInstance(upgraded, checks, heapBytesPerByte) { _timeMs = _timeMs };
         }
 
-        public string? WhyTimerIsLost(HostedVersion version) => instance.WhyTimerIsLost(version);
+        public string? FindObstacle(HostedVersion version) => instance.FindObstacle(version);
     }
 }

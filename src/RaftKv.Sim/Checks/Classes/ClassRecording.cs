@@ -101,7 +101,8 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
             .Order(StringComparer.Ordinal).ToArray();
         if (missed.Length > 0)
             warnings.Add($"the recording has never run {string.Join(", ", missed)}, so it tests no change there.");
-        if (instance.WhyTimerIsLost(code.Newest) is { } loss)
+        warnings.AddRange(code.WarningsOf(Version));
+        if (Version.Number > 0 && Version.Number < code.Newest.Number && instance.FindObstacle(code.Newest) is { } loss)
             warnings.Add($"version {code.Newest.Number} would not begin at the end of the recording, because {loss}");
         return warnings;
     }
@@ -127,7 +128,8 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
                     + "and give the new one a higher version";
             }
 
-            var upgraded = new InstanceState(code.Load(instance.Save(), code.Newest));
+            // A removed case in the state only delays the version, which is one of the warnings.
+            var upgraded = new InstanceState(code.Load(instance.Save(), code.WithCases));
             if (upgraded.DifferenceFrom(first ??= upgraded) is { } unlike)
                 return $"{origin}, the new version begins with another state than after a replay, in {unlike}";
         }

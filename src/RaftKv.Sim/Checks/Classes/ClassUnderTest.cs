@@ -77,14 +77,14 @@ internal sealed record ClassUnderTest
     {
         var (method, arguments) = Class.Parse(call);
         var boxed = arguments.Select(argument => Expression.Convert(argument, typeof(object)));
-        var draw = Expression.Lambda<Func<IDecisions, object?[]>>(
-            Expression.NewArrayInit(typeof(object), boxed), call.Parameters[1]).Compile(preferInterpretation: true);
-        return this with { Calls = [.. Calls, (method, choose => method.Encode(draw(choose), Class.Rules))] };
+        var draw = CallExpressions.Compile(Expression.Lambda<Func<IDecisions, object?[]>>(
+            Expression.NewArrayInit(typeof(object), boxed), call.Parameters[1]));
+        return this with { Calls = [.. Calls, (method, choose => method.Encode(draw(choose), Class.CallerRules))] };
     }
 
     public string Describe(KvRequest call)
     {
-        var text = Class.Find(call.Key)?.Describe(call, Class.Rules) ?? "the due timers";
+        var text = Class.Find(call.Key)?.Describe(call, Class.CallerRules) ?? "the due timers";
         return text.Length <= Shown ? text : $"{text[..(Shown / 2)]}…{text[^(Shown / 2)..]}";
     }
 

@@ -30,7 +30,9 @@ internal class Ledger
         .WithCall<Ledger>((ledger, draw) => ledger.Undo())
         .WithCall<Ledger>((ledger, draw) => ledger.Split(draw.Choose("account", 3), draw.Choose("parts", 3)))
         .WithCall<Ledger>((ledger, draw) => ledger.Order(draw.Choose("delay", 400)))
-        .WithCall<Second>((ledger, draw) => ledger.Waive())
+        .WithCall<Third>((ledger, draw) => ledger.Waive())
+        .WithCall<Third>((ledger, draw) =>
+            ledger.Choose(draw.Choose("trial", 3) == 0 ? Third.Tariff.Trial : default, draw.Choose("later", 3) * 100))
         .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)))
         .WithCall<Ledger>((ledger, draw) => ledger.Report());
 
@@ -106,9 +108,9 @@ internal class Ledger
     public (int Kinds, long[] ByNote, int Carried) Report() =>
         (_kinds.Count, [.. _byNote.Values.Select(account => account.Balance)], _carried?.Length ?? 0);
 
-    private static ClassUnderTest Releases() => new(typeof(Second))
+    private static ClassUnderTest Releases() => new(typeof(Third))
     {
-        Older = [new(typeof(Ledger)), new(typeof(First))],
+        Older = [new(typeof(Ledger)), new(typeof(First)), new(typeof(Second))],
         Exceptions = [typeof(DivideByZeroException), typeof(NoteRefusedException)],
         DrawsAwkward = false,
     };
@@ -133,8 +135,7 @@ internal class Ledger
     private sealed class First : Ledger;
 
     /// <summary>Has a new field, a new command, and a new rule for an old command.</summary>
-    [ClassVersion(2)]
-    private sealed class Second : Ledger
+    private abstract class WithFees : Ledger
     {
         private long _fees = 100;
 
@@ -148,6 +149,48 @@ internal class Ledger
         }
 
         public long Waive() => --_fees;
+    }
+
+    [ClassVersion(2)]
+    private sealed class Second : WithFees
+    {
+        private Tariff _tariff;
+
+        public enum Tariff
+        {
+            Standard,
+            Trial,
+        }
+
+        public Tariff Choose(Tariff tariff, int delayMs)
+        {
+            if (delayMs == 0)
+                return _tariff = tariff;
+            Replicated.CallAt(Replicated.Time.GetUtcNow().AddMilliseconds(delayMs), () => Choose(tariff, 0));
+            return _tariff;
+        }
+    }
+
+    /// <summary>Removes an enum member, which clients go on sending, and which the state or a timer may hold.</summary>
+    [ClassVersion(3)]
+    private sealed class Third : WithFees
+    {
+        private Tariff _tariff;
+
+        [Removed(nameof(Trial))]
+        public enum Tariff
+        {
+            Standard,
+            Trial,
+        }
+
+        public Tariff Choose(Tariff tariff, int delayMs)
+        {
+            if (delayMs == 0)
+                return _tariff = tariff;
+            Replicated.CallAt(Replicated.Time.GetUtcNow().AddMilliseconds(delayMs), () => Choose(tariff, 0));
+            return _tariff;
+        }
     }
 
     private sealed class Account

@@ -38,6 +38,9 @@ internal sealed class ClassObject(IHostedClass hosted)
 
     public bool WantsSnapshot { get; private set; }
 
+    /// <summary>The version that this leader cannot begin. The surveys say when to search again.</summary>
+    public HostedVersion? Blocked { get; set; }
+
     public CallOutcome RunCommand(KvRequest request, CallInput input)
     {
         var outcome = Instance.Run(request, input);
@@ -75,33 +78,36 @@ internal sealed class ClassObject(IHostedClass hosted)
     public void BeginLoad(ClassImage image, HostedVersion version, string writer)
     {
         Size = Size with { Bytes = image.Length };
-        BeginSurvey(_ => { }, before: () => Load(image.Join(), version, writer));
+        BeginSurvey(_ => { }, "the loading of a snapshot", before: () => Load(image.Join(), version, writer));
     }
 
     public void BeginUpgrade(
         HostedVersion version, bool isNew, bool convertsTimers, Action<IReadOnlyList<FieldHash>> hashed)
     {
+        Blocked = null;
         BeginSurvey(
             hashed,
+            $"the beginning of version {version.Number}",
             before: () => _instance = isNew ? hosted.Create(version) : Instance.Upgrade(version, convertsTimers));
     }
 
-    /// <inheritdoc cref="IHostedInstance.WhyTimerIsLost"/>
-    public Task<string?> FindLostTimerAsync(HostedVersion version)
+    /// <inheritdoc cref="IHostedInstance.FindObstacle"/>
+    public Task<string?> FindObstacleAsync(HostedVersion version)
     {
         var found = new TaskCompletionSource<string?>();
-        Worker.Add(() => Instance.WhyTimerIsLost(version), found.SetResult);
+        Worker.Add(() => Instance.FindObstacle(version), found.SetResult, $"the check for version {version.Number}");
         return found.Task;
     }
 
-    public void BeginSurvey(Action<IReadOnlyList<FieldHash>> hashed, Action? before = null)
+    public void BeginSurvey(Action<IReadOnlyList<FieldHash>> hashed, string cause, Action? before = null)
     {
+        var blocked = Blocked;
         WantsSnapshot |= ++_surveys >= SurveysPerSnapshot || SnapshotProblem is not null;
         Worker.Add(
             () =>
             {
                 before?.Invoke();
-                return Try(Instance.Survey);
+                return Try(() => Instance.Survey(blocked));
             },
             survey =>
             {
@@ -112,7 +118,8 @@ internal sealed class ClassObject(IHostedClass hosted)
                 GrowthBytes = 0;
                 HasChanged = false;
                 hashed(Size.Fields);
-            });
+            },
+            cause);
     }
 
     /// <summary>Encodes the state, and loads it once. Commands wait only for the encoding.</summary>
@@ -128,7 +135,8 @@ internal sealed class ClassObject(IHostedClass hosted)
             {
                 Size = Size with { Bytes = outcome.Value?.Length ?? Size.Bytes };
                 saved.SetResult(outcome);
-            });
+            },
+            "a snapshot");
         var (image, problem) = await saved.Task;
         if (image is not null)
             await Worker.RunInParallelAsync(() => problem = Try(() => hosted.Load(image.Join(), version)).Problem);

@@ -30,6 +30,7 @@ internal sealed class ClassState(KvOptions options)
     private ulong _digest;
 
     // These describe the entry that is being applied.
+    private LogIndex _index;
     private ulong _seed;
     private bool _isReplay;
     private bool _checksTimers;
@@ -93,6 +94,7 @@ internal sealed class ClassState(KvOptions options)
     /// <exception cref="IOException">This program is too old for the entry.</exception>
     public void Apply(LogIndex index, ClassStamp? stamp, KvRequest request, bool checksTimers)
     {
+        _index = index;
         _checksTimers = checksTimers;
         _isReplay = index <= ReplayEnd;
         _seed = _digest;
@@ -113,7 +115,7 @@ internal sealed class ClassState(KvOptions options)
     {
         if (request.IsReadOnly)
             return Object.Instance.Run(request, new CallInput(Commands)).Result;
-        var outcome = Object.RunCommand(request, new CallInput(Commands, TimeMs, _seed, _isReplay, _checksTimers));
+        var outcome = RunCommand(request);
         Commands++;
         var hash = KvResultCodec.Digest(outcome.Result);
         _digest = HashMixer.Mix(_digest, XxHash3.HashToUInt64(request.Value.Span, (long)hash));
@@ -196,11 +198,29 @@ internal sealed class ClassState(KvOptions options)
         _object.BeginLoad(image, Version, _writer);
     }
 
+    private CallOutcome RunCommand(KvRequest request)
+    {
+        try
+        {
+            return Object.RunCommand(request, new CallInput(Commands, TimeMs, _seed, _isReplay, _checksTimers));
+        }
+        catch (InvalidOperationException stop)
+        {
+            var number = Commands + 1;
+            throw new InvalidOperationException(
+                $"{stop.Message.TrimEnd('.')}. That is command {number}, in entry {_index} of the log. "
+                + $"`raftkv inspect DIR --commands --from {number}` shows its arguments. Each start runs it again. "
+                + "If other servers have run it, this one lacks their code or their resources. If it has stopped all, "
+                + "start them with code that runs or refuses it, with the same version and the same earlier results.",
+                stop.InnerException ?? stop);
+        }
+    }
+
     private void ApplyLeaderCall(LogIndex index, ClassStamp stamp, KvRequest request)
     {
         if (request.Key == LeaderCalls.Survey.Key && HasVersion)
         {
-            Object.BeginSurvey(Hashed);
+            Object.BeginSurvey(Hashed, "a comparison of the state");
         }
         else if (request.Key == LeaderCalls.Timers.Key && HasVersion)
         {

@@ -51,6 +51,8 @@ internal sealed class ClassTimers
         return _lastNumber;
     }
 
+    public bool Has(long number) => _byNumber.ContainsKey(number);
+
     public bool Remove(long number) => _byNumber.Remove(number, out var timer) && _order.Remove((timer.DueMs, number));
 
     /// <summary>Gives a pending timer other arguments. Its number and its time stay.</summary>

@@ -8,6 +8,9 @@ internal sealed class ClassWorker
 {
     private readonly Queue<(Action Job, Action Done)> _jobs = [];
 
+    /// <summary>Raised with the cause of each job that is added. Commands wait until <see cref="Idle"/>.</summary>
+    public event Action<string>? Pausing;
+
     /// <summary>Raised when the last job is done.</summary>
     public event Action? Idle;
 
@@ -21,7 +24,8 @@ internal sealed class ClassWorker
 
     /// <param name="job">Runs on any thread.</param>
     /// <param name="done">Runs on the loop, before the next job.</param>
-    public void Add<T>(Func<T> job, Action<T> done)
+    /// <param name="cause">Names the job in the log of a long pause; empty if it does no work.</param>
+    public void Add<T>(Func<T> job, Action<T> done, string cause = "queries")
     {
         if (RunOnWorker is null)
         {
@@ -29,10 +33,19 @@ internal sealed class ClassWorker
             return;
         }
 
+        Pausing?.Invoke(cause);
         T result = default!;
         _jobs.Enqueue((() => result = job(), () => done(result)));
         if (_jobs.Count == 1)
             RunAll(RunOnWorker);
+    }
+
+    /// <summary>Completes when the jobs that were added so far are done.</summary>
+    public Task DrainAsync()
+    {
+        var drained = new TaskCompletionSource<bool>();
+        Add(() => true, drained.SetResult, cause: "");
+        return drained.Task;
     }
 
     /// <summary>Runs a job that does not touch the instance, so that nobody waits for it.</summary>

@@ -14,6 +14,9 @@ internal interface IHostedClass
     /// <summary>Why a version cannot run a call or a query in any state; <see langword="null"/> if it can.</summary>
     string? WhyUnknown(KvRequest request, HostedVersion version);
 
+    /// <summary>What the operator must know while this code runs a version.</summary>
+    IEnumerable<string> WarningsOf(HostedVersion version);
+
     /// <summary>Whether a full server accepts a call that the class knows.</summary>
     bool FreesMemory(KvRequest call);
 
@@ -44,8 +47,9 @@ internal interface IHostedInstance
     byte[] Save();
 
     /// <summary>Measures and hashes the whole state.</summary>
+    /// <param name="blocked">The version for which <see cref="FindObstacle"/> has last found an obstacle.</param>
     /// <exception cref="NotSupportedException">A part cannot be stored.</exception>
-    StateSurvey Survey();
+    StateSurvey Survey(HostedVersion? blocked);
 
     /// <summary>The state with which a newer version begins. It replaces this instance.</summary>
     /// <param name="version">The newer version.</param>
@@ -53,8 +57,8 @@ internal interface IHostedInstance
     /// <exception cref="IOException">This code cannot convert the arguments of a timer.</exception>
     IHostedInstance Upgrade(HostedVersion version, bool convertsTimers);
 
-    /// <summary>Says which timer a newer version could not keep; <see langword="null"/> if it can keep all.</summary>
-    string? WhyTimerIsLost(HostedVersion version);
+    /// <summary>Names a value or a timer that a newer version could not keep; <see langword="null"/>: none.</summary>
+    string? FindObstacle(HostedVersion version);
 }
 
 /// <summary>The input of a method beside its arguments.</summary>
@@ -96,6 +100,9 @@ internal sealed record StateSurvey(long Bytes, long HeapBytes, IReadOnlyList<Fie
 {
     /// <summary>The state's bytes in the account of its node.</summary>
     public long MemoryBytes => Bytes + HeapBytes;
+
+    /// <summary>What still blocks a version. If the survey has seen nothing, only a search can tell.</summary>
+    public string? Obstacle { get; init; }
 }
 
 /// <summary>A hash of a field and of all before it.</summary>

@@ -16,6 +16,8 @@ internal sealed class OpaqueClass : IHostedClass, IHostedInstance
 
     public string? WhyUnknown(KvRequest request, HostedVersion version) => null;
 
+    public IEnumerable<string> WarningsOf(HostedVersion version) => [];
+
     public bool FreesMemory(KvRequest call) => false;
 
     public IHostedInstance Create(HostedVersion version) => this;
@@ -26,9 +28,9 @@ internal sealed class OpaqueClass : IHostedClass, IHostedInstance
 
     public byte[] Save() => [];
 
-    public StateSurvey Survey() => new(0, 0, []);
+    public StateSurvey Survey(HostedVersion? blocked) => new(0, 0, []);
 
     public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers) => this;
 
-    public string? WhyTimerIsLost(HostedVersion version) => null;
+    public string? FindObstacle(HostedVersion version) => null;
 }

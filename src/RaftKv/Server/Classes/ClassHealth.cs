@@ -26,6 +26,7 @@ internal sealed partial class ClassHealth
     private readonly Dictionary<KvKey, long> _timerLoggedAt = [];
     private readonly LogIndex? _acceptedThrough;
     private int _versionWithoutWayBack;
+    private int _versionOfWarnings;
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(
@@ -49,6 +50,9 @@ internal sealed partial class ClassHealth
 
     /// <summary>The exceptions of methods that have become answers. Any thread may read it.</summary>
     public long Exceptions { get; private set; }
+
+    /// <inheritdoc cref="IHostedClass.WarningsOf"/>
+    public IReadOnlyList<string> Warnings { get; private set; } = [];
 
     public string? OwnDifference => State.Comparison.Difference is var (leader, location)
         ? $"{State.Name} on {Self.Name} differs from {(leader == Self ? "its own first run" : leader.Name)} in "
@@ -79,6 +83,17 @@ internal sealed partial class ClassHealth
             return;
         _versionWithoutWayBack = version;
         LogNoWayBack(_log, State.Name, version);
+    }
+
+    /// <summary>Renews the <see cref="Warnings"/> once for each version in force, and logs them.</summary>
+    public void WarnOfVersion()
+    {
+        if (State.Version.Number == _versionOfWarnings)
+            return;
+        _versionOfWarnings = State.Version.Number;
+        Warnings = [.. _class.WarningsOf(State.Version).Select(warning => $"{State.Name}: {warning}")];
+        foreach (var warning in Warnings)
+            LogWarning(_log, warning);
     }
 
     public string? MemoryWarning()
@@ -141,7 +156,7 @@ internal sealed partial class ClassHealth
             LogFault(_log, fault);
         var isShort = State.MemoryBytes == _logged.MemoryBytes ? _logged.IsShort : MemoryWarning() is not null;
         if (isShort && !_logged.IsShort)
-            LogMemory(_log, MemoryWarning()!);
+            LogWarning(_log, MemoryWarning()!);
         _logged = (State.Version.Number, differs, State.Object.SnapshotProblem, State.MemoryBytes, isShort);
     }
 
@@ -166,5 +181,5 @@ internal sealed partial class ClassHealth
     private static partial void LogFault(ILogger logger, string fault);
 
     [LoggerMessage(LogLevel.Warning, "{Warning}")]
-    private static partial void LogMemory(ILogger logger, string warning);
+    private static partial void LogWarning(ILogger logger, string warning);
 }

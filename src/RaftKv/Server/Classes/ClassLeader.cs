@@ -33,8 +33,8 @@ internal sealed partial class ClassLeader : IDisposable
     private Term _term;
     private long _stampedAt;
 
-    // The version that would lose a timer, and why. The leader tries it again after the next survey.
-    private (int Version, string Reason, bool IsRecent)? _obstacle;
+    // The version that would lose a value or a timer, and why. It is recent while the surveys still see that.
+    private (HostedVersion Version, string Reason, bool IsRecent)? _obstacle;
 
     public ClassLeader(
         KvOptions options, Replica<KvResult> replica, KvStateMachine machine, KvProposer proposer,
@@ -60,9 +60,10 @@ internal sealed partial class ClassLeader : IDisposable
         replica.Notices.Changed += CheckNow;
     }
 
-    /// <summary>Names the timer that keeps a version from beginning; <see langword="null"/> if none does.</summary>
+    /// <summary>Says what keeps a version from beginning; <see langword="null"/> if nothing does.</summary>
     public string? Obstacle => _obstacle is var (version, reason, _)
-        ? $"version {version} of {State.Name} does not begin yet, because {reason}"
+        ? $"version {version.Number} of {State.Name} does not begin yet, because {reason}. It begins when commands or "
+            + "timers have removed that. A new command for the clean-up needs an earlier version without this change"
         : null;
 
     private Raft Raft => _replica.Raft;
@@ -165,6 +166,7 @@ internal sealed partial class ClassLeader : IDisposable
             _members.ForgetAll();
             _clocks.Forget();
             _obstacle = null;
+            State.Object.Blocked = null;
         }
 
         _held.Release();
@@ -186,7 +188,7 @@ internal sealed partial class ClassLeader : IDisposable
     private KvRequest? NextCall()
     {
         if (_class.Newest.Number > State.Version.Number && _members.NextVersion(!State.IsUsed) is { Number: > 0 } next
-            && !(_obstacle is (var blocked, _, IsRecent: true) && blocked == next.Number))
+            && !(_obstacle is (var blocked, _, IsRecent: true) && blocked == next))
             return LeaderCalls.Upgrade with { Value = next.Encode() };
         if (_surveys.IsDue)
             return LeaderCalls.Survey;
@@ -204,13 +206,14 @@ internal sealed partial class ClassLeader : IDisposable
     {
         _proposed = call;
         var isUpgrade = call.Key == LeaderCalls.Upgrade.Key;
-        var mayPropose = !isUpgrade || await KeepsAllTimersAsync(HostedVersion.Decode(call.Value.Span));
+        var mayPropose = !isUpgrade || await KeepsEverythingAsync(HostedVersion.Decode(call.Value.Span));
         var isApplied = mayPropose && await TryApplyAsync(call);
         if (isApplied && (isUpgrade || call.Key == LeaderCalls.Survey.Key))
         {
             await _surveys.TimeAsync();
+            var seen = State.Object.Size.Obstacle;
             if (_obstacle is var (version, reason, _))
-                _obstacle = (version, reason, IsRecent: false);
+                _obstacle = (version, seen ?? reason, IsRecent: seen is not null);
         }
 
         _proposed = null;
@@ -225,22 +228,23 @@ internal sealed partial class ClassLeader : IDisposable
     }
 
     /// <summary>
-    /// Checks that a version can convert every pending timer. No call is admitted meanwhile, so the version begins with
-    /// the state that was checked.
+    /// Checks that a version can keep the state and every pending timer. No call is admitted meanwhile, so the version
+    /// begins with the state that was checked.
     /// </summary>
-    private async ValueTask<bool> KeepsAllTimersAsync(HostedVersion version)
+    private async ValueTask<bool> KeepsEverythingAsync(HostedVersion version)
     {
         if (!State.HasVersion)
             return true;
         var term = Raft.Term;
-        // The calls that are under way may set timers.
+        // The calls that are under way may add an obstacle.
         if (!await TryApplyAsync(LeaderCalls.Confirm))
             return false;
-        var reason = await State.Object.FindLostTimerAsync(version);
+        var reason = await State.Object.FindObstacleAsync(version);
         if (!Leads || Raft.Term != term)
             return false;
-        var wasBlocked = _obstacle?.Version == version.Number;
-        _obstacle = reason is null ? null : (version.Number, reason, IsRecent: true);
+        var wasBlocked = _obstacle?.Version == version;
+        _obstacle = reason is null ? null : (version, reason, IsRecent: true);
+        State.Object.Blocked = _obstacle?.Version;
         if (reason is not null && !wasBlocked)
             LogObstacle(_log, Obstacle!);
         return reason is null;

@@ -44,6 +44,9 @@ internal sealed class ClassServer : IDisposable
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
+        var pauses = new PauseLog(machine, _time, log);
+        worker.Pausing += pauses.OnPausing;
+        worker.Idle += pauses.OnIdle;
         worker.Idle += OnIdle;
         machine.Applied += OnApplied;
     }
@@ -86,6 +89,7 @@ internal sealed class ClassServer : IDisposable
     {
         Leader.CheckNow();
         Health.WarnIfNoWayBack();
+        Health.WarnOfVersion();
         nodeHealth.Add(ClassHealth.Check, () => Health.Fault);
     }
 
@@ -108,14 +112,19 @@ internal sealed class ClassServer : IDisposable
             : GateDecision.Pass(command);
     }
 
-    /// <summary>Adds the warnings of the class to a status.</summary>
+    /// <summary>Adds the version and the warnings of the class to a status.</summary>
     public ServerStatus WithWarnings(ServerStatus status)
     {
         var waiting = _class.Newest.Number > State.Version.Number
             ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
         string?[] warnings = [Health.MemoryWarning(), Leader.Obstacle ?? waiting, Clocks.Warning];
-        return status with { Warnings = [.. status.Warnings, .. warnings.OfType<string>()] };
+        return status with
+        {
+            ClassName = State.Name,
+            ClassVersion = State.Version.Number,
+            Warnings = [.. status.Warnings, .. warnings.OfType<string>(), .. Health.Warnings],
+        };
     }
 
     public void Dispose()
@@ -147,6 +156,7 @@ internal sealed class ClassServer : IDisposable
             return;
         _machine.State.Memory.Measure();
         Health.WarnIfNoWayBack();
+        Health.WarnOfVersion();
         ((IReplicaLoop)_replica).ScheduleTurn();
     }
 }

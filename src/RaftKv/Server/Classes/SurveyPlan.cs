@@ -53,9 +53,7 @@ internal sealed class SurveyPlan(KvStateMachine machine, MemoryGuard memory, Tim
     public async Task TimeAsync()
     {
         var began = time.GetTimestamp();
-        var ended = new TaskCompletionSource<bool>();
-        State.Object.Worker.Add(() => true, ended.SetResult);
-        await ended.Task;
+        await State.Object.Worker.DrainAsync();
         _duration = time.GetElapsedTime(began);
         _endedAt = time.GetTimestamp();
     }
