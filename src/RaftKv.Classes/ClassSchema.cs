@@ -134,8 +134,8 @@ internal sealed class ClassSchema
                 hasAllFields &= present is not null;
             }
 
-            foreach (var added in now.Members.Where(one => !stored.ContainsKey(one.Key) && !IsRemoved(now.Type, one.Key)))
-                RequireAddable(now.Type, added.Key, stored, own - version.Number);
+            foreach (var added in now.Members.Keys.Where(one => !stored.ContainsKey(one) && !IsRemoved(now.Type, one)))
+                RequireAddable(now.Type, added, stored, own - version.Number);
         }
 
         ArgumentRanges.RequireWider(ranges ?? []);
