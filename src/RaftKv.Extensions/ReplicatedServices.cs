@@ -3,17 +3,22 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
+using RaftKv.Client;
 
 namespace RaftKv.Extensions;
 
 /// <summary>Makes a program a server of a replicated class.</summary>
-public static class ReplicatedServices
+public static partial class ReplicatedServices
 {
     /// <summary>
     /// Adds a server that starts and stops with the host, a health check with the name of the class, and a
     /// <see cref="ReplicatedClient{T}"/>. The server logs to the host's loggers, and has the meter <c>RaftKv</c>. It
     /// stops after the host's other services, so they can still call it.
     /// </summary>
+    /// <remarks>
+    /// The client's <see cref="Clerk"/> is a keyed service with the key <c>typeof(T)</c>, for locks and keys. It has
+    /// the server's addresses, cluster id and certificates. The host disposes it.
+    /// </remarks>
     /// <typeparam name="T">The class. Its public methods are its commands and its queries.</typeparam>
     /// <param name="services">The services of a host.</param>
     /// <param name="configuration">
@@ -29,9 +34,17 @@ public static class ReplicatedServices
     {
         var options = ClassHostOptions.Read(configuration);
         var server = options.ToServerOptions(ReplicatedClass.ForServer(typeof(T)));
-        services.AddKeyedSingleton(typeof(T), (provider, _) => new ClassHost(
-            options, server, new OwnCluster(options.DataDirectory), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<IHostApplicationLifetime>()));
+        var own = new HostedCluster(typeof(T).Name, server.ClusterId);
+        services.AddSingleton(own);
+        services.AddKeyedSingleton(typeof(T), (provider, _) =>
+        {
+            var logging = provider.GetRequiredService<ILoggerFactory>();
+            WarnOfSharedId(own, provider.GetServices<HostedCluster>(), logging.CreateLogger("RaftKv.Node"));
+            return new ClassHost(
+                options, server, new OwnCluster(options.DataDirectory), logging,
+                provider.GetRequiredService<IHostApplicationLifetime>());
+        });
+        services.AddKeyedSingleton(typeof(T), (provider, _) => HostOf(provider).Clerk);
         services.AddSingleton<IHostedService>(HostOf);
         services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk)
         {
@@ -43,4 +56,18 @@ public static class ReplicatedServices
 
         static ClassHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<ClassHost>(typeof(T));
     }
+
+    private static void WarnOfSharedId(HostedCluster own, IEnumerable<HostedCluster> all, ILogger log)
+    {
+        if (all.First(other => other.Id == own.Id) is var first && !ReferenceEquals(first, own))
+            LogSharedId(log, first.Class, own.Class, own.Id);
+    }
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "{First} and {Second} both have the cluster id {Id}, so a client with a wrong port calls the other class. "
+        + "Give each class a ClusterId of its own before its first start")]
+    private static partial void LogSharedId(ILogger logger, string first, string second, string id);
+
+    private sealed record HostedCluster(string Class, string Id);
 }

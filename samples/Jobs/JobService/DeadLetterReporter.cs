@@ -5,8 +5,8 @@ namespace Samples;
 
 // Posts each dead letter to the URL in the setting DeadLetterUrl, at least once. Without one, the letters stay.
 internal sealed partial class DeadLetterReporter(
-    ReplicatedClient<JobQueue> queue, Clerk clerk, HttpClient http, IConfiguration settings,
-    ILogger<DeadLetterReporter> log) : BackgroundService
+    ReplicatedClient<JobQueue> queue, [FromKeyedServices(typeof(JobQueue))] Clerk clerk, HttpClient http,
+    IConfiguration settings, ILogger<DeadLetterReporter> log) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {

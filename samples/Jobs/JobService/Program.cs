@@ -4,9 +4,7 @@ using RaftKv.Extensions;
 using Samples;
 
 var builder = WebApplication.CreateBuilder(args);
-var section = builder.Configuration.GetSection("Jobs");
-builder.Services.AddReplicated<JobQueue>(section);
-builder.Services.AddRaftKv(string.Join(',', section.GetSection("Members").GetChildren().Select(one => one.Value)));
+builder.Services.AddReplicated<JobQueue>(builder.Configuration.GetSection("Jobs"));
 builder.Services.AddHttpClient().AddProblemDetails().AddHostedService<DeadLetterReporter>();
 var app = builder.Build();
 app.UseExceptionHandler(new ExceptionHandlerOptions

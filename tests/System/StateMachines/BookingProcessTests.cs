@@ -63,9 +63,9 @@ public sealed class BookingProcessTests : IDisposable
 
         var backup = _directory.File("bookings.backup");
         await RunAsync(["snapshot", "save", backup, .. cluster]);
-        Assert.Contains(
-            $"Bookings after {expected.Length} commands", await RunAsync(["snapshot", "verify", backup]),
-            StringComparison.Ordinal);
+        Assert.Matches(
+            $"(?s)content +a replicated class.*Bookings after {expected.Length} commands, [0-9]+ bytes, version 1",
+            await RunAsync(["snapshot", "verify", backup]));
         await RunAsync(
             ["snapshot", "restore", backup, "--id", "5", "--member", $"5={Address(5)}", "--data-directory", Data(5)]);
         Assert.Equal(0, await _servers[4].EndAsync());

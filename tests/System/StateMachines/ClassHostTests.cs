@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
@@ -37,6 +38,26 @@ public sealed class ClassHostTests : IDisposable
 
         using var next = await StartAsync<NewerCounter>(2, members: 2);
         Assert.Equal(-3, await counter.CallAsync(c => c.Negate()));
+    }
+
+    [Fact]
+    public async Task Each_class_of_a_program_has_its_own_clerk_and_a_shared_cluster_id_is_a_warning()
+    {
+        var log = new Rpc.FakeLogger();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<ILoggerFactory>(log);
+        builder.Services.AddReplicated<Counter>(Options(1, members: 1, "Start=Init"));
+        builder.Services.AddReplicated<VersionedCounter>(Options(
+            1, members: 1, "Start=Init", $"Members:1=127.0.0.1:{_firstPort + 1}",
+            $"DataDirectory={_directory.File("other")}"));
+        using var host = builder.Build();
+        await host.StartAsync();
+        var clerk = host.Services.GetRequiredKeyedService<Clerk>(typeof(VersionedCounter));
+        await new ReplicatedClient<VersionedCounter>(clerk).CallAsync(c => c.Add(7));
+        var client = host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>();
+        Assert.Equal(8, await client.CallAsync(c => c.Add(1)));
+        Assert.Single(log.Lines, line => line.Contains("both have the cluster id", StringComparison.Ordinal));
+        await host.StopAsync();
     }
 
     [Fact]

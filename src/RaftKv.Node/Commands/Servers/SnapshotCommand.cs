@@ -216,6 +216,7 @@ internal static class SnapshotCommand
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
     {
         var details = new List<string>();
+        var hasClass = false;
         IReadOnlyList<VerifiedPart> parts;
         using (var progress = new BackupProgress(output, "verifying"))
         {
@@ -225,7 +226,7 @@ internal static class SnapshotCommand
 
         await output.WriteLineAsync($"{path} {Screen.Paint(output, "is whole", Tone.Good)}:");
         foreach (var part in parts)
-            await output.WriteLineAsync(Describe(part));
+            await output.WriteLineAsync(Describe(part, hasClass));
         foreach (var line in details)
             await output.WriteLineAsync(line);
         return parts;
@@ -233,16 +234,24 @@ internal static class SnapshotCommand
         void NoteContent(KeyValue.KvStateMachine store)
         {
             if (store.State.Class is { IsUsed: true } hosted)
-                details.Add($"  class     {hosted.Name} after {hosted.Commands} commands, {hosted.Bytes} bytes");
+            {
+                hasClass = true;
+                var version = hosted.HasVersion ? $", version {hosted.Version.Number}" : "";
+                details.Add(
+                    $"  class     {hosted.Name} after {hosted.Commands} commands, {hosted.Bytes} bytes{version}");
+            }
+
             if (store.Read(UserRules.Key) is not null)
                 details.AddRange(UsersInBackup.Describe(store));
         }
     }
 
-    private static string Describe(VerifiedPart part)
+    private static string Describe(VerifiedPart part, bool hasClass)
     {
         var (shard, snapshot, bytes, members, keys, revision, hash) = part;
-        var content = string.Create(CultureInfo.InvariantCulture, $"{keys} keys at revision {revision}, {bytes} bytes");
+        var content = hasClass && keys == 0
+            ? string.Create(CultureInfo.InvariantCulture, $"a replicated class, {bytes} bytes")
+            : string.Create(CultureInfo.InvariantCulture, $"{keys} keys at revision {revision}, {bytes} bytes");
         return shard > 0 ? $"  shard {shard,-4}{content}, hash {hash:x16}" : $"""
               taken at  entry {snapshot.Index} of term {snapshot.Term}
               members   {MembersOf(members)}
