@@ -56,7 +56,7 @@ internal sealed class CallAdmission(ClassSchema code, Dictionary<string, Members
         switch (Shape.Of(type))
         {
             // Flags without a name are a number, which the reader does not check.
-            case EnumShape flags when flags.FlagsOf(value).FirstOrDefault(IsLacking) is { } flag:
+            case EnumShape flags when flags.UnknownFlagOf(value, _format) is { } flag:
                 throw _format.Lacks(flags.Type, $"member {flag}");
             case CollectionShape declared when _visited.Add(value):
                 RequireItems(declared.ShapeOf(value, mayCopy: true), value, place);
@@ -66,8 +66,6 @@ internal sealed class CallAdmission(ClassSchema code, Dictionary<string, Members
                     RequireValue(field.Info.GetValue(value), field.Type, ArgumentRanges.PlaceOfPart(place, position));
                 break;
         }
-
-        bool IsLacking(string member) => !_format.Has(Shape.Of(type).Type, member);
     }
 
     private void RequireItems(CollectionShape shape, object collection, string place)

@@ -87,10 +87,11 @@ internal sealed class EnumShape : LeafShape
     /// <summary>The names under which a format stores a value.</summary>
     public string[] NamesOf(object value, StoredFormat format) => NameOf(BitsOf(value), format)?.Split(Separator) ?? [];
 
-    /// <summary>The single flags that a value has; none if the enum has no flags.</summary>
-    public IEnumerable<string> FlagsOf(object value) => _hasFlags
-        ? Members.Where(one => ulong.IsPow2(one.Value) && (BitsOf(value) & one.Value) != 0).Select(one => one.Key)
-        : [];
+    /// <summary>A single flag of a value for which only this code has a name; <see langword="null"/>: none.</summary>
+    public string? UnknownFlagOf(object value, StoredFormat format) => Members
+        .Where(member => _hasFlags && ulong.IsPow2(member.Value) && (BitsOf(value) & member.Value) != 0)
+        .GroupBy(member => member.Value, member => member.Key)
+        .FirstOrDefault(names => !names.Any(name => format.Has(Type, name)))?.First();
 
     public override void Write(Utf8JsonWriter json, object value, StoredFormat format)
     {
