@@ -38,7 +38,10 @@ public sealed class KvServerMeter : IDisposable
     {
         ArgumentNullException.ThrowIfNull(server);
         _server = server;
-        Meter = new Meter(new MeterOptions(Name) { Scope = scope });
+        // One program may host several classes, and exporters ignore the scope.
+        KeyValuePair<string, object?>[]? tags =
+            server.StateMachine.State.Class.Name is [_, ..] hostedName ? [new("class", hostedName)] : null;
+        Meter = new Meter(new MeterOptions(Name) { Scope = scope, Tags = tags });
         server.Meter = Meter;
         AddElections();
         AddLog();
