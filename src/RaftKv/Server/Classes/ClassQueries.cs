@@ -22,6 +22,9 @@ internal sealed class ClassQueries(
     /// <summary>A query has its arguments twice: in its run or its topic, and in its latest attempt.</summary>
     private const int CopiesOfArguments = 2;
 
+    /// <summary>Arguments up to this length reserve no memory, so a class that has filled it still answers.</summary>
+    private const int ShortArgumentBytes = 256;
+
     /// <summary>The most queries before commands get their turn again.</summary>
     private const int MaxBatch = 16;
 
@@ -53,7 +56,8 @@ internal sealed class ClassQueries(
     {
         if (_known.TryGetValue(command.ClientId, out var begun))
             return await WaitAsync(begun, client);
-        using var arguments = gate.TryReserve(CopiesOfArguments * command.Request.Value.Length);
+        var length = command.Request.Value.Length;
+        using var arguments = gate.TryReserve(length <= ShortArgumentBytes ? 0 : CopiesOfArguments * length);
         if (arguments is null)
             return gate.RefuseOverload();
         if (gate.RefusalOf(await gate.PassBarrierAsync(command.Consistency)) is { } refusal)
