@@ -84,6 +84,15 @@ internal sealed class EnumShape : LeafShape
     /// <summary>The values by their stored names.</summary>
     public SortedList<string, ulong> Members { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The names under which a format stores a value.</summary>
+    public string[] NamesOf(object value, StoredFormat format) => NameOf(BitsOf(value), format)?.Split(Separator) ?? [];
+
+    /// <summary>A single flag of a value for which only this code has a name; <see langword="null"/>: none.</summary>
+    public string? UnknownFlagOf(object value, StoredFormat format) => Members
+        .Where(member => _hasFlags && ulong.IsPow2(member.Value) && (BitsOf(value) & member.Value) != 0)
+        .GroupBy(member => member.Value, member => member.Key)
+        .FirstOrDefault(names => !names.Any(name => format.Has(Type, name)))?.First();
+
     public override void Write(Utf8JsonWriter json, object value, StoredFormat format)
     {
         if (format.IsExact && NameOf(BitsOf(value), format) is { } name)
@@ -104,7 +113,7 @@ internal sealed class EnumShape : LeafShape
             if (!format.Has(Type, name))
                 throw format.NotInSchema(Type, $"member {name}");
             if (!Members.TryGetValue(name, out var member))
-                throw new InvalidDataException($"{Type.Name} has no member {name}");
+                throw format.Deleted(Type, $"member {name}");
             bits |= member;
         }
 
