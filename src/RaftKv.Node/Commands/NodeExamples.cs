@@ -51,9 +51,10 @@ internal static class NodeExamples
         raftkv bench --op put --clients 64 --seconds 10
         """;
 
-    /// <summary>The options of a node by topic. Options without one stay under the general heading.</summary>
-    public static IEnumerable<CommandHelp.Group> GroupsOf(Command command) => command.Name is "serve" or "init"
-        ?
+    /// <summary>Options and commands by topic. Those without one stay under the general heading.</summary>
+    public static IEnumerable<CommandHelp.Group> GroupsOf(Command command) => command.Name switch
+    {
+        "serve" or "init" =>
         [
             new("The node and its cluster", "--config --id --member --cluster-id --data-directory --join --shards"),
             new("Ports", "--listen- --http- --etcd-"),
@@ -61,6 +62,14 @@ internal static class NodeExamples
             new("Raft", "--election- --heartbeat- --pre-vote --check-quorum --lease-reads --clock-"),
             new("Data and limits", "--store --max- --keep- --compare- --value- --session- --snapshot- --segment-"),
             new("Logging", "--log-"),
-        ]
-        : [];
+        ],
+        "client" =>
+        [
+            new("Keys", "get put append delete cas scan txn watch"),
+            new("Leases and locks", "lease lock"),
+            new("The cluster", "status member transfer shards demo"),
+            new("Users and permissions", "user role auth end-tokens"),
+        ],
+        _ => [],
+    };
 }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using RaftKv.Node.Commands;
+using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim.Commands;
 using Xunit;
@@ -48,6 +49,33 @@ public sealed class HelpTests
     }
 
     [Fact]
+    public async Task The_help_of_serve_explains_flags_with_flags()
+    {
+        var help = await HelpAsync("serve");
+
+        Assert.Contains("at most half of --election-timeout-ms.", help, StringComparison.Ordinal);
+        Assert.Contains("--data-directory <DIR>", help, StringComparison.Ordinal);
+        Assert.Contains("One of Trace, Debug,", help, StringComparison.Ordinal);
+        var withoutExample = help.Replace("such as LogLevel", "", StringComparison.Ordinal);
+        Assert.All(
+            NodeOptionsLoader.All.Where(option => option.Name.Count(char.IsUpper) > 1 || option.Name == "Members"),
+            option => Assert.DoesNotContain(option.Name, withoutExample, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Each_command_of_the_client_stands_once_under_a_topic()
+    {
+        var help = await HelpAsync("client");
+
+        Assert.Contains("Keys:\n  get <KEY>", help, StringComparison.Ordinal);
+        Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
+        var root = Surface.Programs.Single(program => program.Name == "raftkv").Root;
+        Assert.All(
+            root.Subcommands.Single(command => command.Name == "client").Subcommands.Where(command => !command.Hidden),
+            command => Assert.Equal(1, Regex.Count(help, $"\n  {command.Name} ")));
+    }
+
+    [Fact]
     public void Each_command_of_the_simulator_stands_once_under_a_task()
     {
         using var output = new StringWriter { NewLine = "\n" };
@@ -67,5 +95,12 @@ public sealed class HelpTests
         SimCommandLine.Run(["help", "sweep"], output, output);
         Assert.Contains("--stop-after", $"{output}", StringComparison.Ordinal);
         Assert.DoesNotContain($"{int.MaxValue}", $"{output}", StringComparison.Ordinal);
+    }
+
+    private static async Task<string> HelpAsync(string command)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        await NodeCommandLine.RunAsync([command, "--help"], output, TextWriter.Null);
+        return $"{output}";
     }
 }

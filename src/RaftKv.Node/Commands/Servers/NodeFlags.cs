@@ -2,16 +2,21 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Globalization;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
 
 /// <summary>The command-line flags for node options, shared by <c>serve</c>, <c>init</c> and <c>recover</c>.</summary>
-internal sealed class NodeFlags
+internal sealed partial class NodeFlags
 {
+    /// <summary>A longer list of values would widen the first column of the whole help.</summary>
+    private const int MostValuesBesideFlag = 2;
+
     private readonly Option<string?> _config = new("--config")
     {
-        Description = "JSON file with options. RAFTKV_Name in the environment overrides it; a flag overrides both.",
+        Description = "JSON file with options, such as LogLevel for --log-level. A variable such as RAFTKV_LOG_LEVEL "
+            + "overrides the file, and a flag overrides both.",
         HelpName = "FILE",
     };
 
@@ -61,13 +66,40 @@ internal sealed class NodeFlags
             nameof(NodeOptions.KeyFile) => ["--key"],
             _ => [],
         };
+        var description = option.GetCustomAttribute<DescriptionAttribute>()!.Description;
+        description = OptionName().Replace(description, name => FlagOf(name.Value));
+        if (NodeOptionsLoader.Values(option) is { Count: > MostValuesBesideFlag } values)
+            description += $" One of {string.Join(", ", values)}.";
         return new Option<string?>(NodeOptionsLoader.Flag(option), aliases)
         {
-            Description = option.GetCustomAttribute<DescriptionAttribute>()!.Description + byDefault,
-            HelpName = NodeOptionsLoader.Values(option) is { } values ? string.Join('|', values)
-                : option.PropertyType == typeof(int) ? "N" : option.Name,
+            Description = description + byDefault,
+            HelpName = Placeholder(option),
         };
     }
+
+    /// <summary>The flag for a name of the JSON file. Any other word stays.</summary>
+    private static string FlagOf(string name)
+    {
+        if (name == nameof(NodeOptions.Members))
+            return "--member";
+        var option = NodeOptionsLoader.All.FirstOrDefault(each => each.Name == name);
+        return option is null ? name : NodeOptionsLoader.Flag(option);
+    }
+
+    private static string Placeholder(PropertyInfo option) => option.Name switch
+    {
+        _ when NodeOptionsLoader.Values(option) is { Count: <= MostValuesBesideFlag } values =>
+            string.Join('|', values),
+        _ when option.PropertyType == typeof(int) => "N",
+        var name when name.EndsWith("File", StringComparison.Ordinal) => "FILE",
+        var name when name.EndsWith("Directory", StringComparison.Ordinal) => "DIR",
+        var name when name.EndsWith("Address", StringComparison.Ordinal) => "ADDRESS",
+        _ => "NAME",
+    };
+
+    // Other names of one word, such as Store, could be the first word of a sentence.
+    [GeneratedRegex(@"\b(?:Members|(?:[A-Z][a-z]+){2,})\b")]
+    private static partial Regex OptionName();
 
     private static void AddMember(Dictionary<string, string?> options, string text)
     {
