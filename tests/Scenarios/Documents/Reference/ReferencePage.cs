@@ -82,9 +82,9 @@ internal static partial class ReferencePage
 
             A program that hosts a node or a Clerk can change these settings. `raftkv serve` and `raftkv etcd` have
             [options](#options-of-a-node) for some of them, and compute three themselves: `MaxConnections` from the
-            [heap and the file handles](connections.md#limits-of-connections), `MaxBufferedBytes` from the
-            [heap](memory.md#where-the-memory-goes), and `StallTimeout` from the
-            [election time-out](connections.md#time-outs). For the other settings, they use the defaults.
+            [heap and the file handles](limits.md#limits-of-connections), `MaxBufferedBytes` from the
+            [heap](limits.md#where-the-memory-goes), and `StallTimeout` from the
+            [election time-out](limits.md#time-outs). For the other settings, they use the defaults.
 
             {LimitTables.Adjustable()}These are fixed:
 

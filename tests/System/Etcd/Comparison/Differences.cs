@@ -46,7 +46,7 @@ internal static class Differences
         new(
             "events of the compacted revision", "have no `prev_kv`",
             "have it, so the watcher need not list again. Deletions lose it on "
-            + "[`defrag`](memory.md#compaction-and-defrag)")
+            + "[`defrag`](limits.md#compaction-and-defrag)")
         {
             Watched = keys => keys.Compact(-1),
         },
@@ -71,7 +71,7 @@ internal static class Differences
             "expires after an hour, unless you set `--auth-token-ttl`. Some clients log in only once"),
         new("large ranges at the same time", "no limit",
             "\"too many requests\" beyond `EtcdRangeMegabytes`, so the member stays [within its "
-            + "memory](memory.md#where-the-memory-goes). A call that has written says \"the request was"
+            + "memory](limits.md#where-the-memory-goes). A call that has written says \"the request was"
             + " applied\""),
         new("a watch of many old events", "one response, which may exceed the client's limit",
             "responses of about 1 MiB, each with whole revisions"),
