@@ -23,7 +23,7 @@ internal sealed class NodeOptions : IValidatableObject
     /// <summary>The highest id of a founder. Nodes that join later need higher ids.</summary>
     private const int MaxId = 1_000_000_000;
 
-    [Description("This node's id, one of Members.")]
+    [Description("This node's id. Its address must be in Members.")]
     [Range(1, MaxId)]
     public int Id { get; set; }
 
