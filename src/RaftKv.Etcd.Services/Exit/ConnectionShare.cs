@@ -9,9 +9,6 @@ internal sealed class ConnectionShare
     /// <summary>The sum of their <see cref="Reservation.Weight"/>.</summary>
     public long Weight { get; set; }
 
-    /// <summary>The sum of their <see cref="Reservation.LongBytes"/>.</summary>
-    public long LongBytes { get; set; }
-
     /// <summary>The calls that wait for room, in the order of their arrival.</summary>
     public Queue<ExitWaiter> Waiters { get; } = [];
 

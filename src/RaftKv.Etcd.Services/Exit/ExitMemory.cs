@@ -46,19 +46,14 @@ internal sealed class ExitMemory(
             evictor?.Schedule();
     }
 
-    /// <summary>
-    /// Decides whether a long answer may grow. One alone may take all that the node can spare. A connection's further
-    /// ones leave a quarter of the limit to other connections.
-    /// </summary>
+    /// <summary>Decides whether a long answer may grow. One alone may take all that the node can spare.</summary>
     /// <param name="answer">The answer.</param>
     /// <param name="to">Its memory from now on.</param>
     /// <param name="growth">The memory that the account does not have yet.</param>
     public EtcdException? RefusalOfLong(Reservation answer, long to, long growth)
     {
         var others = _longBytes - answer.LongBytes;
-        var isFirstOfConnection = answer.Share.LongBytes == answer.LongBytes;
-        var limit = isFirstOfConnection ? limits.MaxRangeMemoryBytes : limits.MaxRangeMemoryBytes / 4 * 3;
-        if (to > answer.LongBytes && others > 0 && to > limit - others)
+        if (to > answer.LongBytes && others > 0 && to > limits.MaxRangeMemoryBytes - others)
             return Refuse();
         if (growth <= 0 || growth <= account.FreeBytesForWork(isSmall: false))
             return null;

@@ -153,7 +153,6 @@ internal sealed class Reservation : IDisposable
         var longBytes = _isLong ? bytes : 0;
         var weight = Math.Min(bytes, _queue.MostWeight);
         _queue.Memory.Add(Use, bytes - Bytes, longBytes - LongBytes);
-        Share.LongBytes += longBytes - LongBytes;
         Share.Weight += weight - Weight;
         var hasShrunk = bytes < Bytes;
         Bytes = bytes;

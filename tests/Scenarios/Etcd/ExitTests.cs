@@ -95,6 +95,21 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void A_paused_client_does_not_hold_up_the_gets_of_another_that_reads_a_list() => Run(async member =>
+    {
+        await member.FillAsync("list", keys: 4, ValueBytes);
+        var other = new ClientConnection();
+        Begin(member, Below("list"), other, count: 1, isStalled: true);
+        Begin(member, _get, new ClientConnection(), Calls, isStalled: true);
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        var get = Begin(member, _get, other, count: 1, isStalled: false)[0];
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.Single(get.Responses);
+    });
+
+    [Fact]
     public void A_stalled_list_gives_way_to_the_retry_of_one_that_was_refused() => Run(async member =>
     {
         await member.FillAsync("list", keys: 40, ValueBytes);

@@ -63,19 +63,18 @@ internal sealed class ExitWaits(
 
     private void CheckCounts(ConnectionShare share)
     {
-        var actual = (Holders: 0, Weight: 0L, LongBytes: 0L);
+        var actual = (Holders: 0, Weight: 0L);
         foreach (var call in calls)
         {
             if (call.Served.Reserved is not { IsHeld: true } held || held.Share != share)
                 continue;
             actual.Holders++;
             actual.Weight += held.Weight;
-            actual.LongBytes += held.LongBytes;
         }
 
-        var counted = (share.Holders, share.Weight, share.LongBytes);
+        var counted = (share.Holders, share.Weight);
         if (counted != actual)
-            fail(Property, $"counts {counted} as the calls, weight and long bytes of a connection, but has {actual}");
+            fail(Property, $"counts {counted} as the calls and the weight of a connection, but has {actual}");
     }
 
     private void CheckWaiters(ConnectionShare share, ExitWaiter first)
