@@ -37,6 +37,7 @@ internal sealed class ConnectionStreams : IDisposable
     private readonly Queue<long> _draining = [];
     private TaskCompletionSource? _changed;
     private int _lastId;
+    private long _lastOpenedAt;
     private int _shortCalls;
     private int _budgeted;
     private bool _areCallsSlow;
@@ -68,6 +69,7 @@ internal sealed class ConnectionStreams : IDisposable
             if (!MayOpen)
                 return false;
             _lastId = id;
+            _lastOpenedAt = Stopwatch.GetTimestamp();
             _opened.Enqueue(id);
             if (_spares.Count > 0)
                 _spares.RemoveAt(_spares.Count - 1);
@@ -158,7 +160,7 @@ internal sealed class ConnectionStreams : IDisposable
         }
     }
 
-    private static bool IsExpired(long endedAt) => Stopwatch.GetElapsedTime(endedAt) >= KeepTime;
+    private static bool IsExpired(long since) => Stopwatch.GetElapsedTime(since) >= KeepTime;
 
     private void Expire()
     {
@@ -168,6 +170,9 @@ internal sealed class ConnectionStreams : IDisposable
             _spares.RemoveAll(IsExpired);
             while (_draining.TryPeek(out var first) && IsExpired(first))
                 _draining.Dequeue();
+            // These were reset before their calls began, and no later call has shown that.
+            if (IsExpired(_lastOpenedAt))
+                _opened.Clear();
             Count();
         }
     }
@@ -189,7 +194,7 @@ internal sealed class ConnectionStreams : IDisposable
         if (idle + _shortCalls != _budgeted)
             _budget.Add(idle + _shortCalls - _budgeted);
         _budgeted = idle + _shortCalls;
-        if (_isExpiryDue || _spares.Count + _draining.Count == 0)
+        if (_isExpiryDue || idle + _draining.Count == 0)
             return;
         _isExpiryDue = true;
         _expiry.Change(KeepTime / 6, Timeout.InfiniteTimeSpan);

@@ -81,6 +81,15 @@ public sealed class PacedInputTests : IDisposable
     }
 
     [Fact]
+    public async Task Streams_that_never_get_a_call_return_to_the_budget_while_their_connection_is_idle()
+    {
+        var opened = Enumerable.Range(1, 5_000).Count(_streams.TryOpen);
+        Assert.False(_budget.HasRoom, $"{opened} streams leave room");
+
+        await Eventually.HoldsAsync("the streams are released", () => _budget.HasRoom && _memory.TotalBytes == 0);
+    }
+
+    [Fact]
     public async Task A_request_is_counted_although_its_frame_arrives_byte_by_byte()
     {
         await BeginAsync([]);
