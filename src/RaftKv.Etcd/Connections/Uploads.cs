@@ -12,8 +12,9 @@ namespace RaftKv.Etcd.Connections;
 /// </summary>
 /// <param name="memory">The account of the node.</param>
 /// <param name="stallTimeout">See <see cref="Rpc.RpcOptions.StallTimeout"/>.</param>
+/// <param name="endStalledReaders">Ends calls whose answers nobody reads. They still hold their requests.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
-internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
+internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Action? endStalledReaders = null)
 {
     /// <summary>A waiter outlasts the stalled uploads before it.</summary>
     private const int TimeoutsOfWaiter = 2;
@@ -94,7 +95,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
     public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _turnToDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
+        _turnToDecode, () => TryGrantDecoding(call, bytes),
         () => bytes <= Math.Min(LargeShare, memory.BytesOf(MemoryUse.Requests) + FreeBytesForOne), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
@@ -136,6 +137,14 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
         {
             turn.Release();
         }
+    }
+
+    private bool TryGrantDecoding(MemoryHold call, long bytes)
+    {
+        if (call.TryResize(bytes) || TryBorrow(call, bytes))
+            return true;
+        endStalledReaders?.Invoke();
+        return false;
     }
 
     /// <summary>Only the first waiter calls this. The last borrower has shrunk when its call has ended.</summary>
