@@ -32,6 +32,16 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: .ci/release
+  dotnet11:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
+        with:
+          dotnet-version: 10.0.x
+      - run: sudo .ci/test-programs install
+      - run: .ci/dotnet11
   platforms:
     runs-on: ubuntu-latest
     # The script takes Wine and qemu from the machine's own sources, which must be Debian's.
