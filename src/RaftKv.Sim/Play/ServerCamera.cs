@@ -154,7 +154,7 @@ internal sealed class ServerCamera
         var faults = _machine.Host.DiskFaults;
         var nextReadFails = faults.NextReadFails;
         faults.NextReadFails = false;
-        var keys = server.StateMachine.State.Store.InKeyOrder().Where(entry => !entry.Key.IsInternal)
+        var keys = server.StateMachine.State.Store.Inspect().Where(entry => !entry.Key.IsInternal)
             .Take(ShownKeys + 1).Select(TextOf).ToList();
         faults.NextReadFails = nextReadFails;
         return keys;

@@ -83,6 +83,9 @@ internal sealed class HashMapStore : IKvStore
     /// <inheritdoc/>
     public IEnumerable<KvEntry> InKeyOrder(KvKey? from = null) => _sorted.From(from ?? KvKey.Empty);
 
+    /// <inheritdoc/>
+    public IEnumerable<KvEntry> Inspect() => _sorted.All;
+
     private KvEntry? Find(KvKey key, uint hash)
     {
         // The length of a bucket differs between processes, so it must not count.

@@ -35,4 +35,7 @@ internal interface IKvStore
     /// be returned or not; all others are returned.
     /// </summary>
     IEnumerable<KvEntry> InKeyOrder(KvKey? from = null);
+
+    /// <summary>All entries in key order, without changing the cost of later calls. Change nothing meanwhile.</summary>
+    IEnumerable<KvEntry> Inspect() => InKeyOrder();
 }

@@ -22,6 +22,12 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
     /// <summary>The memory of the runs. All but the last are allocated at their full length.</summary>
     public long ResidentBytes => (long)sizeof(int) * runLength * Math.Max(0, _runs.Count - 1);
 
+    /// <summary>All entries. Unlike a search, this leaves the run of the last search as it is.</summary>
+    public IEnumerable<KvEntry> All =>
+        from run in _runs
+        from slot in Enumerable.Range(0, run.Count)
+        select entries[run[slot]];
+
     /// <summary>Adds an entry. Its key must be absent.</summary>
     public void Add(KvKey key, int number)
     {
