@@ -92,7 +92,7 @@ internal sealed class StoreClient : RepeatingFaults
     public void RunInIncident(Func<Job, Task> operation, IDecisions choose)
     {
         var incident = World.Trace.Incident;
-        _host.Post(() => Run(operation, choose, incident));
+        _host.Post(() => Run(operation, choose, incident, isOfFault: true));
     }
 
     /// <summary>Disposes the Clerk, which ends its operations, and goes on with one that has other options.</summary>
@@ -144,8 +144,9 @@ internal sealed class StoreClient : RepeatingFaults
     private bool MayKnowOnlyMisnamedNode(Job job) => job.Store.IsSharded
         && _cluster.Machines.Any(machine => machine.Refused is not null || machine.RefusedAt >= job.Began);
 
-    private RequestDraws Draws(IDecisions choose, int operation) =>
-        new(choose, _configuration, Mix.Store, $"{_number}.{operation}");
+    /// <summary>A fault may have the number of one of this client's operations, but values must be unique.</summary>
+    private RequestDraws Draws(IDecisions choose, int incident, bool isOfFault = false) =>
+        new(choose, _configuration, Mix.Store, $"{_number}{(isOfFault ? '-' : '.')}{incident}");
 
     private void Connect(RequestDraws draw)
     {
@@ -210,9 +211,9 @@ internal sealed class StoreClient : RepeatingFaults
     }
 
     /// <summary>Returns no task, so that an exception that no promise allows fails the seed.</summary>
-    private async void Run(Func<Job, Task> operation, IDecisions choose, Incident? incident)
+    private async void Run(Func<Job, Task> operation, IDecisions choose, Incident? incident, bool isOfFault = false)
     {
-        var draw = Draws(choose, incident?.Number ?? 0);
+        var draw = Draws(choose, incident?.Number ?? 0, isOfFault);
         using var cancellation = new CancellationTokenSource(
             incident is not null && draw.OneIn(10)
                 ? draw.Any(TimeSpan.FromMilliseconds(2), draw.Time(0, 3)) : Timeout.InfiniteTimeSpan,
