@@ -80,8 +80,8 @@ internal static class Differences
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
-            "waits for a flush, so the next leader knows of it. After a quiet period, a member sends a renewal at "
-            + "once. Further ones wait up to 100 ms, and share one entry of the Raft log"),
+            "waits for a flush, so the next leader knows of it. Renewals that reach a member together share one "
+            + "entry of the Raft log"),
         new("leases after an election", "begin their TTL again",
             "are extended by the time without a leader, and by at most a tenth of their TTL or a second, whichever "
             + "is more"),
