@@ -113,6 +113,18 @@ public sealed class RemovedMemberTests
     }
 
     [Fact]
+    public void A_recording_leaves_out_the_calls_that_its_version_rejects()
+    {
+        var recording = new ClassTest<Retiring>()
+            .Call((w, _) => w.Choose(Retiring.Plan.Team))
+            .Call((w, _) => w.Choose(Retiring.Plan.Free))
+            .Record();
+
+        Assert.Contains("Free", recording, StringComparison.Ordinal);
+        Assert.DoesNotContain("Team", recording, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_client_that_cannot_read_a_result_says_that_the_command_was_applied() => ClassLab.Run<Offering>(
         async lab =>
         {

@@ -53,6 +53,9 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
                     timeMs = Math.Clamp(timer.DueMs, timeMs, timeMs + (365 * TimeSpan.MillisecondsPerDay));
                 if ((instance.NextTimer?.DueMs <= timeMs ? LeaderCalls.Timers : draws.Draw(choose)) is not { } call)
                     continue;
+                // A leader rejects such a call, for example one with a removed enum member. It never reaches the log.
+                if (call.Key != LeaderCalls.Timers.Key && tested.Class.WhyUnknown(call, tested.Class.Newest) != null)
+                    continue;
                 var seed = choose.Choose("seed", int.MaxValue);
                 var input = new CallInput(0, timeMs, (ulong)seed, ChecksTimers: true);
                 var observed = ObservedCall.Run(instance, call, input);
