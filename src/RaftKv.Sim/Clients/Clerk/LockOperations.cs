@@ -57,9 +57,9 @@ internal sealed class LockOperations
     {
         if (_deadlines is not { IsFaultFree: true } deadlines || _claims.Count == 0)
             return;
-        // A disposed Clerk revokes nothing, and a change of leader may outlast the attempt.
+        // A change of leader may outlast the attempt to revoke a lease.
         _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
-            end, claim.Job.Connection.IsDisposed || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
+            end, claim.MustExpire || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
         foreach (var name in _names.Distinct())
         {
             var (line, claims) = (Line(_oracle.Present, name), _claims.Count(claim => claim.Name == name));
@@ -213,6 +213,13 @@ internal sealed class LockOperations
             !isLost || job.Connection.IsDisposed || lease.IsAttacked || (_deadlines is not { IsFaultFree: true }
                 && (lease.EndedAt is not null || isOverdue)),
             "a lock is not lost without a reason", "has lost it");
+        if (!isLost && !claim.IsInCrowd && job.Draw.OneIn(16))
+        {
+            claim.IsAbandoned = true;
+            await AbandonAsync(job, held);
+            return;
+        }
+
         if (isLost)
             await job.WaitAsync(LeaseLife.Rounding);
         await held.DisposeAsync();
@@ -222,10 +229,25 @@ internal sealed class LockOperations
             isLost ? "has lost it, but Lost is not canceled" : "has released it, and Lost is canceled");
     }
 
+    /// <summary>Gives a lock up as the finalizer of its handle does. Its lease must then expire by itself.</summary>
+    private static async Task AbandonAsync(Job job, ClerkLock held)
+    {
+        held.Abandon();
+        await job.WaitAsync(LeaseLife.Rounding);
+        job.Require(
+            job.Connection.IsDisposed || (!held.IsHeld && held.Lost.IsCancellationRequested), Loss,
+            "has abandoned it, but Lost is not canceled");
+    }
+
     /// <summary>The wish of one operation for a lock.</summary>
     private sealed record Claim(Job Job, string Name, TimeSpan Ttl, int Position)
     {
         public bool IsInCrowd { get; init; }
+
+        public bool IsAbandoned { get; set; }
+
+        /// <summary>Whether nobody revokes its lease.</summary>
+        public bool MustExpire => IsAbandoned || Job.Connection.IsDisposed;
 
         public ClerkLock? Held { get; set; }
 
