@@ -98,6 +98,11 @@ internal static class Differences
             + " a lower limit. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
+        new("JSON over WebSocket", "serves streams, such as watches",
+            "not served. Use gRPC, or a `POST` whose response stays open"),
+        new("the response to a request in gzip", "is compressed, too",
+            "is not compressed, which every gRPC client accepts"),
+        new("the log", "is JSON by default", "is text, unless you [ask for JSON](health.md#logs)"),
         new("gRPC health without a leader", "SERVING", "NOT_SERVING, so that balancers choose another member"),
         new("the database file", "has a storage version, a hash and `Downgrade`",
             "there is none. A compaction frees the memory, and `HashKV` compares RaftKv's members only with each "
