@@ -14,7 +14,7 @@ internal interface IHostedClass
     /// <summary>Why a version cannot run a call or a query in any state; <see langword="null"/> if it can.</summary>
     string? WhyUnknown(KvRequest request, HostedVersion version);
 
-    /// <summary>What the operator must know while this code runs a version.</summary>
+    /// <summary>The warnings for the operator while this code runs a version.</summary>
     IEnumerable<string> WarningsOf(HostedVersion version);
 
     /// <summary>Whether a full server accepts a call that the class knows.</summary>

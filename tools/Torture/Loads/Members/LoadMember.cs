@@ -14,7 +14,7 @@ internal abstract class LoadMember(SoakMember process) : IDisposable
     /// <summary>A connection that no load shares.</summary>
     public GrpcClient Client { get; } = new($"127.0.0.1:{process.Port}");
 
-    /// <summary>What has gone wrong in the process; <see langword="null"/> if nothing has.</summary>
+    /// <summary>The fault of the process; <see langword="null"/> if it has none.</summary>
     public virtual string? Fault => Process.ExitCode is { } code ? $"{Name} has ended with code {code}" : null;
 
     /// <summary>A busy machine must not look like a member that hangs. A call now waits 15 s for the cluster.</summary>
