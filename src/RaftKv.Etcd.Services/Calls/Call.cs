@@ -207,6 +207,7 @@ internal abstract class Call : IClientFlow
     {
         if (_reservation is not { HasUnsent: true } reservation)
             return default;
+        ReleaseRequest();
         if (!TrySendAfterEnd(reservation))
             return FlushAsync();
         reservation.BeginSending();
@@ -269,6 +270,11 @@ internal abstract class Call : IClientFlow
     {
         Add(list.ToMessage());
         return SendAsync();
+    }
+
+    /// <summary>Frees the memory of a long request whose method has ended, before a slow client is waited for.</summary>
+    protected virtual void ReleaseRequest()
+    {
     }
 
     /// <summary>Offers to send the last responses together with the status, which saves a flush.</summary>

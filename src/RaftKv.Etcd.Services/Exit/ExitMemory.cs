@@ -18,6 +18,9 @@ internal sealed class ExitMemory(
 
     public RefusalCounts Refusals => refusals;
 
+    private long BytesTakenFromSmallWork => Math.Clamp(
+        -account.UnreservedBytes, 0, account.BytesOf(MemoryUse.Answers) + account.BytesOf(MemoryUse.Events));
+
     /// <summary>The memory of a use beyond which no further response is admitted.</summary>
     public long LimitOf(MemoryUse use) =>
         use == MemoryUse.Events ? account.ShareOf(use)
@@ -28,8 +31,13 @@ internal sealed class ExitMemory(
     public long BytesOf(MemoryUse use) => account.BytesOf(use) - (use == MemoryUse.Answers ? _longBytes : 0);
 
     /// <summary>Whether the node as a whole can spare the memory.</summary>
-    public bool NodeHasMemory(long bytes) =>
-        bytes <= account.FreeBytesForWork(isSmall: bytes <= MemoryAccount.SmallBytes);
+    /// <remarks>
+    /// A slow client keeps its responses, but a request frees its memory by itself. So responses leave twice as much of
+    /// the memory for small work as they take of it.
+    /// </remarks>
+    public bool NodeHasMemory(long bytes) => bytes <= MemoryAccount.SmallBytes
+        ? bytes + (2 * BytesTakenFromSmallWork) <= account.FreeBytesForWork(isSmall: true)
+        : bytes <= account.FreeBytesForWork(isSmall: false);
 
     /// <summary>Like <see cref="NodeHasMemory"/>, but leaves the memory for small work to other connections.</summary>
     public bool NodeHasMemoryForFurther(long bytes) => NodeHasMemory(bytes) && bytes <= account.UnreservedBytes;

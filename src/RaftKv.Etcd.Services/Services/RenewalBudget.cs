@@ -18,6 +18,8 @@ internal sealed class RenewalBudget(MemoryAccount memory, int mostRenewals)
     private int _streams;
     private int _renewals;
 
+    private bool HasRoom => _renewals < _limit && memory.UnreservedBytes > 0;
+
     /// <summary>Adds a stream, until the result is disposed.</summary>
     public Share Open()
     {
@@ -37,7 +39,7 @@ internal sealed class RenewalBudget(MemoryAccount memory, int mostRenewals)
         private readonly Signal _removed = new();
         private int _renewals;
 
-        private bool HasRoom => budget._renewals < budget._limit || _renewals <= budget._limit / budget._streams;
+        private bool HasRoom => budget.HasRoom || _renewals <= budget._limit / budget._streams;
 
         public void Add()
         {

@@ -275,8 +275,12 @@ internal sealed class Store
 
     private async ValueTask<KvResult> ReserveAndWriteAsync(KvRequest request, Call call)
     {
-        await call.ReserveAsync(AnswerSize.OfWrite(request, StateMachine, Settings.Limits));
-        return await ExecuteAsync(request, call.Cancellation);
+        var size = AnswerSize.OfWrite(request, StateMachine, Settings.Limits);
+        await call.ReserveAsync(size);
+        call.Cancellation.ThrowIfCancellationRequested();
+        // A long result arrives even if the caller has gone, so its room must not pass to the next write before that.
+        var isLong = size.Least > MemoryAccount.SmallBytes;
+        return await ExecuteAsync(request, isLong ? CancellationToken.None : call.Cancellation);
     }
 
     /// <summary>Keeps writes from waiting for a leader that hangs and has been replaced.</summary>

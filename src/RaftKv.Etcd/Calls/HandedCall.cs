@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Exit;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Etcd.Calls;
 
@@ -110,6 +111,12 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             await http.WriteListAsync(list.Response, list.Field, list.Keys, Cancellation);
             await http.FlushAsync(Cancellation);
         }
+    }
+
+    protected override void ReleaseRequest()
+    {
+        if (http.Memory is { Bytes: > MemoryAccount.SmallBytes } memory)
+            memory.Resize(HttpCall.CallBytes);
     }
 
     /// <summary>A response of one chunk needs no wait, and its connection tells when it has left.</summary>

@@ -19,7 +19,8 @@ internal static class JsonText
     {
         IMessage message => message.CalculateSize() <= PieceBytes ? [Format(message)] : PiecesOfFields(message),
         ByteString bytes => PiecesOfBytes(bytes),
-        IEnumerable items and not string => PiecesOfList(items),
+        string text => PiecesOfText(text),
+        IEnumerable items => PiecesOfList(items),
         _ => [FormatScalar(value)],
     };
 
@@ -76,6 +77,21 @@ internal static class JsonText
         }
 
         yield return "]";
+    }
+
+    private static IEnumerable<string> PiecesOfText(string text)
+    {
+        yield return "\"";
+        for (var at = 0; at < text.Length;)
+        {
+            var end = Math.Min(at + PieceBytes, text.Length);
+            if (end < text.Length && char.IsLowSurrogate(text[end]))
+                end++;
+            yield return FormatScalar(text[at..end])[1..^1];
+            at = end;
+        }
+
+        yield return "\"";
     }
 
     private static IEnumerable<string> PiecesOfBytes(ByteString bytes)

@@ -37,6 +37,10 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Actio
     /// <summary>One long request at a time may use the memory of small work, so unread answers stop no put.</summary>
     private long FreeBytesForOne => memory.FreeBytesForWork(isSmall: !memory.IsHeapFull);
 
+    /// <summary>The memory that is free when the calls in progress have ended.</summary>
+    private long FreeBytesLater => FreeBytesForOne + memory.BytesOf(MemoryUse.Requests)
+        + memory.BytesOf(MemoryUse.Answers) + memory.BytesOf(MemoryUse.Events);
+
     private long LargeShare => memory.Policy.LargeShareOf(MemoryUse.Requests);
 
     /// <summary>Follows an upload until <see cref="Remove"/>.</summary>
@@ -88,15 +92,14 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Actio
                 _waiting.Remove(connection);
         }
 
-        bool MayArriveLater() => Volatile.Read(ref _bytes) + memory.BytesOf(MemoryUse.Requests)
-            + FreeBytesForOne >= WithCopies(bytes);
+        bool MayArriveLater() => Volatile.Read(ref _bytes) + FreeBytesLater >= WithCopies(bytes);
     }
 
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
     public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
         _turnToDecode, () => TryGrantDecoding(call, bytes),
-        () => bytes <= Math.Min(LargeShare, memory.BytesOf(MemoryUse.Requests) + FreeBytesForOne), cancellationToken);
+        () => bytes <= Math.Min(LargeShare, FreeBytesLater), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
     public void EndStalled()

@@ -24,6 +24,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
     public bool IsHeapFull { get; set; }
 
+    /// <summary>Whether the other uses leave the values no room.</summary>
+    public bool IsShort => UnmovableBytes > Policy.AmpleBytes;
+
     /// <summary>The memory of all uses.</summary>
     public long TotalBytes => UnmovableBytes + BytesOf(MemoryUse.Values);
 

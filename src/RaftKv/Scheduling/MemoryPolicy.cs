@@ -39,6 +39,9 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The most compacted history that stays in memory for one slow reader.</summary>
     public long BacklogBytes => Percent(10);
 
+    /// <summary>The total of all uses beyond which values leave the memory, and the log is kept short.</summary>
+    public long AmpleBytes => Percent(45);
+
     /// <summary>The total of all uses below which the eviction of values may lag behind allocations.</summary>
     public long WhileEvictingBytes => Percent(55);
 
@@ -82,7 +85,7 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
 
     /// <summary>Returns the memory for long values: what the other uses leave of 45 %, but at least 2 %.</summary>
     /// <param name="otherBytes">The present memory of all other uses.</param>
-    public long ValueBytes(long otherBytes) => Math.Max(Percent(2), Percent(45) - otherBytes);
+    public long ValueBytes(long otherBytes) => Math.Max(Percent(2), AmpleBytes - otherBytes);
 
     /// <summary>Divides the log's share between the groups of a node, and each part between its uses.</summary>
     /// <returns>The limits of one group's log, of its uncommitted entries, and of those before its snapshot.</returns>

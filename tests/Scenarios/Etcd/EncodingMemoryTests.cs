@@ -69,6 +69,18 @@ public sealed class EncodingMemoryTests
             Assert.Equal(response, TxnResponse.Parser.ParseFrom(sent.ToArray().AsSpan(5)));
     }
 
+    [Fact]
+    public void A_long_text_becomes_json_in_short_pieces()
+    {
+        var name = string.Concat(Enumerable.Repeat("a \"\U0001F600", 50_000));
+        var response = new AuthUserListResponse { Users = { name, "", "short" } };
+
+        var pieces = JsonText.PiecesOf(response).ToList();
+
+        Assert.Equal(JsonText.Format(response), string.Concat(pieces));
+        Assert.InRange(pieces.Max(piece => piece.Length), 1, 42_000);
+    }
+
     private static TxnRequest Puts(int count, int valueBytes)
     {
         var put = new PutRequest { Key = ByteString.CopyFrom(1), Value = ByteString.CopyFrom(new byte[valueBytes]) };

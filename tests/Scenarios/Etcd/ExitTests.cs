@@ -80,6 +80,40 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void Many_paused_connections_leave_a_full_node_most_of_its_memory_for_requests() => Run(async member =>
+    {
+        var account = member.Services.Memory;
+        account.Add(MemoryUse.Connections, account.FreeBytesForWork(isSmall: false));
+        var freeBytes = account.FreeBytesForWork(isSmall: true);
+
+        var calls = Enumerable.Range(0, 50)
+            .SelectMany(_ => Begin(member, _get, new ClientConnection(), count: 1, isStalled: true)).ToList();
+        await member.Rig.SleepAsync(10 * Rig.Moment);
+
+        Assert.InRange(account.FreeBytesForWork(isSmall: true), freeBytes / 2, freeBytes - ValueBytes);
+        calls.ForEach(call => call.Resume());
+        Assert.All(await Task.WhenAll(calls.Select(call => call.End)), Assert.Null);
+    });
+
+    [Fact]
+    public void Room_that_becomes_free_goes_to_the_waiter_and_not_to_a_newcomer() => Run(async member =>
+    {
+        var queue = member.Services.Answers;
+        var everything = new AnswerSize(LimitBytes * 4 / 10, LimitBytes * 4 / 10);
+        using var holder = new Reservation(queue, await member.CallAsync(_get));
+        using var waiter = new Reservation(queue, await member.CallAsync(_get));
+        using var newcomer = new Reservation(queue, await member.CallAsync(_get));
+        Assert.True(await queue.AdmitAsync(holder, everything));
+        _ = queue.AdmitAsync(waiter, everything).AsTask();
+
+        holder.Dispose();
+        _ = queue.AdmitAsync(newcomer, everything).AsTask();
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.Equal((true, false), (waiter.IsHeld, newcomer.IsHeld));
+    });
+
+    [Fact]
     public void One_long_list_does_not_hold_up_the_other_calls_of_its_connection() => Run(async member =>
     {
         await member.FillAsync("list", keys: 40, ValueBytes);
@@ -182,6 +216,23 @@ public sealed class ExitTests
         await Task.WhenAll(calls.Select(call => call.End));
 
         Assert.Equal((0, before), (AnswerBytes(member), member.Revision));
+    });
+
+    [Fact]
+    public void A_write_keeps_the_room_for_its_long_result_after_its_client_has_left() => Run(async member =>
+    {
+        await member.FillAsync("big", keys: 1, 4 * ValueBytes);
+        var put = await PrepareAsync(member, "put with its previous value");
+        member.Rig.Host.DiskFaults.FlushesHangUntilTicks = (member.Rig.Now + Rig.Moment).Ticks;
+        var call = member.Begin(put);
+        await member.Rig.SleepAsync(Rig.Moment / 4);
+
+        call.CancelSoon(EtcdException.Cancelled());
+        await member.Rig.SleepAsync(Rig.Moment / 4);
+
+        Assert.InRange(AnswerBytes(member), 4 * ValueBytes, LimitBytes);
+        await call.End;
+        Assert.Equal(0, AnswerBytes(member));
     });
 
     [Fact]

@@ -93,6 +93,25 @@ public sealed class RenewalTests
         new KvOptions { Memory = new MemoryAccount(10_000_000) });
 
     [Fact]
+    public void In_a_full_node_a_stream_gets_only_its_equal_part_of_the_renewals() => MeteredMember.Run(
+        async member =>
+        {
+            await member.CallAsync(new LeaseGrantRequest { ID = 1, TTL = 500 });
+            var request = new LeaseKeepAliveRequest { ID = 1 };
+            await member.BeginAllAsync(49, _ => request);
+            var memory = member.Services.Memory;
+            memory.Add(MemoryUse.Connections, memory.FreeBytesForWork(isSmall: false));
+
+            var stalled = new LabCall(member.Services, request, login: null, isStalled: true);
+            Enumerable.Repeat(request, 199).ToList().ForEach(stalled.Send);
+            await member.Rig.SleepAsync(Rig.Moment);
+
+            Assert.InRange(stalled.Responses.Count, 1, 10);
+            Assert.InRange(memory.BytesOf(MemoryUse.Requests), 1, memory.LimitBytes / 500);
+        },
+        new KvOptions { Memory = new MemoryAccount(10_000_000) });
+
+    [Fact]
     public void A_lease_that_gets_a_forbidden_key_while_it_waits_fails_alone() => UsersLab.Run(async lab =>
     {
         await lab.AddUserAsync("eve", UsersLab.Owns("a"));

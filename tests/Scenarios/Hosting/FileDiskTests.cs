@@ -111,6 +111,20 @@ public sealed class FileDiskTests : IDisposable
         await Assert.ThrowsAsync<ArgumentException>(async () => await disk.OpenAsync("../b"));
     });
 
+    /// <summary>Release 0.5.0 also kept the answers for slow clients in such files.</summary>
+    [Fact]
+    public Task A_start_deletes_the_scratch_files_of_an_earlier_process() => OnLoop(async () =>
+    {
+        using var disk = new FileDisk(_directory, _loop);
+        var leftover = Path.Combine(_directory, "values-7.tmp");
+        await File.WriteAllBytesAsync(leftover, new byte[100]);
+
+        var recovered = await Persister.OpenAsync(disk, _options, StorageBench.Identity, FirstStart.Joins);
+        recovered.Persister.Dispose();
+
+        Assert.False(File.Exists(leftover));
+    });
+
     [LinuxFact]
     public Task Neither_the_loop_nor_the_log_waits_until_a_large_file_is_freed() => OnLoop(async () =>
     {

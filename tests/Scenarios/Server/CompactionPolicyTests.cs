@@ -45,6 +45,20 @@ public sealed class CompactionPolicyTests
         Assert.Equal([20, 21, 22], Due(policy, bytes: 936, through: 22, stateBytes: 1_000_000));
     }
 
+    [Theory]
+    [InlineData(false, 0, 10)]
+    [InlineData(true, 0, 5)]
+    [InlineData(true, 16_000, 8)]
+    public void Short_memory_shortens_the_log_as_far_as_the_state_allows(bool isShort, long stateBytes, int first)
+    {
+        var policy = new CompactionPolicy(_options with { MaxLogBytes = 40_000 });
+
+        var due = Enumerable.Range(1, 20)
+            .First(index => policy.Applied(Entry(index, 936), stateBytes, isMemoryShort: isShort));
+
+        Assert.Equal(first, due);
+    }
+
     [Fact]
     public void All_replicas_take_their_snapshots_at_the_same_entries()
     {

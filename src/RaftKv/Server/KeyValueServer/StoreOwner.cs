@@ -20,6 +20,8 @@ internal sealed class StoreOwner(
 
     public bool WantsSnapshot => hosted is { WantsSnapshot: true };
 
+    public bool IsMemoryShort => account.IsShort;
+
     public bool KeepsLog => hosted is { KeepsLog: true };
 
     public LogIndex LastObsolete => hosted?.LastObsolete ?? LogIndex.Zero;

@@ -10,7 +10,8 @@ namespace RaftKv.Server;
 /// <remarks>
 /// The decision depends only on the log and the resulting state, counted from the last snapshot that was due, whether
 /// it was taken or not. So replicas usually take snapshots at the same indexes, and one can continue to send a snapshot
-/// that another has begun to send. A replica that has skipped a snapshot may differ: it may no longer know the changes.
+/// that another has begun to send. A replica may differ if its memory is short, or if it has skipped a snapshot
+/// and no longer knows the changes.
 /// </remarks>
 internal sealed class CompactionPolicy(ReplicaOptions options)
 {
@@ -21,6 +22,9 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// How much more often snapshots of changes are taken. Each writes little more than what the log has grown by.
     /// </summary>
     private const int ChangesFactor = 16;
+
+    /// <summary>While memory is short, this part of the log's limit counts as a long log.</summary>
+    private const int PartOfShortLog = 8;
 
     // The log since the last snapshot that was due, and since the last one that was begun or received.
     private long _bytes;
@@ -37,16 +41,19 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// <param name="entry">The entry.</param>
     /// <param name="stateBytes">See <see cref="IStateMachine{TResult}.StateBytes"/>.</param>
     /// <param name="canCutChanges">See <see cref="IStateMachine{TResult}.CanCutChanges"/>.</param>
+    /// <param name="isMemoryShort">See <see cref="IReplicaOwner.IsMemoryShort"/>.</param>
     /// <returns>Whether a snapshot is due.</returns>
-    public bool Applied(in LogEntry entry, long stateBytes, bool canCutChanges = false)
+    public bool Applied(in LogEntry entry, long stateBytes, bool canCutChanges = false, bool isMemoryShort = false)
     {
         _bytes += entry.Data.Length + EntryOverheadBytes;
         _uncutBytes += entry.Data.Length + EntryOverheadBytes;
         // The other half is for the entries that arrive while the snapshot is saved.
         if (_uncutBytes >= options.MaxLogBytes / 2)
             return true;
-        if ((entry.Index.Value % options.SnapshotEveryEntries != 0 && _bytes < options.SnapshotEveryBytes)
-            || _bytes < stateBytes / 100 * options.SnapshotLogPercent / (canCutChanges ? ChangesFactor : 1))
+        var isLong = entry.Index.Value % options.SnapshotEveryEntries == 0
+            || _bytes >= options.SnapshotEveryBytes
+            || (isMemoryShort && _bytes >= options.MaxLogBytes / PartOfShortLog);
+        if (!isLong || _bytes < stateBytes / 100 * options.SnapshotLogPercent / (canCutChanges ? ChangesFactor : 1))
             return false;
         _bytes = 0;
         return true;

@@ -26,6 +26,9 @@ internal interface IReplicaOwner
     /// <summary>Whether a snapshot is due, however short the log is.</summary>
     bool WantsSnapshot => false;
 
+    /// <summary>Whether clients may soon need the memory that the log takes.</summary>
+    bool IsMemoryShort => false;
+
     /// <summary>Whether the state is suspect, so that only a lack of memory justifies a snapshot.</summary>
     bool KeepsLog => false;
 

@@ -86,7 +86,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <returns>Whether it has begun one.</returns>
     public bool TakeIfDue(in LogEntry entry)
     {
-        var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges)
+        var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges, replica.Owner.IsMemoryShort)
             || replica.Owner.WantsSnapshot;
         if (!isDue || IsSaving || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
             return false;

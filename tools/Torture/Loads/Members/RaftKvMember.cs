@@ -74,12 +74,10 @@ internal sealed class RaftKvMember : LoadMember
     {
         Probe.Collect();
         var usage = await Process.MeasureAsync();
-        var figures = $"heap {usage.HeapBytes >> 20} MiB, account {usage.AccountedBytes >> 20} MiB";
-        if (await IsAccountTrueAsync(usage))
-            return (figures, null);
         var uses = (await Process.ReadAccountAsync()).Where(use => use.Value >> 20 > 0);
         var listed = string.Join(", ", uses.Select(use => $"{use.Key} {use.Value >> 20}"));
-        return (figures, $"the account of {Name} misses its heap. It has these MiB: {listed}");
+        var figures = $"heap {usage.HeapBytes >> 20} MiB, account {usage.AccountedBytes >> 20} MiB ({listed})";
+        return (figures, await IsAccountTrueAsync(usage) ? null : $"the account of {Name} misses its heap");
     }
 
     public override async Task<bool> HasFreedClientsAsync()
