@@ -32,6 +32,7 @@ internal sealed class HeapProbe : IDisposable
         Collect,
         Exhaust,
         ExhaustAndKeep,
+        AlternateSizes,
     }
 
     /// <summary>The environment of a node that answers a probe.</summary>
@@ -61,6 +62,8 @@ internal sealed class HeapProbe : IDisposable
                 GC.Collect();
             if (command is Command.Exhaust or Command.ExhaustAndKeep)
                 ballast = FillHeap(keeps: command == Command.ExhaustAndKeep);
+            if (command == Command.AlternateSizes)
+                AllocateShortThenLongValues();
             var counts = new Counts(
                 GC.GetTotalAllocatedBytes(), GC.CollectionCount(0), GC.CollectionCount(2),
                 JitInfo.GetCompiledMethodCount());
@@ -82,9 +85,27 @@ internal sealed class HeapProbe : IDisposable
     /// <exception cref="IOException">The server has ended.</exception>
     public void Exhaust(bool keeps) => Ask(keeps ? Command.ExhaustAndKeep : Command.Exhaust);
 
+    /// <summary>Lets short and then long values fill four fifths of the server's heap, but never at once.</summary>
+    /// <exception cref="IOException">The server has ended.</exception>
+    public void AlternateSizes() => Ask(Command.AlternateSizes);
+
     public void Dispose() => _pipe.Dispose();
 
     private static string NameOf(int processId) => Path.Combine(Path.GetTempPath(), $"raftkv-probe-{processId}");
+
+    private static void AllocateShortThenLongValues()
+    {
+        var store = Allocate(percentOfHeap: 50, valueBytes: 1_000);
+        Allocate(percentOfHeap: 30, valueBytes: 1_000).Clear();
+        Allocate(percentOfHeap: 30, valueBytes: 1_000_000).Clear();
+        GC.KeepAlive(store);
+    }
+
+    private static List<byte[]> Allocate(int percentOfHeap, int valueBytes)
+    {
+        var count = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * percentOfHeap / 100 / valueBytes;
+        return [.. Enumerable.Range(0, (int)count).Select(_ => new byte[valueBytes])];
+    }
 
     private static object[]? FillHeap(bool keeps)
     {

@@ -44,6 +44,20 @@ public sealed class MemoryLimitProcessTests
     }
 
     [Fact]
+    public async Task Long_values_get_the_memory_that_short_ones_have_freed()
+    {
+        using var directory = new TemporaryDirectory();
+        using var member = new SoakMember("n1", directory.Path) { Variables = HeapProbe.Variables };
+        member.Start([member], new MemoryLimit(Megabytes: 300, Cgroup: null) { GivesHeapOfContainer = true });
+        await Eventually.HoldsAsync("the member is ready", member.IsReadyAsync);
+        using var probe = new HeapProbe(member.ProcessId);
+
+        probe.AlternateSizes();
+
+        Assert.Null(member.ExitCode);
+    }
+
+    [Fact]
     public async Task More_large_requests_than_the_memory_holds_are_refused_and_the_member_goes_on()
     {
         using var directory = new TemporaryDirectory();
