@@ -72,8 +72,7 @@ public sealed class EtcdServer : IDisposable
         };
         var blocks = new BlockPool();
         var streams = new StreamBudget(services.Memory);
-        var uploads = new Uploads(
-            services.Memory, node.Rpc.StallTimeout, () => platform.Loop.Post(_ => services.Answers.OnRefusal(), null));
+        var uploads = new Uploads(services.Memory, node.Rpc.StallTimeout);
         var host = CreateHost(options, limit, serve => context =>
             new PortConnection(context, services.Memory, services.Refusals, uploads, node.Rpc.StallTimeout)
                 .RunAsync(serve, blocks, streams));

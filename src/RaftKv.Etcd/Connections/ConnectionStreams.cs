@@ -55,6 +55,9 @@ internal sealed class ConnectionStreams : IDisposable
     /// <summary>The number of streams that Kestrel keeps because their requests have not ended.</summary>
     public int Draining => (int)(_drainingMemory.Bytes / StreamBudget.StreamBytes);
 
+    /// <summary>Whether the calls in progress all have streams from the budget.</summary>
+    public bool IsPaced => !Volatile.Read(ref _areCallsSlow);
+
     private bool MayOpen => _spares.Count > 0
         || _opened.Count + (_areCallsSlow ? 0 : _shortCalls) < PortConnection.GuaranteedCalls
         || _budget.HasRoom;

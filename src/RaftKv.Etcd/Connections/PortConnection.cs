@@ -113,12 +113,16 @@ internal sealed class PortConnection(
     public void NoteInputOnItsWay() => Volatile.Write(ref _inputOnItsWayAt, Stopwatch.GetTimestamp());
 
     /// <summary>Decides whether a call fits into the connection's share of the calls in progress.</summary>
-    /// <remarks>A connection with many calls leaves room for another one's longest request.</remarks>
+    /// <remarks>
+    /// A call that has waited for its stream is not refused afterwards. Otherwise a connection with many calls leaves
+    /// room for another one's longest request.
+    /// </remarks>
     public bool TryAdmit(HttpCall call)
     {
         var calls = Volatile.Read(ref _admitted) + 1;
         call.IsGuaranteed = calls <= GuaranteedCalls;
         call.IsAdmitted = call.IsGuaranteed
+            || Streams is { IsPaced: true }
             || memory.FreeBytesFor(MemoryUse.Requests, isSmall: false) > call.MostRequestMemory
             || memory.FreeBytesFor(MemoryUse.Requests, isSmall: true) / PartOfRest >= (long)calls * HttpCall.CallBytes;
         if (call.IsAdmitted)

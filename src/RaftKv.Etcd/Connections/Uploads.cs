@@ -12,9 +12,8 @@ namespace RaftKv.Etcd.Connections;
 /// </summary>
 /// <param name="memory">The account of the node.</param>
 /// <param name="stallTimeout">See <see cref="Rpc.RpcOptions.StallTimeout"/>.</param>
-/// <param name="endStalledReaders">Ends calls whose answers nobody reads. They still hold their requests.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
-internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Action? endStalledReaders = null)
+internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
 {
     /// <summary>A waiter outlasts the stalled uploads before it.</summary>
     private const int TimeoutsOfWaiter = 2;
@@ -98,7 +97,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Actio
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
     public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _turnToDecode, () => TryGrantDecoding(call, bytes),
+        _turnToDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
         () => bytes <= Math.Min(LargeShare, FreeBytesLater), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
@@ -140,14 +139,6 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, Actio
         {
             turn.Release();
         }
-    }
-
-    private bool TryGrantDecoding(MemoryHold call, long bytes)
-    {
-        if (call.TryResize(bytes) || TryBorrow(call, bytes))
-            return true;
-        endStalledReaders?.Invoke();
-        return false;
     }
 
     /// <summary>Only the first waiter calls this. The last borrower has shrunk when its call has ended.</summary>

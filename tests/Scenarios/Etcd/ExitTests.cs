@@ -96,6 +96,17 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void One_paused_connection_does_not_hold_up_the_gets_of_another_in_a_full_node() => Run(async member =>
+    {
+        var account = member.Services.Memory;
+        account.Add(MemoryUse.Connections, account.FreeBytesForWork(isSmall: false));
+        Begin(member, _get, new ClientConnection(), Calls, isStalled: true);
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.True((await member.CallAsync(_get)).End.IsCompleted);
+    });
+
+    [Fact]
     public void Room_that_becomes_free_goes_to_the_waiter_and_not_to_a_newcomer() => Run(async member =>
     {
         var queue = member.Services.Answers;
