@@ -272,7 +272,7 @@ internal abstract class Call : IClientFlow
         return SendAsync();
     }
 
-    /// <summary>Frees the memory of a long request whose method has ended, before a slow client is waited for.</summary>
+    /// <summary>Frees the memory of a long request whose method has ended. Its answer may wait for long.</summary>
     protected virtual void ReleaseRequest()
     {
     }
