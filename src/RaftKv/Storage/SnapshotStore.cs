@@ -209,7 +209,8 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
                 Keep(file);
         }
 
-        return _files.Find(file => !file.IsNeeded);
+        // The newest goes first. A reception may begin between two deletions, and builds on any file that is left.
+        return _files.Where(file => !file.IsNeeded).MaxBy(file => file.Id.Index);
 
         static void Keep(SnapshotFile? file)
         {

@@ -156,6 +156,28 @@ public sealed class SnapshotChainTests
     }
 
     [Fact]
+    public async Task A_follower_does_not_build_on_changes_whose_base_it_is_deleting()
+    {
+        await SaveAsync(_leader, 1, 2, 5);
+
+        Assert.True(_follower.Live(async () =>
+        {
+            await SaveAsync(_follower, 1, 2);
+            await _follower.Persister.SaveSnapshotAsync(Id(3), Content(3));
+            _follower.Write(new(0, StorageWriteKind.Reset) { Snapshot = Id(3) });
+            await _follower.Persister.FlushAsync();
+            _follower.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(1);
+
+            var deletions = _follower.Persister.MaintainAsync();
+            await SendAsync(Id(5));
+            await deletions;
+            await PutInForceAsync(_follower, 5);
+
+            Assert.Equal(Id(5), (await _follower.OpenAsync()).State.Snapshot);
+        }));
+    }
+
+    [Fact]
     public async Task A_reader_keeps_its_snapshot_however_many_came_before_it()
     {
         await SaveAsync(_leader, [.. Enumerable.Range(1, 10).Select(index => (long)index)]);
