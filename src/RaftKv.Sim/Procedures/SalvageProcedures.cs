@@ -1,7 +1,10 @@
 using RaftKv.Consensus;
+using RaftKv.Etcd.Users;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 
@@ -20,6 +23,8 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         site.Settle();
         if (node.Server?.Replica.Raft is not { Configuration.Members.Count: 1 } raft)
             return false;
+        var etcd = site.Clients as EtcdWorkload;
+        var judged = etcd is null ? null : Succession.EndHistory(etcd, backups);
         var (aloneSince, snapshot) = (raft.ConfigurationIndex, raft.Snapshot.Index);
         Succession.StopAll(site, backups);
         var intact = node.Directory;
@@ -43,16 +48,25 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
             + $"{(found is null ? "nothing" : found.Kept.LastIndex)}. {failure?.Message}");
         if (found is null)
             return GoOn(node, intact);
+        var step = old.Groups[0].StepAt(found.Kept.LastIndex, found.Kept.LastTerm);
+        // The Clerks create their users only once, so the operator does not accept the loss of that entry.
+        if (site.Clerks?.Store.Users is not null && LogStep.Replay(step, site.Sizes).Read(UserRules.Key) is null)
+            return GoOn(node, intact);
         var attempts = 0;
         site.Insist("recover", () =>
         {
             attempts++;
-            return site.Attempt(node, 40, platform => CompleteAsync(node, platform));
+            // Each attempt may move the revision, and the model of etcd must know by how much.
+            return etcd is null
+                ? site.Attempt(node, 40, platform => CompleteAsync(node, platform))
+                : site.Offline(node, platform => CompleteAsync(node, platform)) is null;
         });
         Promise.Repair.Require(
             node.Files.Names.Except(node.Files.DataNames).Any(name => node.Files.Read(name).SequenceEqual(damaged)),
             $"`recover` leaves no copy of {lost.File} on {node.Address}");
-        Begin(old, node, found, wasRepeated: attempts > 1);
+        if (judged is not null)
+            etcd!.BeginHistory(judged, ReplayedLog.UpTo(step, site.Sizes), StoreBackup.DefaultRevisionBump);
+        Begin(step, node, found, wasRepeated: attempts > 1);
         return true;
     }
 
@@ -119,10 +133,9 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         return true;
     }
 
-    private void Begin(KnownCluster old, Machine node, StoreSalvage found, bool wasRepeated)
+    private void Begin(LogStep? step, Machine node, StoreSalvage found, bool wasRepeated)
     {
         var cluster = site.ReplaceCluster(shards: 0, keepsRevisions: true);
-        var step = old.Groups[0].StepAt(found.Kept.LastIndex, found.Kept.LastTerm);
         // Each attempt may move the revision.
         cluster.Groups[0].FirstState =
             new FirstState(step, site.Sizes, StoreBackup.DefaultRevisionBump, found.HighestId) { IsLost = wasRepeated };

@@ -59,8 +59,7 @@ internal sealed record OperatorSettings
             {
                 UsesEtcdFlags = usesEtcdFlags,
                 VariesOrder = true,
-                // The lost entries may be those that have created the users, which the clients need.
-                Salvages = shards == 0 && !hasEtcdClients && !hasUsers,
+                Salvages = shards == 0,
                 WorksInUnrest = Often(choose, "unrest"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
