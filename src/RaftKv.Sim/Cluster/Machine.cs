@@ -95,6 +95,9 @@ internal sealed class Machine
     /// <summary>The live heap that the platform reports; null: it has no such figure.</summary>
     public long? LiveHeapBytes { get; set; }
 
+    /// <summary>The times in which faults have filled the heap.</summary>
+    public List<Checks.Shortage> Shortages { get; } = [];
+
     /// <summary>Changes the network at each start of the node.</summary>
     public Func<INetwork, StoreNodeOptions, INetwork> Network { get; set; } = static (network, _) => network;
 

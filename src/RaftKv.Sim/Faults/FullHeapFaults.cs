@@ -1,4 +1,5 @@
 using RaftKv.Scheduling;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -9,6 +10,9 @@ namespace RaftKv.Sim.Faults;
 internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.FullHeapEvery, Concern.Clock, lane: -40)
 {
+    /// <summary>A node that runs must notice within so many election time-outs that its heap is free again.</summary>
+    private const int TimeoutsToNotice = 4;
+
     // A machine is listed once for each fault that fills its heap.
     private readonly List<Machine> _full = [];
 
@@ -23,7 +27,7 @@ internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedCon
         var end = World.Now + length;
         var requests = new MemoryHold(node.Memory, MemoryUse.Requests);
         World.After(length, requests.Dispose);
-        Fill(machine, node.Memory, length);
+        Fill(machine, node.Memory, length, fillsAccount);
         machine.Host.Post(() =>
         {
             node.Heap.Measure();
@@ -38,13 +42,16 @@ internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedCon
         if (machine.Server?.Node.Memory is not { LimitBytes: > 0 } account)
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout, configuration.ElectionTimeout * 3);
-        Fill(machine, account, length);
+        Fill(machine, account, length, fillsAccount: false);
         World.Scheduler.Record(null, TraceKind.Fault, machine.Host.Index, length.Ticks,
             $"the heap of {machine.Host} is full for {Seconds.Duration(length)}");
     }
 
-    private void Fill(Machine machine, MemoryAccount account, TimeSpan length)
+    private void Fill(Machine machine, MemoryAccount account, TimeSpan length, bool fillsAccount)
     {
+        var shortage = new Shortage(World.Now.Ticks, fillsAccount);
+        machine.Shortages.Add(shortage);
+        World.After(length + (configuration.ElectionTimeout * TimeoutsToNotice), () => End(machine, shortage));
         _full.Add(machine);
         machine.LiveHeapBytes = account.LimitBytes;
         EvenLater(length, () =>
@@ -53,5 +60,14 @@ internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedCon
             if (!_full.Contains(machine))
                 machine.LiveHeapBytes = 0;
         });
+    }
+
+    /// <summary>A paused node notices nothing, so the shortage lasts until its next turn.</summary>
+    private void End(Machine machine, Shortage shortage)
+    {
+        if (machine.Host.IsRunning)
+            machine.Host.Post(() => shortage.UntilTicks = World.Now.Ticks);
+        else
+            shortage.UntilTicks = World.Now.Ticks;
     }
 }

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.KeyValue;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.Settings;
@@ -71,6 +72,40 @@ public sealed class EtcdJudgementTests
         var pair = Change("a", revision: 2);
         Call(50, new RangeRequest { Key = _key }, new RangeResponse { Header = At(1) });
         Call(100, new RangeRequest { Key = _key }, new RangeResponse { Header = At(2), Kvs = { pair }, Count = 1 });
+
+        Assert.Equal(broken, Judge()?.Property);
+    }
+
+    [Theory]
+    [InlineData(100, true, null)]
+    [InlineData(100, false, EtcdProperties.Refusals)]
+    [InlineData(40, true, EtcdProperties.Refusals)]
+    public void A_short_call_may_be_refused_only_while_a_fault_takes_all_memory(
+        int untilMs, bool takesAll, string? broken)
+    {
+        var call = Call(50, new RangeRequest { Key = _key }, null);
+        call.Error = new EtcdError(8, "any text");
+        call.Shortages = [new Shortage(0, takesAll) { UntilTicks = untilMs * TimeSpan.TicksPerMillisecond }];
+
+        Assert.Equal(broken, Judge()?.Property);
+    }
+
+    [Theory]
+    [InlineData(8, false, null)]
+    [InlineData(8, true, EtcdProperties.Linearizability)]
+    [InlineData(2, true, null)]
+    [InlineData(2, false, EtcdProperties.Linearizability)]
+    public void A_refused_write_changes_nothing_and_one_without_its_response_is_applied(
+        int code, bool isApplied, string? broken)
+    {
+        var put = new RequestOp { RequestPut = new() { Key = _key, Value = CopyFromUtf8("a") } };
+        var call = Call(0, new TxnRequest { Success = { put } }, null);
+        call.Error = new EtcdError(code, "any text");
+        call.Shortages = [new Shortage(0, TakesAll: true)];
+        var response = isApplied
+            ? new RangeResponse { Header = At(2), Kvs = { Change("a", revision: 2) }, Count = 1 }
+            : new RangeResponse { Header = At(1) };
+        Call(50, new RangeRequest { Key = _key }, response);
 
         Assert.Equal(broken, Judge()?.Property);
     }

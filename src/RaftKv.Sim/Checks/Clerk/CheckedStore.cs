@@ -68,8 +68,8 @@ internal sealed class CheckedStore
             return;
         }
 
-        // A leader without memory has proposed another command in the place of this one.
-        if (Oracle.HasLittleMemory && refusal is { Reason: KvReason.StoreFull, Limit: 1 })
+        // A leader without memory may propose another command instead. Judge notices if this one has run, too.
+        if (ClerkRefusals.IsRefusal(refusal) && Oracle.Refusals.MayLackMemory(request))
             return;
 
         // These reasons do not depend on the state.

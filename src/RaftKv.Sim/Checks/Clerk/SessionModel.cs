@@ -18,9 +18,6 @@ internal sealed class SessionModel(Action<string, string> fail)
     /// <summary>The most memory that the sessions can count against a quota.</summary>
     public long MostBytes => _sessions.Values.Sum(BytesOf);
 
-    /// <summary>The memory of the sessions that no server can have replaced.</summary>
-    public long LeastBytes => _sessions.Values.Where(session => !session.MayBeReplaced).Sum(BytesOf);
-
     /// <summary>Ends the sessions whose time is over.</summary>
     public void Advance(long nowMs)
     {

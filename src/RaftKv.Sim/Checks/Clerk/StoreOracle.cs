@@ -19,7 +19,6 @@ internal sealed class StoreOracle
 
     private readonly SimWorld _world;
     private readonly SeedConfiguration _configuration;
-    private readonly bool _isShard;
     private readonly List<StoreState> _states = [StoreState.Empty];
     private readonly List<(KvEvent Event, TimeSpan At)> _changes = [];
     private readonly OrderedDictionary<string, List<CommittedWrite>> _writes = [];
@@ -30,7 +29,8 @@ internal sealed class StoreOracle
 
     public StoreOracle(SimWorld world, SeedConfiguration configuration, bool isShard = false)
     {
-        (_world, _configuration, _isShard, Sessions) = (world, configuration, isShard, new SessionModel(Fail));
+        (_world, _configuration, Sessions) = (world, configuration, new SessionModel(Fail));
+        Refusals = new ClerkRefusals(configuration, Sessions, isShard);
         var storage = configuration.Storage;
         Limits = storage.UnlikeServers == 0 ? [storage.Limits]
             : [storage.Limits, (storage with { UnlikeServers = -1 }).OptionsOf(new NodeId(1)).Limits];
@@ -44,6 +44,8 @@ internal sealed class StoreOracle
 
     public SessionModel Sessions { get; }
 
+    public ClerkRefusals Refusals { get; }
+
     public ChosenLeases ChosenLeases { get; } = new();
 
     public Sizes Sizes => _configuration.Sizes;
@@ -56,8 +58,6 @@ internal sealed class StoreOracle
         : !_configuration.Faults.ClockFaults ? 100
         : _configuration.Raft.LeaseReads ? 100 + _configuration.Raft.ClockDriftPercent
         : 200;
-
-    public bool HasLittleMemory => _configuration.Operations?.MemoryBytes > 0;
 
     /// <summary>The index of the last command that any server has applied.</summary>
     public LogIndex Index { get; private set; }
@@ -214,7 +214,7 @@ internal sealed class StoreOracle
     {
         var most = AllChanges(new KvScan(), revision - 1)
             .Sum(change => 60L + change.Event.Key.Length + (change.Event.Previous?.Value.Length ?? 0));
-        if (!HasLittleMemory && most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
+        if (!Refusals.HasLittleMemory && most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
             Fail("the history is as long as its budget", $"the leader compacts to revision {revision}, which leaves "
                 + $"at most {most} of {_configuration.Storage.MaxHistoryBytes} bytes");
     }
@@ -230,11 +230,12 @@ internal sealed class StoreOracle
         for (var each = 0; each < Limits.Count && !isRight; each++)
         {
             model = new RequestModel(state, command.Request, Limits[each], Sizes, chosen);
-            isRight = IsRight(state, model, command, result, session);
+            isRight = IsRight(state, model, command.Request, result, session);
         }
 
         if (!isRight)
-            Fail(Property, $"a server runs {CallText.Short(request)} at revision {state.Revision} and gets "
+            Fail(ClerkRefusals.IsRefusal(result.Refusal) ? ClerkRefusals.Property : Property,
+                $"a server runs {CallText.Short(request)} at revision {state.Revision} and gets "
                 + CallText.Difference(CallText.Of(result), CallText.Of(model!.Result))
                 + (Limits[0].MaxStoreBytes > 0 ? $", with {model.State.Bytes} bytes of data" : ""));
         session.Results[command.RequestId.Value] = result;
@@ -247,34 +248,15 @@ internal sealed class StoreOracle
     }
 
     private bool IsRight(
-        StoreState before, RequestModel model, KvCommand command, in KvResult result, SessionModel.Session session)
+        StoreState before, RequestModel model, KvRequest write, in KvResult result, SessionModel.Session session)
     {
         // ClerkUsers judges this refusal, because the command does not name its user.
         if (result.Refusal?.Reason == KvReason.PermissionDenied)
             return true;
-        if (command.Parts.HasNoSpace)
-            return HasLittleMemory && result.Refusal?.Reason == KvReason.StoreFull;
-        var request = command.Request;
-        var returnsValues = request.ReturnPrevious
-            || request.Operation is KvOperation.CompareAndSwap or KvOperation.Transaction;
-        if (returnsValues && session.FoundBytes >= Sizes.FoundBytes)
-            return result.Refusal?.Reason == KvReason.SessionHoldsTooMuch;
-        // The shards of a node share its quota, and a leader lowers it when the memory is full.
-        var isLowered = _isShard || HasLittleMemory;
-        var quota = isLowered && Limits[0].MaxStoreBytes > 0 ? command.Limits.MaxStoreBytes : Limits[0].MaxStoreBytes;
-        if (quota == 0)
-            return model.Allows(result);
-        // The users must be able to change in a full store. Only older members apply the quota to them.
-        if (RequestRules.IsInternal(request.Key.Span) && result.Status == KvStatus.Ok)
-            return model.Allows(result);
-        var (old, needed) = (before.Bytes, model.State.Bytes);
-        if (result.Refusal is not { Reason: KvReason.StoreFull } full)
-            return model.Allows(result) && !(returnsValues && old + Sessions.LeastBytes > quota + (quota / 8))
-                && (result.Status != KvStatus.Ok || needed <= old || needed + Sessions.LeastBytes <= quota);
-        return (needed > old && IsFull(needed, quota)) || (returnsValues && IsFull(old, quota + (quota / 8)));
-
-        bool IsFull(long data, long limit) => (long)full.Limit == limit && (long)full.Actual > limit
-            && (long)full.Actual >= data && (long)full.Actual <= data + Sessions.MostBytes;
+        if (ClerkRefusals.IsRefusal(result.Refusal))
+            return Refusals.MayRefuse(write, before, model.State, session);
+        return model.Allows(result)
+            && !(result.Status == KvStatus.Ok && Refusals.MustRefuse(write, before, model.State));
     }
 
     private LeaseLife? Renewed(in KvResult result)

@@ -56,8 +56,7 @@ internal static class AlarmCheck
         if (call.Error == _noSpace)
         {
             return !grows ? "it needs no space"
-                : states.TrueForAll(state => state.IsEmpty) && log.NearlyFullTicks > call.EndedTicks
-                    ? "the store has room, and no alarm is raised"
+                : states.TrueForAll(IsCalm) && !log.HasQuota ? "the store has no quota, and no alarm is raised"
                 : null;
         }
 

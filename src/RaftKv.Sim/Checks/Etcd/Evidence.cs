@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using RaftKv.Sim.Settings;
@@ -28,9 +27,6 @@ internal sealed class Evidence
     /// <summary>When each run of a server has answered ranges.</summary>
     private readonly ILookup<object?, long> _ranges;
 
-    /// <summary>The passwords that a member has accepted or refused.</summary>
-    private readonly HashSet<string> _triedPasswords;
-
     /// <summary>The tokens that logins have got. Others are from before a restore, which may have ended them.</summary>
     private readonly HashSet<string> _tokens;
 
@@ -51,9 +47,7 @@ internal sealed class Evidence
         _namedGrants = calls.Where(call => call.Request is LeaseGrantRequest { ID: not 0 })
             .Where(call => call.IsUnknown || call.Error is null)
             .ToLookup(call => ((LeaseGrantRequest)call.Request).ID);
-        _triedPasswords = [.. calls.Where(call => !call.IsUnknown).Select(call => call.Request)
-            .OfType<AuthenticateRequest>().Select(login => login.Password)];
-        foreach (var call in calls.Where(call => !call.WasRefused))
+        foreach (var call in calls.Where(call => !call.FoundNoServer))
             Add(call);
         for (var revision = _seenTicks.Count - 2; revision >= 0; revision--)
             _seenTicks[revision] = Math.Min(_seenTicks[revision], _seenTicks[revision + 1]);
@@ -143,7 +137,7 @@ internal sealed class Evidence
         // A caller without a login and a new user without a name get the same error.
         var isNameless = call.Request is AuthUserAddRequest { Name: "" };
         var refusal = PermissionFact.RefusalIn(call.Error?.Text);
-        if (isNameless && refusal == EtcdError.UserEmpty.Text)
+        if (call.IsRefused || (isNameless && refusal == EtcdError.UserEmpty.Text))
             return;
         if (!call.IsUnknown && ForPermissions(call) is { } request)
             AddPermission(call, new Timed(call.CalledTicks, request), refusal, call.EndedTicks);
@@ -152,9 +146,13 @@ internal sealed class Evidence
             AddWritesOfRefused(call, joined);
         if (refusal is not null || !StoreRules.Knows(call.Request) || IsOverLimit(call))
             return;
-        if (call.LackedMemory(call.Error?.Text))
+        if (call.LacksResponse)
+        {
+            Facts.Add(new AppliedFact(_rules, call));
             return;
-        Possibilities.AddRange(Possibility.Of(call).Select(WithoutUntriedPassword));
+        }
+
+        Possibilities.AddRange(Possibility.Of(call));
         if (call.IsUnknown)
             return;
         if (Line.Of(call.Request) is { } line)
@@ -187,16 +185,6 @@ internal sealed class Evidence
         var request = new Timed(call.CalledTicks, ForJoining(line, lease: 0));
         var permitted = new PermissionFact(call, request, refusal: null, call.EndedTicks, KnownRevision(call, request));
         Possibilities.AddRange(Possibility.Of(call).Select(write => write with { Needs = permitted }));
-    }
-
-    /// <summary>Attempts to add a user differ only in their passwords. Those that nobody tried are all alike.</summary>
-    private Possibility WithoutUntriedPassword(Possibility possibility)
-    {
-        if (possibility.Cause is not AuthUserAddRequest { Password: not "" } add
-            || _triedPasswords.Contains(add.Password))
-            return possibility;
-        var alike = new AuthUserAddRequest(add) { Password = "untried" };
-        return new Possibility(possibility.FromTicks, alike, _ => alike);
     }
 
     private void AddStream(Exchange call)
@@ -257,17 +245,10 @@ internal sealed class Evidence
     }
 
     /// <summary>Whether a call has exceeded a limit that etcd does not have. It has changed nothing.</summary>
-    private bool IsOverLimit(Exchange call) => call.Error?.Text switch
-    {
-        _ when call.Error?.Code == (int)GrpcStatus.ResourceExhausted && !StoreRules.Writes(call.Request)
-            && call.MetFullHeap => true,
-        "etcdserver: too many requests" => EtcdModel.IsReadOnly(call.Request) && call.MetLongAnswer
-            && _configuration.Etcd!.Limits.MaxRangeMemoryBytes < 1_000_000,
-        "etcdserver: request is too large" => KeyCalls.PartsOf(call.Request).Any(part =>
+    private bool IsOverLimit(Exchange call) => call.Error == EtcdError.RequestTooLarge
+        && KeyCalls.PartsOf(call.Request).Any(part =>
             ((part as PutRequest)?.Value ?? (part as Compare)?.Value)?.Length
-                > _configuration.Storage.Limits.MaxValueBytes),
-        _ => false,
-    };
+                > _configuration.Storage.Limits.MaxValueBytes);
 
     private void See(long revision, long ticks)
     {

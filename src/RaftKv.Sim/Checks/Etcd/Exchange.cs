@@ -35,8 +35,11 @@ internal sealed class Exchange(string name, int member, string path)
 
     public long EndedTicks { get; set; } = long.MaxValue;
 
-    /// <summary>Whether the member has answered or refused while it had no memory even for small work.</summary>
-    public bool MetFullAccount { get; set; }
+    /// <summary>When the server ended the call. It may go on long after the client has given up.</summary>
+    public long ServedUntilTicks { get; set; } = long.MaxValue;
+
+    /// <summary>Whether the seed had told the server to stop by then, or had removed it.</summary>
+    public bool WasMemberLeaving { get; set; }
 
     public bool HasEnded => EndedTicks != long.MaxValue;
 
@@ -44,7 +47,7 @@ internal sealed class Exchange(string name, int member, string path)
     public EtcdError? Error { get; set; }
 
     /// <summary>Whether no server has taken the call, so that it certainly had no effect.</summary>
-    public bool WasRefused { get; set; }
+    public bool FoundNoServer { get; set; }
 
     /// <summary>Whether the server knew that all members are upgraded; null if it learnt that meanwhile.</summary>
     public bool? WasUpgraded { get; set; } = true;
@@ -58,11 +61,8 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>How many snapshots the member had received when the call began, and when it last answered.</summary>
     public (int Before, int After) Snapshots { get; set; }
 
-    /// <summary>Whether the heap of the member was full at some moment of the call.</summary>
-    public bool MetFullHeap { get; set; }
-
-    /// <summary>Whether the member held another call's answer of more than a page at some moment of the call.</summary>
-    public bool MetLongAnswer { get; set; }
+    /// <summary>The shortages that faults have caused on the member's machine, at any time of the run.</summary>
+    public IReadOnlyList<Shortage> Shortages { get; set; } = [];
 
     public long CalledTicks => Requests[0].Ticks;
 
@@ -75,12 +75,12 @@ internal sealed class Exchange(string name, int member, string path)
     public bool IsUnknown => !HasEnded || LacksResponse || Error?.Text == EtcdError.NotForLearner.Text
         || (GrpcStatus?)Error?.Code is GrpcStatus.Unavailable or GrpcStatus.Cancelled or GrpcStatus.DeadlineExceeded;
 
-    /// <summary>A member may have no memory for the response to a write that it has applied.</summary>
-    private bool LacksResponse =>
+    /// <summary>Whether the member has applied a write, and has had no memory for its response.</summary>
+    public bool LacksResponse =>
         Error?.Code == (int)GrpcStatus.Unknown && Request is TxnRequest or DeleteRangeRequest;
 
-    /// <summary>Whether a refusal is explained by <see cref="MetFullAccount"/>. It has changed nothing.</summary>
-    public bool LackedMemory(string? refusal) => MetFullAccount && refusal == "etcdserver: too many requests";
+    /// <summary>Whether the member has refused the call for lack of memory or space.</summary>
+    public bool IsRefused => Error?.Code == (int)GrpcStatus.ResourceExhausted;
 
     /// <summary>A request of somebody who is no client. Its outcome is unknown.</summary>
     public static Exchange Unobserved(string name, Timed request) => new(name, 0, MethodPaths.Of(request.Message))

@@ -23,6 +23,9 @@ internal abstract class Fact(Exchange call, long fromTicks, long untilTicks)
     /// <summary>Whether a compaction with an unknown outcome could make the fact true.</summary>
     public virtual bool NeedsCompaction => false;
 
+    /// <summary>Whether the call may have changed the store later, although it would change nothing now.</summary>
+    public virtual bool HidesChanges => false;
+
     /// <summary>The lease that has its full time again from <see cref="FromTicks"/> on; 0: none.</summary>
     public virtual long Renews => 0;
 

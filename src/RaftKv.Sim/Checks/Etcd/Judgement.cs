@@ -15,9 +15,10 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false, Insta
     /// <param name="configuration">The settings of the seed.</param>
     /// <param name="own">The compactions that leaders have made by themselves.</param>
     /// <param name="start">The state before the calls; null: the empty store.</param>
+    /// <param name="users">The users that the log has stored; null: the search must guess them.</param>
     public static Judgement Of(
         IReadOnlyList<Exchange> calls, IEnumerable<Event> changes, SeedConfiguration configuration,
-        IEnumerable<Exchange>? own = null, Instant? start = null)
+        IEnumerable<Exchange>? own = null, Instant? start = null, UsersLog? users = null)
     {
         if (SharedKey(calls) is { } shared)
             return new(shared);
@@ -25,16 +26,18 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false, Insta
         var all = calls.Concat(own ?? []).OrderBy(call => call.CalledTicks).ToList();
         start ??= Instant.Empty;
         var evidence = new Evidence(all, rules, configuration, start.Revision);
-        var search = new OrderSearch(evidence, rules, changes.ToLookup(change => change.Kv.ModRevision));
+        var byRevision = changes.ToLookup(change => change.Kv.ModRevision);
+        var search = new OrderSearch(evidence, rules, byRevision, users ?? new UsersLog());
         if (search.Run(start) is not { Keys: var keys } last)
             return new(search.Explain(), search.IsUndecided);
         var compactions = all
             .Where(call => call.Request is CompactionRequest && (call.IsUnknown || call.Error is null)).ToList();
+        var refusals = new EtcdRefusals(all, configuration);
+        var fragmentBytes = configuration.Etcd!.Limits.MaxRequestBytes;
         var watches = calls.Where(call => call.Request is WatchRequest)
-            .Select(call => new WatchCheck(call, keys, compactions, configuration.Etcd!.Limits.MaxRequestBytes).Run());
-        var members = new MemberChecks(keys, calls, mayDisksFill: configuration.Faults.DiskErrorEvery > TimeSpan.Zero);
-        var first = calls.SelectMany(members.Check).Concat(watches.OfType<Finding>())
-            .Concat(SnapshotCheck.Run(last, all, rules)).MinBy(finding => finding.Ticks);
+            .Select(call => new WatchCheck(call, keys, compactions, fragmentBytes, refusals.MayRefuse(call)).Run());
+        var first = calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
+            .Concat(SnapshotCheck.Run(last, all, rules)).Concat(refusals.Check()).MinBy(finding => finding.Ticks);
         return new(first, Last: last);
     }
 

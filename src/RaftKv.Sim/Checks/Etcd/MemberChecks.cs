@@ -7,8 +7,7 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// <summary>Checks the answers that the model does not give: about members, hashes, and observed elections.</summary>
 /// <param name="keys">The last state of the model, which knows all revisions.</param>
 /// <param name="calls">All calls.</param>
-/// <param name="mayDisksFill">Whether a disk of the seed may have been full.</param>
-internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls, bool mayDisksFill)
+internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
 {
     /// <summary>Peer URLs that a member must refuse. Simulated addresses have no port.</summary>
     public static string[] InvalidUrls => ["nonsense", "http://n1:2380"];
@@ -45,19 +44,17 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls,
             told = leader.ModRevision;
         }
 
-        if (call is { IsUnknown: false, Error: { } error } && PermissionFact.RefusalIn(error.Text) is null
-            && !MayFail(call, error))
+        if (call is { IsUnknown: false, IsRefused: false, Error: { } error }
+            && PermissionFact.RefusalIn(error.Text) is null && !MayFail(call, error))
             yield return new(call.EndedTicks, EtcdProperties.Members, $"{call} fails with \"{error.Text}\"");
     }
 
     /// <summary>The search and the check of watches judge the errors of the other calls.</summary>
-    private bool MayFail(Exchange call, EtcdError error) => call.Request switch
+    private static bool MayFail(Exchange call, EtcdError error) => call.Request switch
     {
         LeaseKeepAliveRequest => false,
-        DefragmentRequest when error.Code == (int)RaftKv.Etcd.Calls.GrpcStatus.ResourceExhausted => mayDisksFill,
         LeaderRequest => call.Path != MethodPaths.Observe,
         HashKVRequest { Revision: > 0 } => error == EtcdError.Compacted || error == EtcdError.FutureRevision,
-        SnapshotRequest => error.Code == (int)GrpcStatus.ResourceExhausted,
         MemberAddRequest or MemberRemoveRequest or MemberUpdateRequest or MemberPromoteRequest or MoveLeaderRequest =>
             error.Code != (int)GrpcStatus.Internal,
         var request => request is WatchRequest || StoreRules.Knows(request),

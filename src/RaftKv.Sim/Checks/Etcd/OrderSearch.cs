@@ -14,7 +14,8 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// <param name="evidence">What the clients saw.</param>
 /// <param name="rules">The model.</param>
 /// <param name="changes">The events of each revision, as the watch of all keys has reported them.</param>
-internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<long, Event> changes)
+/// <param name="users">The users of each revision that has changed them.</param>
+internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<long, Event> changes, UsersLog users)
 {
     private const int MostPositions = 200_000;
 
@@ -63,7 +64,8 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
             ?? waiting.Find(fact => fact.Revision == next && StoreRules.Writes(fact.Call.Request));
         return fact is null
             ? new(evidence.SeenTicks(next), EtcdProperties.Linearizability,
-                $"a watch of all keys reports {CallText.Of(changes[next])} for revision {next}, but no call makes "
+                users.ChangeOf(next) is { } stored ? $"revision {next} stores {stored}, but no call makes this change"
+                : $"a watch of all keys reports {CallText.Of(changes[next])} for revision {next}, but no call makes "
                 + "these changes, and no lease with these keys may end yet")
             : new(fact.UntilTicks, fact.Property,
                 $"{fact.Call}, called at {Seconds.Moment(fact.FromTicks)}, {fact.Contradiction(instant)}");
@@ -91,7 +93,7 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
         {
             var fact = _facts[index];
             var after = fact.Revision == 0 || fact.Revision - instant.Revision is 0 or 1 ? fact.Apply(instant) : null;
-            if (ReferenceEquals(after, instant.State) && !evidence.MayRenewNextLease(fact))
+            if (ReferenceEquals(after, instant.State) && !fact.HidesChanges && !evidence.MayRenewNextLease(fact))
             {
                 (instant, key) = (Renewed(instant, fact.Renews, fact.FromTicks), key ^ KeyOf(index));
                 return;
@@ -127,7 +129,8 @@ internal sealed class OrderSearch(Evidence evidence, StoreRules rules, ILookup<l
         if (mayAdvance && revision < evidence.LastRevision)
         {
             foreach (var next in Unseen(position, reported, (_, _) => true).Concat(EndedTogether(position, reported)))
-                if (next.Instant.Revision > revision && IsReported(next.Instant.State))
+                if (next.Instant.Revision > revision && IsReported(next.Instant.State)
+                    && users.Allows(next.Instant.State))
                     yield return next;
         }
 

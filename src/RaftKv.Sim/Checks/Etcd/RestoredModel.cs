@@ -70,7 +70,7 @@ internal static class RestoredModel
         return changes.Count == 0 ? keys.Skip() : keys.Commit();
     }
 
-    private static Accounts AccountsOf(UserStore stored) => new()
+    public static Accounts AccountsOf(UserStore stored) => new()
     {
         IsEnabled = stored.Enabled,
         Revision = Math.Max(stored.Revision, 1),

@@ -3,10 +3,7 @@ using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Checks.Etcd;
 
-/// <summary>
-/// A snapshot has the users and roles of its revision. No watch reports their changes, so the snapshot may be the only
-/// sign of which call with an unknown outcome has made one.
-/// </summary>
+/// <summary>A snapshot has the users and roles of its revision.</summary>
 internal sealed class SnapshotUsersFact(Exchange call, string users) : Fact(call, call.CalledTicks, call.EndedTicks)
 {
     private readonly long _revision = call.Response!.Header.Revision;
@@ -38,7 +35,7 @@ internal sealed class SnapshotUsersFact(Exchange call, string users) : Fact(call
     private static string Join<T>(IEnumerable<T> items) =>
         $"[{string.Join(' ', items.Select(item => $"{item}").Order(StringComparer.Ordinal))}]";
 
-    private static string Describe(Accounts accounts)
+    public static string Describe(Accounts accounts)
     {
         var users = Join(accounts.Users.Select(user => (user.Key, user.Value.TakesPassword, Join(user.Value.Roles))));
         var roles = Join(accounts.Roles.Select(role => (role.Key, Join(role.Value.Select(CallText.Of)))));

@@ -15,9 +15,6 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// </summary>
 internal sealed class SpaceLog
 {
-    /// <summary>More than the cost that a leader assumes for any request of a seed.</summary>
-    private const int LargestCost = SpaceSettings.BallastBytes + 1_000;
-
     private readonly ScenarioRun _run;
     private readonly SpaceSettings _settings;
     private readonly bool _hasClockFaults;
@@ -36,6 +33,8 @@ internal sealed class SpaceLog
     /// <summary>The alarms since each change of them.</summary>
     public List<(long Ticks, ImmutableHashSet<(AlarmType Kind, ulong Member)> Raised)> Alarms { get; } = [(0, [])];
 
+    public UsersLog Users { get; } = new();
+
     /// <summary>Follows the store of a server that has started.</summary>
     public void Observe(KvStateMachine store) =>
         store.Applied += (index, command, result) => Applied(store, index, command, result);
@@ -47,11 +46,10 @@ internal sealed class SpaceLog
         _index = log.LastIndex;
         Alarms[0] = (0, [.. origin.Alarms.Raised.Select(alarm => ((AlarmType)alarm.Kind, alarm.Member))]);
         _inherited = revision;
-        NoteSize(origin, now: 0);
     }
 
-    /// <summary>When a write could first have exceeded the quota.</summary>
-    public long NearlyFullTicks { get; private set; } = long.MaxValue;
+    /// <summary>Whether the clients can fill the store.</summary>
+    public bool HasQuota => _settings.QuotaBytes > 0;
 
     /// <summary>The revision of the last compaction, whoever has asked for it.</summary>
     public long Compacted { get; private set; }
@@ -97,19 +95,13 @@ internal sealed class SpaceLog
         if (_settings.Compacts() && !_revisions.ContainsKey(machine.Revision))
             _revisions[machine.Revision] = (now, Read(machine));
         (_index, Compacted) = (index, machine.OldestRevision);
-        NoteSize(machine, now);
         if (result.Status != KvStatus.Ok)
             return;
+        Users.Applied(command.Request, result);
         if (command is { Operation: KvOperation.Compact, ClientId.Value: 0 })
             LeaderCompacts(command.Request.Revision, result.Revision, now);
         else if (command.Operation == KvOperation.Alarm)
             AlarmChanges(command, now);
-    }
-
-    private void NoteSize(KvStateMachine machine, long now)
-    {
-        if (_settings.QuotaBytes > 0 && machine.StateBytes + LargestCost > _settings.QuotaBytes)
-            NearlyFullTicks = Math.Min(NearlyFullTicks, now);
     }
 
     private void LeaderCompacts(long revision, long present, long now)
@@ -128,7 +120,7 @@ internal sealed class SpaceLog
     {
         var ((kind, member), isRaised) = KvAlarm.Read(command.Value.Span)!.Value;
         var (alarm, before) = (((AlarmType)kind, member), Alarms[^1].Raised);
-        if (command.ClientId == default && (NearlyFullTicks > now || kind != KvAlarmKind.NoSpace || !isRaised))
+        if (command.ClientId == default && (!HasQuota || kind != KvAlarmKind.NoSpace || !isRaised))
             _run.Fail(EtcdProperties.Alarms, $"the leader changes the alarm {kind}, although nothing is wrong");
         if (command.ClientId == default || _alarmRequests.Add((command.ClientId, command.RequestId)))
             Alarms.Add((now, isRaised ? before.Add(alarm) : before.Remove(alarm)));

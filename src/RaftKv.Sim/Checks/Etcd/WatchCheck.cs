@@ -11,7 +11,9 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// <param name="keys">The last state of the model, which knows all changes.</param>
 /// <param name="compactions">The calls of Compact that may have succeeded.</param>
 /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
-internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exchange> compactions, int fragmentBytes)
+/// <param name="mayBeRefused">Whether the seed has caused a shortage for the stream.</param>
+internal sealed class WatchCheck(
+    Exchange call, KeySpace keys, IReadOnlyList<Exchange> compactions, int fragmentBytes, bool mayBeRefused)
 {
     private readonly Queue<WatchRequest> _asked = new(call.Requests.Select(request => (WatchRequest)request.Message));
 
@@ -35,7 +37,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
             }
         }
 
-        return call is { IsUnknown: false } && PermissionFact.RefusalIn(call.Error?.Text) is null
+        return call is { IsUnknown: false, IsRefused: false } && PermissionFact.RefusalIn(call.Error?.Text) is null
             ? new(call.EndedTicks, EtcdProperties.Cancellation, $"{call} ends: {call.Error?.Text ?? "no error"}")
             : null;
     }
@@ -87,7 +89,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
         if (response.Canceled)
         {
             return response.CancelReason == refusal || PermissionFact.RefusalIn(response.CancelReason) is not null
-                || call.LackedMemory(response.CancelReason)
+                || mayBeRefused
                 ? null
                 : new(EtcdProperties.Cancellation, refusal is null ? "it is valid" : $"etcd says \"{refusal}\"", watch);
         }
@@ -153,7 +155,7 @@ internal sealed class WatchCheck(Exchange call, KeySpace keys, IReadOnlyList<Exc
 
         _compacted.Add(response.WatchId);
         // A member without the memory for a revision ends the watch as if it had compacted that revision.
-        if ((call.MetFullHeap || call.MetFullAccount) && compacted > watch.Next && compacted - 1 <= keys.Revision)
+        if (mayBeRefused && compacted > watch.Next && compacted - 1 <= keys.Revision)
             return null;
         // A member that gets a snapshot does not know which changes it has skipped.
         var first = Watches.FirstKey(watch.Request);

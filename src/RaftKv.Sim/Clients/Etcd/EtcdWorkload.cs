@@ -120,7 +120,11 @@ internal sealed class EtcdWorkload : IWorkload
         if (_world.Failure is not null || JudgeHistory() is null)
             return;
         if (_notes.Settings.HasFinalChecks)
+        {
             _run.Check("permissions and streams", RunFinalChecks);
+            _run.Check("a good client beside a slow one", RunGoodClient);
+        }
+
         if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
             _run.Check("the import of an etcd snapshot", new MoveCheck(_run, snapshot).Run);
     }
@@ -175,7 +179,7 @@ internal sealed class EtcdWorkload : IWorkload
         var calls = _notes.Calls.FindAll(call => call.CalledTicks > _notes.Members.ReplacedTicks);
         var judgement = AlarmCheck.Run(calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
             [.. AlarmCheck.WithoutRefusals(calls, _notes.Space)], _witness.Changes, _notes.Configuration,
-            _notes.Space.Compactions(_witness.Revision), _start);
+            _notes.Space.Compactions(_witness.Revision), _start, _notes.Space.Users);
         if (judgement.First is not var (ticks, property, details))
             return judgement.Last;
         if (judgement.IsUndecided)
@@ -191,6 +195,15 @@ internal sealed class EtcdWorkload : IWorkload
         AddClient("drills", client => checks = new EtcdFinalChecks(client, _cluster).RunAsync()).Start();
         _world.Await("the drills of the etcd API", () => checks is { IsCompleted: true });
         checks!.GetAwaiter().GetResult();
+    }
+
+    private void RunGoodClient()
+    {
+        Task? check = null;
+        AddClient("slow", slow =>
+            AddClient("good", good => check = new GoodClientCheck(good, slow, _cluster).RunAsync()).Start()).Start();
+        _world.Await("a good client", () => check is { IsCompleted: true });
+        check!.GetAwaiter().GetResult();
     }
 
     /// <summary>Adds the host of a client, whose calls are judged with the others. The caller starts it.</summary>

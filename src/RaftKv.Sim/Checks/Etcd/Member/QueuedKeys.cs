@@ -48,7 +48,7 @@ internal sealed class QueuedKeys(List<OpenCall> calls, Action<string, string> fa
             return;
 
         // A member that stops can send nothing more.
-        if (failure.Message == EtcdException.Stopped().Message)
+        if (call.Exchange.WasMemberLeaving)
             _keys.RemoveWhere(key => Has(line, key));
         else
             fail(Property, $"ends {call} with \"{failure.Message}\", and keeps {keys} keys for {waiters} waiters");

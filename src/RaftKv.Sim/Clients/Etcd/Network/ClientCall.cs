@@ -36,7 +36,7 @@ internal sealed class ClientCall
             _served = members.Accept(this, request.ToByteArray());
             if (_served is not null)
                 return;
-            exchange.WasRefused = true;
+            exchange.FoundNoServer = true;
             Finish(_broken);
         });
     }

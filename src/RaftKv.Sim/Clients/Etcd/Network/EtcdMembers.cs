@@ -6,6 +6,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
@@ -82,10 +83,10 @@ internal sealed class EtcdMembers
         exchange.Server = raft.Id.Value;
         exchange.Cluster = ClusterOf(raft);
         exchange.Process = port.Services;
+        exchange.Shortages = _cluster.Machines[exchange.Member].Shortages;
         var before = port.Snapshots;
         var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
-        var backlog = new BacklogCheck(port.Server.StateMachine, _cluster.Situations);
         if (!port.Connections.TryGetValue(client.Host, out var connection))
             port.Connections[client.Host] = connection = new ClientConnection();
         var call = new ServedCall(client, port.Loop, connection, _settings.Window)
@@ -100,12 +101,14 @@ internal sealed class EtcdMembers
             {
                 RequireCurrent(exchange, response, port.Server, revision);
                 RequireCounted(port);
-                NoteFullAccount();
             },
-            Failing = failure =>
+            Ending = () =>
             {
-                backlog.Judge(exchange, failure.Message);
-                NoteFullAccount();
+                exchange.ServedUntilTicks = _run.World.Now.Ticks;
+                var isRemoved = _cluster.Current.Groups[0].Members?.Find(raft.Id) is null;
+                exchange.WasMemberLeaving = port.IsStopping || isRemoved;
+                if (port.Server.Node.Rpc.RefusalCounts[RefusalCause.SlowRead] > 0)
+                    _cluster.Situations.Reach(Situation.ReadTooSlow);
             },
         };
         call.Receive(request);
@@ -113,9 +116,6 @@ internal sealed class EtcdMembers
         port.Loop.Post(Run, null);
         LookLater();
         return call;
-
-        void NoteFullAccount() =>
-            exchange.MetFullAccount |= port.Server.Node.Memory.FreeBytesForWork(isSmall: true) < 0;
 
         void Run(object? state)
         {
@@ -148,6 +148,7 @@ internal sealed class EtcdMembers
         if (!_ports.TryGetValue(member, out var port))
             return;
         var host = Hosts[member];
+        port.IsStopping = true;
         port.Loop.Post(_ => port.Services.Stop(), null);
         _run.World.After(_electionTimeout / 4, () =>
         {
@@ -293,6 +294,8 @@ internal sealed class EtcdMembers
     private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop, MemberMonitor Monitor)
     {
         public int Snapshots { get; set; }
+
+        public bool IsStopping { get; set; }
 
         /// <summary>The connection of each client, by the index of its host.</summary>
         public Dictionary<int, ClientConnection> Connections { get; } = [];

@@ -1,0 +1,42 @@
+using RaftKv.KeyValue;
+using RaftKv.Sim.Settings;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>
+/// The rule for refusals: a store may refuse a write for lack of space only while the seed causes that shortage, and
+/// only if the write needs space. So a full store still reads, deletes, compacts and renews.
+/// </summary>
+internal sealed class ClerkRefusals(SeedConfiguration configuration, SessionModel sessions, bool isShard)
+{
+    public const string Property = Etcd.EtcdProperties.Refusals;
+
+    public bool HasLittleMemory => configuration.Operations?.MemoryBytes > 0;
+
+    private long Quota => configuration.Storage.Limits.MaxStoreBytes;
+
+    public static bool IsRefusal(KvRefusal? refusal) =>
+        refusal?.Reason is KvReason.StoreFull or KvReason.SessionHoldsTooMuch;
+
+    /// <summary>Whether a leader may refuse a request in any state, because the seed limits its memory.</summary>
+    public bool MayLackMemory(KvRequest request) => HasLittleMemory && RequestRules.Parts(request).Any(
+        part => KeepsResult(part) || part.Operation is KvOperation.Put or KvOperation.Append or KvOperation.GrantLease);
+
+    /// <summary>Whether the store may refuse a write that would lead from one state to another.</summary>
+    public bool MayRefuse(KvRequest write, StoreState before, StoreState after, SessionModel.Session session)
+    {
+        var needsSpace = after.Bytes > before.Bytes || KeepsResult(write);
+        // The shards of a node share its quota.
+        var mayBeFull = Quota > 0 && (isShard || Math.Max(before.Bytes, after.Bytes) + sessions.MostBytes > Quota);
+        var isSessionFull = KeepsResult(write) && session.FoundBytes >= configuration.Sizes.FoundBytes;
+        return (needsSpace && mayBeFull) || isSessionFull || MayLackMemory(write);
+    }
+
+    /// <summary>Whether the store must refuse a write. The users can change in a full store.</summary>
+    public bool MustRefuse(KvRequest write, StoreState before, StoreState after) =>
+        Quota > 0 && after.Bytes > Math.Max(before.Bytes, Quota) && !RequestRules.IsInternal(write.Key.Span);
+
+    /// <summary>Whether the result of a write may have values, which its session keeps for a retry.</summary>
+    private static bool KeepsResult(KvRequest write) =>
+        write.ReturnPrevious || write.Operation is KvOperation.CompareAndSwap or KvOperation.Transaction;
+}
