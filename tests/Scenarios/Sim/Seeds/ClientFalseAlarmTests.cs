@@ -104,6 +104,7 @@ public sealed class ClientFalseAlarmTests
             await client.RepeatAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" });
             for (var n = 0; n < LostChanges; n++)
                 await LoseAnswerAsync(client, new AuthUserChangePasswordRequest { Name = "root", Password = $"{n}" });
+            await client.RepeatAsync(KeyRequests.Everything);
             return await client.RepeatAsync(new AuthRoleDeleteRequest { Role = "root" });
         }
 
