@@ -13,7 +13,7 @@ namespace RaftKv.Etcd.Services;
 internal sealed class RangeReader(Store store, Call call) : IDisposable
 {
     /// <summary>The memory of the response to one operation of a transaction, without its keys.</summary>
-    private const int OperationBytes = 128;
+    private const int OperationBytes = 320;
 
     private static readonly RangeRequest _everything = new();
 

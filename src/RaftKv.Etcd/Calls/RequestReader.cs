@@ -14,8 +14,8 @@ internal sealed class RequestReader(HttpCall call, PipeReader body)
     /// <summary>A request up to this length is small work. It never waits for memory.</summary>
     public const int ShortBytes = MemoryAccount.SmallBytes / HttpCall.CopiesOfRequest;
 
-    /// <summary>The memory of a message inside a request, decoded and converted. It may arrive as two bytes.</summary>
-    private const int MessageBytes = 192;
+    /// <summary>The memory of a message in a request, with its result. It may arrive as two bytes.</summary>
+    private const int MessageBytes = 448;
 
     /// <summary>No valid request has more messages: each operation of a transaction is two.</summary>
     private const int MostMessages = 1 + (2 * KvLimits.HighestEtcdOperations);
