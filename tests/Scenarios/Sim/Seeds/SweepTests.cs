@@ -15,6 +15,8 @@ public sealed class SweepTests
     /// <summary>They follow the seeds of the default sweep.</summary>
     private const string DefaultSeeds = "1001..4000";
 
+    private const int SeedsPerLine = 200;
+
     [Fact]
     public void No_seed_violates_a_property()
     {
@@ -22,7 +24,7 @@ public sealed class SweepTests
         Assert.True(SeedRange.TryParse(text, out var seeds), $"RAFTKV_SEEDS: '{text}' is not of the form A..B.");
 
         var sweep = new Sweep(Clusters.Runner, seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
-        sweep.Run(progress: null);
+        RunWithProgress(sweep);
 
         if (sweep.NotPassed is not [var first, ..])
         {
@@ -37,6 +39,24 @@ public sealed class SweepTests
             Schedule.Of(first.Seed), page, timeLimit: FailureReport.AutomaticTimeLimit);
         Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
             + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
+    }
+
+    /// <summary>Writes lines for the logger in tests/Fixtures/Progress.</summary>
+    private static void RunWithProgress(Sweep sweep)
+    {
+        var reported = 0;
+        sweep.Run(_ =>
+        {
+            if (sweep.Finished >= reported + SeedsPerLine)
+                Report();
+        });
+        Report();
+
+        void Report()
+        {
+            reported = sweep.Finished;
+            Console.WriteLine($"progress: {sweep.ReadProgress().Text}");
+        }
     }
 
     private static string Describe(SeedResult result) =>
