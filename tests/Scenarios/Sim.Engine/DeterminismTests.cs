@@ -19,8 +19,14 @@ public class DeterminismTests
     [Fact]
     public void Recording_the_trace_does_not_change_the_hash()
     {
-        var silent = Run(new Decisions(1), DeliveryMode.Ordered);
-        Assert.Equal(silent, Run(new Decisions(1), DeliveryMode.Ordered, recordsTrace: true));
+        var silent = Play(new Decisions(1), DeliveryMode.Ordered, recordsTrace: false);
+        var recorded = Play(new Decisions(1), DeliveryMode.Ordered, recordsTrace: true);
+        var other = Play(new Decisions(2), DeliveryMode.Ordered, recordsTrace: true);
+
+        Assert.Empty(silent.TraceLines);
+        Assert.NotEmpty(recorded.TraceLines);
+        Assert.Equal(silent.TraceHash, recorded.TraceHash);
+        Assert.NotEqual(other.TraceHash, recorded.TraceHash);
     }
 
     [Fact]
@@ -54,8 +60,8 @@ public class DeterminismTests
         Assert.Contains(world.TraceLines, line => line.Contains("crash       the power failed"));
     }
 
-    private static UInt128 Run(Decisions decisions, DeliveryMode mode, bool recordsTrace = false) =>
-        Play(decisions, mode, recordsTrace).Trace.Hash.Value;
+    private static UInt128 Run(Decisions decisions, DeliveryMode mode) =>
+        Play(decisions, mode, recordsTrace: false).Trace.Hash.Value;
 
     /// <summary>Runs three nodes that send random messages, while one of them crashes and restarts.</summary>
     private static SimWorld Play(Decisions decisions, DeliveryMode mode, bool recordsTrace)

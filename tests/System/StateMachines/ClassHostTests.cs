@@ -1,3 +1,7 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -224,11 +228,27 @@ public sealed class ClassHostTests : IDisposable
         using var host = await StartAsync<Counter>(
             1, members: 1, "Start=Init", $"CaFile={folder}/ca.crt", $"CertFile={folder}/node.crt",
             $"KeyFile={folder}/node.key");
-        Assert.Equal(1, await host.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(1)));
+        var counter = host.Services.GetRequiredService<ReplicatedClient<Counter>>();
+        Assert.Equal(1, await counter.CallAsync(c => c.Add(1)));
+
+        // Only a server that speaks TLS can complete a handshake, and show its certificate.
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(IPAddress.Loopback, _firstPort);
+        using var certificate = X509Certificate2.CreateFromPemFile($"{folder}/node.crt", $"{folder}/node.key");
+        await using var tls = new SslStream(connection.GetStream());
+        await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        {
+            TargetHost = "127.0.0.1",
+            ClientCertificates = [certificate],
+            RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Equals(shown),
+        });
+        Assert.Equal(certificate.RawData, tls.RemoteCertificate!.GetRawCertData());
+
         await using var plain = RaftKvClient.Connect(
             RaftKvClient.Options($"127.0.0.1:{_firstPort}") with { OperationTimeout = TimeSpan.FromMilliseconds(500) });
         await Assert.ThrowsAnyAsync<ClerkException>(
             () => new ReplicatedClient<Counter>(plain).CallAsync(c => c.Add(1)));
+        Assert.Equal(1, await counter.CallAsync(c => c.Add(0)));
     }
 
     [Theory]
