@@ -15,6 +15,7 @@ namespace RaftKv.Scenarios.Architecture;
 public sealed class DependencyTests
 {
     private static readonly Assembly _raftKv = typeof(Raft).Assembly;
+    private static readonly Types _types = Types.InAssembly(_raftKv);
 
     [Fact]
     public void The_table_of_folders_names_exactly_what_each_one_uses()
@@ -130,7 +131,7 @@ public sealed class DependencyTests
         return table;
     }
 
-    private static TestResult Check(string room, params string[] forbidden) => Types.InAssembly(_raftKv)
+    private static TestResult Check(string room, params string[] forbidden) => _types
         .That().ResideInNamespace($"RaftKv.{room}")
         .ShouldNot().HaveDependencyOnAny(forbidden)
         .GetResult();

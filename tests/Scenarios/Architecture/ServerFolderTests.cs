@@ -15,6 +15,7 @@ public sealed partial class ServerFolderTests
         | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private static readonly Assembly _raftKv = typeof(KvServer).Assembly;
+    private static readonly Types _types = Types.InAssembly(_raftKv);
 
     private static readonly ILookup<string, string> _typesByFolder = (
         from file in Repository.Sources
@@ -32,10 +33,11 @@ public sealed partial class ServerFolderTests
 
         Assert.Equal(written.Keys.Order(), _typesByFolder.Select(folder => folder.Key).Order());
         Assert.Empty(string.Join("; ",
-            from folder in written.Keys
             from other in written.Keys
+            let allUsers = UsersOf([.. _typesByFolder[other]])
+            from folder in written.Keys
             where other != folder
-            let users = UsersIn(folder, [.. _typesByFolder[other]])
+            let users = allUsers.Intersect(_typesByFolder[folder]).ToArray()
             where users.Length > 0 != written[folder].Contains(other)
             select users is [var user, ..] ? $"{user} in {folder} uses {other}" : $"{folder} does not use {other}"));
         foreach (var (row, (_, allowed)) in written.Index())
@@ -43,7 +45,8 @@ public sealed partial class ServerFolderTests
     }
 
     [Fact]
-    public void A_replica_knows_nothing_of_the_store() => Assert.Empty(UsersIn("Replicas", "RaftKv.KeyValue"));
+    public void A_replica_knows_nothing_of_the_store() =>
+        Assert.Empty(UsersOf("RaftKv.KeyValue").Intersect(_typesByFolder["Replicas"]));
 
     /// <summary>These start a store, or attach something to a running one. All others get the parts they use.</summary>
     [Fact]
@@ -66,10 +69,10 @@ public sealed partial class ServerFolderTests
             method.GetParameters().Any(parameter => parameter.ParameterType == typeof(KvServer));
     }
 
-    private static string[] UsersIn(string folder, params string[] used) =>
+    private static string[] UsersOf(params string[] used) =>
     [
-        .. Types.InAssembly(_raftKv).That().ResideInNamespace("RaftKv.Server").And().HaveDependencyOnAny(used)
-            .GetTypes().Select(type => type.FullName!.Split('/', '+')[0]).Intersect(_typesByFolder[folder]),
+        .. _types.That().ResideInNamespace("RaftKv.Server").And().HaveDependencyOnAny(used)
+            .GetTypes().Select(type => type.FullName!.Split('/', '+')[0]),
     ];
 
     [GeneratedRegex(
