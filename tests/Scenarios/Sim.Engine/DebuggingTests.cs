@@ -15,14 +15,14 @@ public sealed class DebuggingTests
         Assert.Contains("n1     runs", output, StringComparison.Ordinal);
         Assert.Contains("wal-0000000000000001.log", output, StringComparison.Ordinal);
         Assert.Contains("is Leader in term", output, StringComparison.Ordinal);
-        Assert.Equal(Simulation.Run(Schedule.Of(3)).TraceHash, result.TraceHash);
+        Assert.Equal(Simulation.Run(Clusters.Small(3)).TraceHash, result.TraceHash);
     }
 
     [Fact]
     public void A_branch_of_a_run_continues_differently()
     {
         Debug("branch 7\nrun\n", out var branch);
-        Assert.NotEqual(Simulation.Run(Schedule.Of(3)).TraceHash, branch.TraceHash);
+        Assert.NotEqual(Simulation.Run(Clusters.Small(3)).TraceHash, branch.TraceHash);
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class DebuggingTests
     {
         using var output = new StringWriter();
         result = Simulation.Run(
-            Schedule.Of(3), TextWriter.Null, prepare: world => new Debugger(
+            Clusters.Small(3), TextWriter.Null, prepare: world => new Debugger(
                 world, TimeSpan.FromSeconds(0.1), new StringReader(commands), output).Attach());
         return $"{output}";
     }

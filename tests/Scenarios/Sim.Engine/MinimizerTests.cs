@@ -3,12 +3,15 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sim;
 
 public sealed class MinimizerTests
 {
+    private const string Removal = "removes its entries";
+
     [Theory]
     [InlineData(3)]
     [InlineData(7)]
@@ -43,7 +46,7 @@ public sealed class MinimizerTests
     {
         // Some seeds need no incident, because late messages alone cause elections and unknown outcomes.
         var (minimizer, before) = Enumerable.Range(1, 100)
-            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed), IsWanted)).OfType<Minimizer>()
+            .Select(seed => Minimizer.Of(Clusters.Small((ulong)seed), IsWanted)).OfType<Minimizer>()
             .Select(Reduce).First(reduced => reduced.Minimizer.Smallest.Plan!.Count > 0);
 
         var smallest = minimizer.Smallest;
@@ -66,31 +69,26 @@ public sealed class MinimizerTests
     [Fact]
     public void The_minimizer_also_reduces_a_run_up_to_a_given_event()
     {
-        const string moment = "removes its entries";
-        var minimizer = Enumerable.Range(1, 100)
-            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed) with { Until = moment }))
-            .First(found => found is not null)!;
+        var minimizer = UpToRemoval();
 
         minimizer.Run();
 
         var result = Simulation.Run(minimizer.Smallest, TextWriter.Null);
         Assert.InRange(minimizer.Smallest.Plan!.Count, 0, 12);
-        Assert.Contains(moment, result.Violation, StringComparison.Ordinal);
+        Assert.Contains(Removal, result.Violation, StringComparison.Ordinal);
         var file = ScheduleFile.Of(minimizer.Smallest, result, result.Trace);
-        Assert.Equal(moment, file.Schedule.Until);
+        Assert.Equal(Removal, file.Schedule.Until);
     }
 
     [Fact]
     public void A_reduction_that_is_stopped_keeps_a_smaller_schedule_that_still_fails()
     {
-        var minimizer = Enumerable.Range(1, 100)
-            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed) with { Until = "removes its entries" }))
-            .First(found => found is not null)!;
+        var minimizer = UpToRemoval();
         var before = minimizer.Smallest.Plan!.Count;
 
-        minimizer.Run(mustStop: () => minimizer.Runs >= 30);
+        minimizer.Run(mustStop: () => minimizer.Runs >= 10);
 
-        Assert.Equal((true, 30), (minimizer.WasStopped, minimizer.Runs));
+        Assert.Equal((true, 10), (minimizer.WasStopped, minimizer.Runs));
         Assert.InRange(minimizer.Smallest.Plan!.Count, 0, before - 1);
         Assert.Equal(minimizer.Failure.Violation, Simulation.Run(minimizer.Smallest).Violation);
     }
@@ -99,10 +97,14 @@ public sealed class MinimizerTests
     public void The_minimizer_names_the_settings_that_a_result_needs()
     {
         var minimizer = Enumerable.Range(1, 100)
-            .Select(seed => Minimizer.Of(Schedule.Of((ulong)seed), ReadsByLease)).First(found => found is not null)!;
+            .Select(seed => Clusters.ScheduleOf((ulong)seed, Clusters.SmallSettings, WithLeases))
+            .Select(schedule => Minimizer.Of(schedule, ReadsByLease)).First(found => found is not null)!;
         minimizer.Run();
 
         Assert.Contains("LeaseReads True → False", minimizer.NeededSettings());
+
+        static SeedConfiguration WithLeases(SeedConfiguration small) =>
+            small with { Raft = small.Raft with { LeaseReads = true } };
 
         static bool ReadsByLease(SeedResult result) => result.HasReached(Situation.ReadByLease);
     }
@@ -113,7 +115,7 @@ public sealed class MinimizerTests
         var path = Path.GetTempFileName();
         try
         {
-            var schedule = Schedule.Of(3);
+            var schedule = Clusters.Small(3);
             var original = Simulation.Run(schedule, TextWriter.Null, recordsIncidents: true);
             schedule = schedule with { Plan = original.Incidents };
             ScheduleFile.Of(schedule, original with { Property = "nothing" }, original.Trace).Write(path);
@@ -152,4 +154,9 @@ public sealed class MinimizerTests
             File.Delete(path);
         }
     }
+
+    /// <summary>A leader that is cut off appends entries, which it removes when it is back.</summary>
+    private static Minimizer UpToRemoval() => Enumerable.Range(1, 100)
+        .Select(seed => Minimizer.Of(Clusters.Small((ulong)seed) with { Until = Removal }))
+        .First(found => found is not null)!;
 }

@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
-using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
@@ -90,18 +89,12 @@ public sealed class ReportTests : IDisposable
     [Fact]
     public void The_logs_say_what_each_entry_contains()
     {
-        // Only some kinds of seeds have this write.
-        var texts = Enumerable.Range(1, 20).Select(TextsOf).First(
-            all => all.Any(text => text.StartsWith("Put of 'fresh' with ", StringComparison.Ordinal)));
+        var logs = Timeline.Of(Clusters.Small(1).Run(TextWriter.Null)).Logs;
+        string[] texts = [.. logs.SelectMany(change => change.Entries).Select(entry => entry.Text)];
 
+        Assert.Contains(texts, text => text.StartsWith("Put of 'fresh' with ", StringComparison.Ordinal));
         Assert.StartsWith("members (n1", texts[0], StringComparison.Ordinal);
         Assert.Contains("empty, begins the term", texts);
-
-        static string[] TextsOf(int seed)
-        {
-            var logs = Timeline.Of(Simulation.Run(Schedule.Of((ulong)seed), TextWriter.Null)).Logs;
-            return [.. logs.SelectMany(change => change.Entries).Select(entry => entry.Text)];
-        }
     }
 
     [Fact]

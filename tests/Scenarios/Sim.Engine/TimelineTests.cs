@@ -77,8 +77,14 @@ public sealed class TimelineTests
     [Fact]
     public void A_crash_lasts_until_the_start_and_a_partition_until_it_heals()
     {
-        var spans = Enumerable.Range(1, 30)
-            .SelectMany(seed => Timeline.Of(Simulation.Run(Schedule.Of((ulong)seed), TextWriter.Null)).Spans).ToArray();
+        var schedule = Clusters.ScheduleOf(1, Clusters.SmallSettings, small => small with
+        {
+            Faults = small.Faults with { Duration = small.ElectionTimeout * 100 },
+            ClusterFaults = new() { LeaderFaultPercent = 50 },
+        });
+
+        var spans = Timeline.Of(schedule.Run(TextWriter.Null)).Spans;
+
         foreach (var what in new[] { "down", "paused", "cut off", "partition" })
             Assert.Contains(spans, span => span.What == what && span.To > span.From);
     }
@@ -150,7 +156,7 @@ public sealed class TimelineTests
         try
         {
             var page = Path.Combine(folder.FullName, "seed.html");
-            var failing = Schedule.Of(3) with { Until = "Leader in term" };
+            var failing = Clusters.Small(3) with { Until = "incarnation 2" };
 
             Assert.True(FailureReport.Write(failing, page, timeLimit: TimeSpan.Zero));
 

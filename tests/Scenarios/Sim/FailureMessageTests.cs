@@ -183,7 +183,7 @@ public sealed class FailureMessageTests
     [Fact]
     public void A_flush_shows_the_new_name_of_a_renamed_file()
     {
-        var trace = Simulation.Run(Schedule.Of(3), TextWriter.Null).Trace;
+        var trace = Simulation.Run(Clusters.Small(3), TextWriter.Null).Trace;
         Assert.Contains(
             trace, line => line.Text.StartsWith("flush wal-0000000000000001.log", StringComparison.Ordinal));
     }

@@ -14,7 +14,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
     private const string Violation = "</script><b>{data}</b> is no markup";
 
     private static readonly Timeline _timeline =
-        Timeline.Of(Simulation.Run(Schedule.Of(3), TextWriter.Null)) with { Violation = Violation };
+        Timeline.Of(Simulation.Run(Clusters.Small(3), TextWriter.Null)) with { Violation = Violation };
 
     private readonly List<string> _problems = [];
 

@@ -27,6 +27,33 @@ internal static class Clusters
         ulong seed, Func<IDecisions, SeedConfiguration> draw, Func<SeedConfiguration, SeedConfiguration> change) =>
         Schedule.Of(seed, choose => change(draw(choose)));
 
+    /// <summary>
+    /// Three servers and two Clerks under crashes, pauses and partitions. The run is short, and its faults do not
+    /// depend on what the seeds of a sweep draw.
+    /// </summary>
+    public static Schedule Small(ulong seed) => Schedule.Of(seed, SmallSettings);
+
+    /// <summary>The settings of <see cref="Small"/>.</summary>
+    public static SeedConfiguration SmallSettings(IDecisions choose)
+    {
+        var plain = Benchmarks.Plain(choose);
+        var timeout = plain.ElectionTimeout;
+        return plain with
+        {
+            Nodes = 3,
+            Workload = plain.Workload with { Clerks = 2, OperationTimeout = timeout * 2 },
+            Faults = new()
+            {
+                Duration = timeout * 20,
+                TimeScale = timeout,
+                CrashEvery = timeout * 5,
+                PauseEvery = timeout * 5,
+                PartitionEvery = timeout * 5,
+            },
+            ClusterFaults = new(),
+        };
+    }
+
     /// <summary>The schedule of a seed, with faults and operations for a shorter time.</summary>
     public static Schedule Brief(ulong seed, TimeSpan duration) => ScheduleOf(
         seed, General, drawn => drawn with { Faults = drawn.Faults with { Duration = duration } });

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
@@ -16,8 +15,11 @@ public sealed class CombinationTests
         string[] faults = ["its power fails", "the leader is", "the members change", "its callers leave"];
 
         RequireLines(
-            drawn => drawn.ClusterFaults is { WaitsPerFault: > 0, MembershipEvery.Ticks: > 0 },
+            Enumerable.Sequence(1UL, 20UL, 1UL).Select(AimedAtWaits),
             [.. waits.SelectMany(wait => faults.Select(fault => $"waits for {wait}, {fault}"))]);
+        Assert.Contains(
+            SweepSchedules(),
+            each => each.Configuration.ClusterFaults is { WaitsPerFault: > 0, MembershipEvery.Ticks: > 0 });
     }
 
     [Fact]
@@ -39,24 +41,30 @@ public sealed class CombinationTests
     public void The_users_of_Clerks_change() =>
         RequireLines(drawn => drawn.Operations is { UsersChangeEvery.Ticks: > 0 }, "all servers have the new roles");
 
-    [Fact]
-    public void An_operator_recovers_from_one_node_while_the_clients_of_etcd_call() => RequireLines(
-        drawn => drawn is { Etcd: not null, Nodes: 3, Operator.UsesEtcdFlags: false },
-        @"loses all nodes but n\d, and .* with bump 1");
-
-    /// <summary>Runs the wanted seeds until each pattern has matched a line of a trace.</summary>
-    private static void RequireLines(Func<SeedConfiguration, bool> isWanted, params List<string> patterns)
-    {
-        for (var seed = 1UL; seed <= 4000 && patterns.Count > 0; seed++)
+    /// <summary>A small cluster in which nearly all faults aim at waits.</summary>
+    private static Schedule AimedAtWaits(ulong seed) => Clusters.ScheduleOf(
+        seed, Clusters.SmallSettings, small => small with
         {
-            var schedule = Schedule.Of(seed);
-            if (!isWanted(schedule.Configuration))
-                continue;
+            Faults = new() { Duration = small.ElectionTimeout * 100, TimeScale = small.ElectionTimeout },
+            ClusterFaults = new() { WaitsPerFault = 1, MembershipEvery = small.ElectionTimeout * 100 },
+        });
+
+    private static IEnumerable<Schedule> SweepSchedules() =>
+        Enumerable.Sequence(1UL, 4000UL, 1UL).Select(seed => Schedule.Of(seed));
+
+    private static void RequireLines(Func<SeedConfiguration, bool> isWanted, string text) =>
+        RequireLines(SweepSchedules().Where(schedule => isWanted(schedule.Configuration)), [text]);
+
+    /// <summary>Runs schedules until each text has occurred in a line of a trace.</summary>
+    private static void RequireLines(IEnumerable<Schedule> schedules, List<string> texts)
+    {
+        foreach (var schedule in schedules.TakeWhile(_ => texts.Count > 0))
+        {
             var result = schedule.Run(TextWriter.Null);
-            Assert.True(result.Violation is null, $"seed {seed}: {result.Violation}");
-            patterns.RemoveAll(pattern => result.Trace.Any(line => Regex.IsMatch(line.Text, pattern)));
+            Assert.True(result.Violation is null, $"seed {schedule.Seed}: {result.Violation}");
+            texts.RemoveAll(text => result.Trace.Any(line => line.Text.Contains(text, StringComparison.Ordinal)));
         }
 
-        Assert.Empty(patterns);
+        Assert.Empty(texts);
     }
 }

@@ -1,7 +1,7 @@
+using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
-using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
 
@@ -10,6 +10,11 @@ namespace RaftKv.Scenarios.Seeds;
 /// <summary>The default sweep lets an operator work beside each kind of client.</summary>
 public sealed class OperatorTests
 {
+    private const string Answer = "done  c2.";
+
+    /// <summary>The operator's acts and the answers to the client c2, for each seed that a test has run.</summary>
+    private static readonly Dictionary<ulong, string[]> _linesOfSeeds = [];
+
     [Theory]
     [InlineData(false, "the operator begins the backup")]
     [InlineData(false, "the operator adds node")]
@@ -18,6 +23,11 @@ public sealed class OperatorTests
     [InlineData(true, "the operator finds the directory")]
     public void The_clients_of_etcd_get_answers_after_an_act(bool usesEtcdFlags, string act) => RequireAnswerAfter(
         act, "Range(", drawn => drawn.Etcd is not null && drawn.Operator?.UsesEtcdFlags == usesEtcdFlags);
+
+    [Fact]
+    public void The_clients_of_etcd_get_answers_after_a_recovery_from_one_node() => RequireAnswerAfter(
+        @"the operator loses all nodes but n\d, and .* with bump 1", "",
+        drawn => drawn is { Etcd: not null, Nodes: > 1, Operator.UsesEtcdFlags: false });
 
     [Fact]
     public void The_clients_of_etcd_get_answers_after_an_upgrade() => RequireAnswerAfter(
@@ -40,8 +50,8 @@ public sealed class OperatorTests
         act, "", drawn => drawn is { Operator: not null, Operations.HasUsers: true });
 
     [Theory]
-    [InlineData("the operator acts while n1 is cut off")]
-    [InlineData("the operator acts while n1 is starting")]
+    [InlineData(@"the operator acts while n\d is cut off")]
+    [InlineData(@"the operator acts while n\d is starting")]
     public void Clients_get_answers_after_an_act_at_a_bad_time(string act) =>
         RequireAnswerAfter(act, "", drawn => drawn is { Operator.WorksInUnrest: true, Nodes: 3 });
 
@@ -49,19 +59,28 @@ public sealed class OperatorTests
         drawn is { Etcd: not null, Nodes: 3, Operator.FirstProtocol: ProtocolVersions.WithEtcdRules };
 
     /// <summary>Searches for a seed in which the client c2 completes a call after an act has begun.</summary>
-    private static void RequireAnswerAfter(string act, string call, Func<SeedConfiguration, bool> isWanted)
+    private static void RequireAnswerAfter(string actPattern, string call, Func<SeedConfiguration, bool> isWanted)
     {
-        var schedules = Enumerable.Sequence(1UL, 4000UL, 1UL).Select(seed => Schedule.Of(seed))
-            .Where(schedule => isWanted(schedule.Configuration));
+        var act = new Regex($"^{actPattern}");
+        var seeds = Enumerable.Sequence(1UL, 4000UL, 1UL).Where(seed => isWanted(Schedule.Of(seed).Configuration));
 
-        Assert.Contains(schedules, schedule =>
-        {
-            var result = schedule.Run(TextWriter.Null);
-            Assert.Null(result.Violation);
-            return result.Trace.SkipWhile(line => !line.Text.StartsWith(act, StringComparison.Ordinal)).Any(IsAnswer);
-        });
+        Assert.Contains(seeds, seed => LinesOf(seed).SkipWhile(line => !act.IsMatch(line)).Any(IsAnswer));
 
-        bool IsAnswer(TraceLine line) => line.Text.StartsWith("done  c2.", StringComparison.Ordinal)
-            && line.Text.Contains(call, StringComparison.Ordinal);
+        bool IsAnswer(string line) =>
+            line.StartsWith(Answer, StringComparison.Ordinal) && line.Contains(call, StringComparison.Ordinal);
+    }
+
+    private static string[] LinesOf(ulong seed)
+    {
+        if (_linesOfSeeds.TryGetValue(seed, out var lines))
+            return lines;
+        var result = Schedule.Of(seed).Run(TextWriter.Null);
+        Assert.True(result.Violation is null, $"seed {seed}: {result.Violation}");
+        lines = [.. result.Trace.Select(line => line.Text).Where(IsKept)];
+        _linesOfSeeds[seed] = lines;
+        return lines;
+
+        static bool IsKept(string line) => line.StartsWith("the operator ", StringComparison.Ordinal)
+            || line.StartsWith(Answer, StringComparison.Ordinal);
     }
 }

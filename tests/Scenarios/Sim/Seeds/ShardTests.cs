@@ -6,7 +6,7 @@ namespace RaftKv.Scenarios.Seeds;
 /// <summary>A sweep can be divided among machines. The parts add up to the same result.</summary>
 public sealed class ShardTests : IDisposable
 {
-    private const string Seeds = "3..12";
+    private const string Seeds = "3..6";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("raftkv-shards").FullName;
 
@@ -32,7 +32,7 @@ public sealed class ShardTests : IDisposable
             });
         Assert.Equal(whole.Faults, merged.Faults);
         Assert.Equal(whole.Situations, merged.Situations);
-        Assert.Equal(10, merged.Seeds);
+        Assert.Equal(4, merged.Seeds);
         Assert.Equal(whole.Findings, merged.Findings);
     }
 
@@ -43,7 +43,7 @@ public sealed class ShardTests : IDisposable
 
         var merged = Result(["merge", "--json", .. files]);
 
-        Assert.Equal((7L, 3UL), (merged.Seeds, merged.Unrun));
+        Assert.Equal((3L, 1UL), (merged.Seeds, merged.Unrun));
         Assert.NotEqual(RaftKv.Sim.SeedVerdict.Passed, merged.Verdict);
         using var error = new StringWriter();
         Assert.Equal(

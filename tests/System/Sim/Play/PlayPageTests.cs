@@ -170,7 +170,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
     [BrowserFact]
     public async Task A_failed_run_shows_its_violation_at_its_end_and_not_before()
     {
-        var failing = Schedule.Of(3) with { Until = "is Leader" };
+        var failing = Clusters.Small(3) with { Until = "is Leader" };
         await using var play = await PlayPage.OpenAsync(browser, _problems, failing);
         Assert.Empty(await play.TextsAsync("#checks .broken"));
 
