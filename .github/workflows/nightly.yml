@@ -19,6 +19,8 @@ jobs:
             run: sudo apt-get update && sudo apt-get install -y etcd-server && dotnet run --project tools/Torture -- loads
           - name: program
             run: dotnet run --project src/RaftKv.Sim -- sweep --program --seeds 1..500
+          - name: scenarios
+            run: RAFTKV_SCENARIO_SEEDS=20 RAFTKV_HEAP_LOADS=200 dotnet test tests/Scenarios --filter "Labs|Ours|HeapAccountTests"
           - name: upgrade
             run: tools/Torture/upgrade
           - name: mutants

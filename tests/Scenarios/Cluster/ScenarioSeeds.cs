@@ -9,18 +9,18 @@ namespace RaftKv.Scenarios.Catalogue;
 /// </summary>
 internal static class ScenarioSeeds
 {
-    private const string Default = "3";
-
-    private static readonly SeedRange _range = Read();
-
-    public static int Count => (int)(_range.Last - _range.First + 1);
+    private static readonly SeedRange? _chosen = Read();
 
     /// <summary>
     /// Runs a scenario once for each seed. A failure names the seed and the command that runs it again.
     /// </summary>
-    public static void ForEach(string test, Action<ulong> scenario)
+    /// <param name="test">The name of the test.</param>
+    /// <param name="scenario">The scenario.</param>
+    /// <param name="seeds">The number of seeds, unless the variable chooses them.</param>
+    public static void ForEach(string test, Action<ulong> scenario, ulong seeds = 3)
     {
-        for (var seed = _range.First; seed <= _range.Last; seed++)
+        var range = _chosen ?? new SeedRange(1, seeds);
+        for (var seed = range.First; seed <= range.Last; seed++)
         {
             try
             {
@@ -36,9 +36,10 @@ internal static class ScenarioSeeds
         }
     }
 
-    private static SeedRange Read()
+    private static SeedRange? Read()
     {
-        var text = Environment.GetEnvironmentVariable("RAFTKV_SCENARIO_SEEDS") ?? Default;
+        if (Environment.GetEnvironmentVariable("RAFTKV_SCENARIO_SEEDS") is not { } text)
+            return null;
         if (!text.Contains("..", StringComparison.Ordinal))
             text = $"1..{text}";
         Assert.True(SeedRange.TryParse(text, out var range), $"RAFTKV_SCENARIO_SEEDS: '{text}' is not N or A..B.");

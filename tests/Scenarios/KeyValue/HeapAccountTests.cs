@@ -32,7 +32,7 @@ public sealed class HeapAccountTests
     private readonly List<string> _wrong = [];
 
     private static int Loads =>
-        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_HEAP_LOADS"), out var loads) ? loads : 60;
+        int.TryParse(Environment.GetEnvironmentVariable("RAFTKV_HEAP_LOADS"), out var loads) ? loads : 20;
 
     [Fact]
     public void The_account_of_a_store_is_within_15_percent_of_the_heap_also_after_a_restore() =>

@@ -68,7 +68,7 @@ internal sealed class ShardLab
     /// <summary>A client for the checks.</summary>
     public KvClient User { get; }
 
-    /// <summary>Runs a scenario over all seeds.</summary>
+    /// <summary>Runs a scenario with one seed by default, because it has 13 Raft groups.</summary>
     /// <param name="groups">The number of groups of nodes.</param>
     /// <param name="scenario">The scenario.</param>
     /// <param name="test">The name of the test.</param>
@@ -78,7 +78,7 @@ internal sealed class ShardLab
             var lab = new ShardLab(seed, groups);
             scenario(lab);
             lab.Finish();
-        });
+        }, seeds: 1);
 
     public KvClient NewClient()
     {
