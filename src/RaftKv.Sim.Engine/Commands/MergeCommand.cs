@@ -14,7 +14,8 @@ internal static class MergeCommand
             Arity = ArgumentArity.OneOrMore,
         };
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
-        var command = new Command("merge", "Add up the results of all shards of a sweep.") { files, json };
+        var situations = SweepCommand.SituationsOption();
+        var command = new Command("merge", "Add up the results of all shards of a sweep.") { files, json, situations };
         command.SetAction(parsed =>
         {
             var configuration = parsed.InvocationConfiguration;
@@ -24,7 +25,8 @@ internal static class MergeCommand
                     file => file == "-" ? Lines(Console.In) : File.ReadLines(file));
                 var merged = SweepResult.Merge([.. SweepResult.In(lines)]);
                 return SweepReport.Print(
-                    merged, parsed.GetValue(json), configuration.Output, seed => $"{scenario.Command} replay {seed}");
+                    merged, parsed.GetValue(json), configuration.Output, seed => $"{scenario.Command} replay {seed}",
+                    situations: parsed.GetValue(situations) ? SituationDetail.List : SituationDetail.Number);
             }
             catch (Exception problem) when (problem is IOException or InvalidDataException or JsonException
                 or UnauthorizedAccessException)

@@ -37,6 +37,7 @@ internal static class SweepCommand
         };
         var focus = FocusOption(scenario);
         var json = new Option<bool>("--json") { Description = "Print the result as JSON in the last line." };
+        var situations = SituationsOption();
         seeds.Validators.Add(RequireRange);
         shard.Validators.Add(result =>
         {
@@ -46,7 +47,7 @@ internal static class SweepCommand
 
         var command = new Command("sweep", "Run many seeds and report those that violate a property.")
         {
-            seeds, shard, jobs, timeLimit, stopAfter, reports, json,
+            seeds, shard, jobs, timeLimit, stopAfter, reports, json, situations,
         };
         if (findProgram is not null)
             command.Add(program);
@@ -88,7 +89,8 @@ internal static class SweepCommand
                 Includes = seed => scenario.HasFocus(seed, only),
             };
             return Run(
-                sweep, swept.ScheduleOf, parsed.GetValue(reports), parsed.GetValue(json), output, swept != scenario);
+                sweep, swept.ScheduleOf, parsed.GetValue(reports), parsed.GetValue(json), output, swept != scenario,
+                parsed.GetValue(situations));
         });
         return command;
     }
@@ -99,6 +101,11 @@ internal static class SweepCommand
 
     public static Option<int> StopAfterOption() => NumberOption.Count(
         "--stop-after", "Start no further seeds after this many failures.", 1, int.MaxValue, usual: int.MaxValue);
+
+    public static Option<bool> SituationsOption() => new("--situations")
+    {
+        Description = "List the rare situations that the seeds look for, and how many seeds have reached each.",
+    };
 
     /// <summary>Validates <c>--seeds</c>.</summary>
     public static void RequireRange(OptionResult result)
@@ -130,8 +137,10 @@ internal static class SweepCommand
     /// <param name="json">Whether to print the result as JSON in the last line.</param>
     /// <param name="output">Receives the report.</param>
     /// <param name="replaysFromFiles">True if <c>replay SEED</c> would run another schedule.</param>
+    /// <param name="listsSituations">Whether to list the rare situations.</param>
     public static int Run(
-        Sweep sweep, Func<ulong, Schedule> scheduleOf, int reports, bool json, TextWriter output, bool replaysFromFiles)
+        Sweep sweep, Func<ulong, Schedule> scheduleOf, int reports, bool json, TextWriter output, bool replaysFromFiles,
+        bool listsSituations = false)
     {
         using (new Interruption(sweep.Stop))
         using (new ProgressBar(output, _ => sweep.ReadProgress()))
@@ -143,7 +152,9 @@ internal static class SweepCommand
         }
 
         // Variants, which replay from files, need not reach what their seeds have reached.
-        return SweepReport.Print(sweep.Result, json, output, ReplayCommand, Explain, listsUnreached: !replaysFromFiles);
+        var usual = replaysFromFiles ? SituationDetail.None : SituationDetail.Number;
+        var situations = listsSituations ? SituationDetail.List : usual;
+        return SweepReport.Print(sweep.Result, json, output, ReplayCommand, Explain, situations);
 
         string ReplayCommand(ulong seed) =>
             $"{scheduleOf(seed).Scenario.Command} replay {(replaysFromFiles ? FileOf(seed) : seed)}";

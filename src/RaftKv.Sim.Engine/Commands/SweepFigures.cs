@@ -9,13 +9,13 @@ internal static class SweepFigures
     private const int LabelColumns = 12;
 
     /// <param name="sweep">The result.</param>
-    /// <param name="listsUnreached">Whether a sweep that has passed names the rare situations that it lacks.</param>
-    public static IEnumerable<string> Of(SweepResult sweep, bool listsUnreached) =>
+    /// <param name="situations">What to say about the rare situations.</param>
+    public static IEnumerable<string> Of(SweepResult sweep, SituationDetail situations) =>
     [
         .. Wrap("Simulated", Simulated(sweep)),
         .. Wrap("Faults", Faults(sweep)),
         .. Restarts(sweep.Restarts),
-        .. listsUnreached && sweep.Verdict == SeedVerdict.Passed ? RareSituations(sweep) : [],
+        .. RareSituations(sweep, situations),
         .. Wrap("Took", Cost(sweep)),
     ];
 
@@ -47,17 +47,21 @@ internal static class SweepFigures
             .DefaultIfEmpty("none");
     }
 
-    private static List<string> RareSituations(SweepResult sweep)
+    private static List<string> RareSituations(SweepResult sweep, SituationDetail detail)
     {
-        var all = sweep.Situations.Count;
-        if (all == 0)
+        var all = sweep.Situations;
+        if (all.Count == 0)
             return [];
-        var others = sweep.Situations.Where(each => each.Value == 0)
-            .Select(each => SweepReport.NameOf(each.Key)).ToList();
-        if (others.Count == 0)
-            return Wrap("Reached", [$"all {all} rare situations that the sweep looks for"]);
-        var reached = $"{all - others.Count} of {all} rare situations. More seeds may also reach:";
-        return [.. Wrap("Reached", [reached]), .. Wrap("", others)];
+        var reached = $"{all.Count(each => each.Value > 0)} of {all.Count} rare situations";
+        var list = all.OrderBy(each => each.Value)
+            .Select(each => $"{Number(each.Value),LabelColumns - 2}  {SweepReport.NameOf(each.Key)}");
+        return detail switch
+        {
+            SituationDetail.List => [.. Wrap("Reached", [$"{reached}, each in so many seeds:"]), .. list],
+            SituationDetail.Number when sweep.Verdict == SeedVerdict.Passed =>
+                Wrap("Reached", [$"{reached} (sweep --situations lists them)"]),
+            _ => [],
+        };
     }
 
     private static IEnumerable<string> Cost(SweepResult sweep)

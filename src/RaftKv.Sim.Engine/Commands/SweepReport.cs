@@ -10,7 +10,7 @@ internal static partial class SweepReport
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Print(
         SweepResult result, bool json, TextWriter output, Func<ulong, string> replayCommand, Action? explain = null,
-        bool listsUnreached = true)
+        SituationDetail situations = SituationDetail.Number)
     {
         HashSet<string> stacks = [];
         foreach (var finding in result.Findings)
@@ -33,7 +33,7 @@ internal static partial class SweepReport
             output.WriteLine($"The report could not be written: {problem.Message}");
         }
 
-        foreach (var line in SweepFigures.Of(result, listsUnreached))
+        foreach (var line in SweepFigures.Of(result, situations))
             output.WriteLine(line);
         var parts = Verdict(result).Split(':', 2);
         output.WriteLine($"{ScenarioCommandLine.Paint(output, parts[0], result.Verdict)}:{parts[1]}");

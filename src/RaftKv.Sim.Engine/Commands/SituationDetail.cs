@@ -1,0 +1,13 @@
+namespace RaftKv.Sim.Commands;
+
+/// <summary>What the summary of a sweep says about the rare situations that its scenario looks for.</summary>
+internal enum SituationDetail
+{
+    None,
+
+    /// <summary>How many of them the sweep has reached, if it has passed.</summary>
+    Number,
+
+    /// <summary>Each situation with the number of seeds that have reached it, the rarest first.</summary>
+    List,
+}
