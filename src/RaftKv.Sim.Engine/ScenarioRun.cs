@@ -260,7 +260,7 @@ public sealed class ScenarioRun
         if (!InjectedFaultException.HasCaused(failure))
             return false;
         World.Scheduler.Record(World.Scheduler.Current, TraceKind.Exit, 1, 0, $"ends: {failure.Message}");
-        server.Crash(isPowerLoss: false);
+        server.Exit();
         World.After(Faults.TimeScale * 2, () =>
         {
             server.DiskFaults.Repair();

@@ -319,7 +319,7 @@ internal sealed class ProgramSimulation
     {
         _world.Trace.HasEnded = true;
         foreach (var node in _world.Nodes)
-            node.Crash(isPowerLoss: false);
+            node.Exit();
         foreach (var process in _hosts.SelectMany(host => host.Processes))
             process.Unwind();
         _postgres.ForEach(database => database.Dispose());

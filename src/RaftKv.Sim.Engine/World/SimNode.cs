@@ -133,7 +133,7 @@ public sealed class SimNode
             Start();
     }
 
-    /// <summary>Ends a process that has asked for it.</summary>
+    /// <summary>Ends a process that has asked for it, or whose run is over. This counts as no fault.</summary>
     internal void Exit() => End(isPowerLoss: false, "the process has exited");
 
     private void End(bool isPowerLoss, string cause)

@@ -12,7 +12,7 @@ internal enum TraceKind
     /// <summary>A node started or restarted.</summary>
     Start = 2,
 
-    /// <summary>A node crashed.</summary>
+    /// <summary>The process of a node ended, by a crash or by its own exit.</summary>
     Crash = 3,
 
     /// <summary>A node was paused.</summary>

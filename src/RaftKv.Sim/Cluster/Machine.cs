@@ -211,7 +211,7 @@ internal sealed class Machine
         Stop();
         Install(shards, joins ? FirstStart.Joins : FirstStart.Refused, others);
         Refused = refused;
-        Host.Crash(isPowerLoss: false);
+        Host.Exit();
         Host.Start();
     }
 
@@ -252,7 +252,7 @@ internal sealed class Machine
         _world.After(TimeSpan.Zero, () =>
         {
             if (Host.Generation == generation)
-                Host.Crash(isPowerLoss: false);
+                Host.Exit();
         });
         _world.After(pause ?? RestartPause, () =>
         {

@@ -37,7 +37,7 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
         var stop = InThisIncident(() =>
         {
             if (host.IsRunning && host.Generation == generation)
-                host.Crash(isPowerLoss: false);
+                host.Exit();
             // At the end of the faults, all stopped servers are started. This one may stop after that.
             EvenLater(Choose.Exponential("downtime", configuration.ElectionTimeout * 2), host.StartIfDown);
         });

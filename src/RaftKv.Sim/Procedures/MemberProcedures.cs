@@ -118,7 +118,7 @@ internal sealed class MemberProcedures(Site site)
 
         Site.Assign(machine, site.Cluster);
         machine.Start(shards: 0, joins: true, Nodes);
-        machine.Host.Crash(isPowerLoss: false);
+        machine.Host.Exit();
         site.World.After(site.DrawDelay(), machine.Host.StartIfDown);
     }
 

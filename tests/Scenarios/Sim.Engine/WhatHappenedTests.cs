@@ -32,7 +32,7 @@ public sealed class WhatHappenedTests : IDisposable
 
         var texts = IncidentsOf(schedule);
 
-        Assert.Contains(texts, text => Regex.IsMatch(text, @"^n\d is told to shut down; .*n\d: the process died"));
+        Assert.Contains(texts, text => Regex.IsMatch(text, @"^n\d is told to shut down; .*: the process has exited"));
         Assert.Contains(texts, text => text.Contains("hand over its leadership", StringComparison.Ordinal));
         Assert.DoesNotContain(texts, text => text.StartsWith("Crash: nothing", StringComparison.Ordinal));
     }

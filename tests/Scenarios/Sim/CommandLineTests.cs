@@ -89,7 +89,7 @@ public sealed class CommandLineTests
     public void The_speed_of_slow_seeds_is_not_rounded_to_zero()
     {
         var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
-        var lines = SweepFigures.Of(empty with { Seeds = 5, CpuSeconds = 42 }, listsUnreached: true);
+        var lines = SweepFigures.Of(empty with { Seeds = 5, CpuSeconds = 42 }, SituationDetail.Number);
         Assert.EndsWith("0.12 seeds per CPU-second", lines.Last(), StringComparison.Ordinal);
     }
 
@@ -120,6 +120,25 @@ public sealed class CommandLineTests
     }
 
     [Fact]
+    public void A_sweep_counts_its_rare_situations_and_lists_them_on_request()
+    {
+        var (summary, listed) = (Sweep(), Sweep("--situations", "--json"));
+
+        var situations = JsonDocument.Parse(listed[^1]).RootElement.GetProperty("situations").EnumerateObject()
+            .Select(each => (Name: SweepReport.NameOf(each.Name), Seeds: each.Value.GetInt32())).ToList();
+        var reached = $"Reached     {situations.Count(each => each.Seeds > 0)} of {situations.Count} rare situations";
+        Assert.Equal($"{reached} (sweep --situations lists them)", summary[^3]);
+        Assert.All(situations, each => Assert.Contains($"{each.Seeds,10}  {each.Name}", listed));
+
+        static string[] Sweep(params string[] flags)
+        {
+            using var output = new StringWriter();
+            SimCommandLine.Run(["sweep", "--seeds", "7..8", .. flags], output, TextWriter.Null);
+            return $"{output}".TrimEnd().Split(Environment.NewLine);
+        }
+    }
+
+    [Fact]
     public void The_figures_name_the_faults_that_have_struck()
     {
         var world = new SimWorld(1);
@@ -130,13 +149,15 @@ public sealed class CommandLineTests
         node.Crash(isPowerLoss: true);
         node.Start();
         node.Crash(isPowerLoss: false);
+        node.Start();
+        node.Exit();
         node.Time.SetRate(1, 1);
         world.Partition([node], [other]);
         world.Heal();
         world.Partition([node], [other]);
         var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
 
-        var lines = SweepFigures.Of(empty with { Faults = world.Scheduler.Faults.ByName() }, listsUnreached: true);
+        var lines = SweepFigures.Of(empty with { Faults = world.Scheduler.Faults.ByName() }, SituationDetail.Number);
 
         Assert.Contains("Faults      1 crash, 1 power loss, 2 partitions", lines);
     }

@@ -32,6 +32,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
                 || violation.Contains("went back", StringComparison.Ordinal));
         var result = workers.Run(careless with { Faults = FaultKinds.None }, 1).Single();
         Assert.True(result.Verdict == SeedVerdict.Passed, result.Violation);
+        Assert.Equal(0, result.Faults["crashes"]);
     }
 
     /// <summary>The first seed of a process also initializes the framework, which must leave no trace.</summary>

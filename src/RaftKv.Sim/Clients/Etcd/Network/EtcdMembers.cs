@@ -154,7 +154,7 @@ internal sealed class EtcdMembers
         {
             if (port.Loop.IsStopped)
                 return;
-            host.Crash(isPowerLoss: false);
+            host.Exit();
             host.Start();
         });
     }
