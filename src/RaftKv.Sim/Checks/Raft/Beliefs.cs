@@ -12,6 +12,9 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
 {
     private readonly HashSet<(NodeId Candidate, NodeId Voter)> _preVotes = [];
 
+    /// <summary>Each server that a leader has told to take over, with the term of its election.</summary>
+    private readonly HashSet<(NodeId Successor, Term Term)> _chosen = [];
+
     /// <summary>The last term that had a leader, and whether that leader takes leases.</summary>
     private (Term Term, NodeId Id, bool TakesLeases) _newestLeader;
 
@@ -29,6 +32,10 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                 break;
             case MessageKind.TimeoutNow:
                 node.HandedOver = message.Term;
+                _chosen.Add((message.To, message.Term.Next));
+                break;
+            case MessageKind.RequestVote when message.RequestVote.IsTransfer:
+                CheckChosen(node, message.Term);
                 break;
             case MessageKind.AppendEntries:
                 if (node.Sent.Term != message.Term || node.Sent.Round != message.AppendEntries.Round)
@@ -65,7 +72,8 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
 
         node.FollowedAt = raft.Now;
         CheckLeader(node, raft);
-        if (raft.Role == Role.Candidate && raft.Term > node.Term && raft.Options.PreVote && !raft.IsTransfer)
+        if (raft.Role == Role.Candidate && raft.Term > node.Term && raft.Options.PreVote
+            && !_chosen.Contains((node.Id, raft.Term)))
             CheckPreVotes(node, raft);
         if (raft.IsReplacingLeader && _newestLeader.TakesLeases && node.Answered.Term == _newestLeader.Term)
             throw new InvariantViolationException("a fast failover breaks no lease",
@@ -114,6 +122,14 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
             throw new InvariantViolationException("a leader's view of its followers is true",
                 $"{node.Id}, leader of term {leader.Term}, believes that a quorum heard it later than it sent round "
                 + $"{rounds.Confirmed}");
+    }
+
+    /// <summary>Voters answer a chosen successor although they hear a leader, so the claim must be true.</summary>
+    private void CheckChosen(NodeView candidate, Term term)
+    {
+        if (!_chosen.Contains((candidate.Id, term)))
+            throw new InvariantViolationException("a candidate has the pre-votes of a quorum",
+                $"{candidate.Id} stands for term {term} as the chosen successor, but no leader has told it to");
     }
 
     private void ForgetPreVotesFor(NodeId candidate) => _preVotes.RemoveWhere(vote => vote.Candidate == candidate);

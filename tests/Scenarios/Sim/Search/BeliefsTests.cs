@@ -82,6 +82,14 @@ public sealed class BeliefsTests
         AssertViolates("a candidate has the pre-votes of a quorum");
     }
 
+    [Fact]
+    public void A_candidate_takes_over_although_no_leader_has_told_it_to()
+    {
+        Forge(new Message(_leader, _second, new Term(1), 1, default(TimeoutNow)));
+
+        AssertViolates("a candidate has the pre-votes of a quorum");
+    }
+
     private CoreServer Server(NodeId id) => _cluster.Servers[id.Value - 1];
 
     private void Forge(Message message) => Server(message.To).Post(Input.Received(message));
