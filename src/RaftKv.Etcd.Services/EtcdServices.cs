@@ -102,6 +102,9 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>Admits the responses of watches.</summary>
     public ExitQueue Events => _events;
 
+    /// <summary>Answers the reads of all calls.</summary>
+    public LocalReads Reads => _store.Reads;
+
     /// <summary>Asks the other members.</summary>
     public OtherMembers Others => _others;
 

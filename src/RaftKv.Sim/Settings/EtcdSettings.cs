@@ -56,6 +56,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether some ranges come in crowds, which reach one member in the same turn.</summary>
     public bool ReadsInCrowds { get; init; }
 
+    /// <summary>Whether the <see cref="Faults.ReadProbes"/> take the path of these clients' reads.</summary>
+    public bool ProbesBarrier { get; init; }
+
     /// <summary>Whether some changes of the users aim at an open watch.</summary>
     public bool RevokesUnderWatch { get; init; }
 
@@ -134,7 +137,7 @@ internal sealed record EtcdSettings
         // All clocks would skip the time of every lease and token.
         Faults = seed.Faults with { StandsStill = [false], LongTurnsEvery = [0] },
         Mix = WorkloadMix.Unused,
-        ReadProbeEvery = OneIn(3, 0.5),
+        ReadProbeEvery = [1],
         UnlikeServers = [0],
         HistoryBytes = [1 << 26],
     };
@@ -161,6 +164,7 @@ internal sealed record EtcdSettings
             HasPermissionGaps = Often(choose, "gaps"),
             SendsBursts = true,
             ReadsInCrowds = true,
+            ProbesBarrier = true,
             RevokesUnderWatch = true,
             // A quota has room for short keys only.
             HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
