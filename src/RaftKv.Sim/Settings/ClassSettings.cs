@@ -52,7 +52,7 @@ internal sealed record ClassSettings
             WaitsInCrowds = true,
             AsksFollowers = true,
             BeginsWithWrongClock = Often(choose, "wrong first clock"),
-            StartsAuto = deploys && keepsFounders && Often(choose, "starts by itself"),
+            StartsAuto = deploys && keepsFounders && choose.Choose("starts by itself", 3) > 0,
             WaitsForAllMembers = Often(choose, "waits for all members"),
         };
     }

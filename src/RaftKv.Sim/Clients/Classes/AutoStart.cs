@@ -1,6 +1,7 @@
 using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
@@ -8,10 +9,14 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Starts the servers of a class with <c>Start=Auto</c>, so that they found their cluster by themselves while faults
-/// occur. In the end, it checks the other two cases of an empty directory: lost data, and a new server.
+/// occur. In the end, it checks the other two cases of an empty directory: a new server, and lost data. The loss comes
+/// with faults of its own, because a decision without a leader takes longer than the faults of most seeds last.
 /// </summary>
 internal sealed class AutoStart
 {
+    /// <summary>Enough for several rounds of questions that get no answer.</summary>
+    private static readonly TimeSpan _longestOutage = TimeSpan.FromSeconds(10);
+
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
     private readonly Machine[] _founders;
@@ -32,8 +37,8 @@ internal sealed class AutoStart
     {
         _world.Await("the notes that all servers have run", () => Array.TrueForAll(_founders, IsKnown));
         RequireNewcomerWaits();
-        // With fewer servers, the others have no leader who could answer.
-        if (_founders.Length >= 3)
+        // A lone server has nobody to ask.
+        if (_founders.Length > 1)
             RequireLossIsRefused(_founders[_world.Choose.Choose("lost directory", _founders.Length)]);
         if (_waitsForAll)
             new ClassGrowth(_world, _cluster, WithPlan).Run();
@@ -70,12 +75,55 @@ internal sealed class AutoStart
         var directory = node.Directory;
         node.Stop();
         node.Directory = "empty";
-        var refusal = node.TryServe();
+        IOException? refusal = null;
+        node.Start(shards: 0, joins: false, [], reason => refusal = reason);
+        Machine[] others = [.. _founders.Where(other => other != node)];
+        BeginOutage(others);
+        _world.RunUntil(HasDecided, _world.Choose.Between("outage", _longestOutage / 2, _longestOutage));
+        Array.ForEach(others, EndOutage);
+        _world.Await($"the decision of {node.Address}", HasDecided);
         Promise.LostData.Require(
             refusal is MissingStorageException && !NewStorage.HasData(node.Files.Names),
             $"{node.Address} starts again without its data{(refusal is null ? "" : $", and says: {refusal.Message}")}");
         node.Directory = directory;
         node.Serve(others: _founders);
         _world.Await($"the return of {node.Address}", _cluster.IsSettled);
+
+        bool HasDecided() => refusal is not null || node.Node is not null;
+    }
+
+    /// <summary>Most of the servers share one fate, so that at times none of them answers.</summary>
+    private void BeginOutage(Machine[] servers)
+    {
+        var fates = Enum.GetValues<Fate>();
+        var common = _world.Choose.One(fates);
+        foreach (var server in servers)
+        {
+            var fate = _world.Choose.Choose("own fate", 3) == 0 ? _world.Choose.One(fates) : common;
+            if (fate == Fate.IsCutOff)
+                _cluster.SetLinks(server.Host, isUp: false);
+            if (fate is Fate.IsDown or Fate.StartsSlowly)
+                server.Host.Crash(isPowerLoss: _world.Choose.Choose("power loss", 2) == 1);
+            if (fate == Fate.StartsSlowly)
+            {
+                server.OpenDelay = _longestOutage / 10;
+                server.Host.Start();
+            }
+        }
+    }
+
+    private void EndOutage(Machine server)
+    {
+        server.OpenDelay = TimeSpan.Zero;
+        server.Host.StartIfDown();
+        _cluster.Reconnect(server.Host);
+    }
+
+    private enum Fate
+    {
+        Runs,
+        IsCutOff,
+        IsDown,
+        StartsSlowly,
     }
 }
